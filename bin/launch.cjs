@@ -1,4 +1,4 @@
-// Runs a command's bundle. In a checkout, runs the compiled packages instead if any of them is
+// Runs a command's bundle. In a checkout, runs the compiled packages instead if any package is
 // newer than the bundle.
 
 // By default SIGUSR1 opens the Node.js inspector, to which any local user can connect.

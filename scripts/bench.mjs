@@ -1,7 +1,7 @@
 // npm run bench: installs, builds and measures Kvorum side by side with the etcd on PATH.
 //
-// All arguments go to packages/bench (--help lists them). The exit code is 1 when a run failed: an
-// incorrect response is never counted as speed.
+// All arguments are passed to packages/bench (--help lists them). The exit code is 1 if a run
+// failed. Incorrect responses never count toward the measured performance.
 
 import { join } from "node:path";
 import { installAndBuild, root, run, setExtraAuthoritiesAside } from "./setup.mjs";

@@ -1,5 +1,6 @@
-// Loads the native addons that every member needs directly from their platform packages. The generic
-// search in their wrappers costs a member about 40 ms of CPU time at startup (docs/decisions/0007).
+// Every member needs certain native addons. This loads them directly from their platform packages,
+// because the generic search in their wrappers costs about 40 ms of CPU time at startup
+// (docs/decisions/0007).
 
 const prelude = `
 const { arch, platform, versions } = process;

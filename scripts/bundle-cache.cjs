@@ -1,6 +1,7 @@
-// V8's code cache for the bundle next to this file, <name>.code.cjs. With it, startup reads bytecode
-// instead of compiling. It is stored in <name>.<build>.<V8>.cache if the directory is writable. The name
-// identifies the build and the V8 version, flags and CPU. A missing or corrupt cache only costs time.
+// V8's code cache for <name>.code.cjs, the bundle next to this file. With the cache, startup reads
+// bytecode instead of compiling. The cache is stored in <name>.<build>.<V8>.cache if the directory
+// is writable. That file name identifies the build, the V8 version, the V8 flags and the CPU. A
+// missing or corrupt cache only slows down startup.
 //
 // `npm run build` prepends this file to bundle-start.cjs and library-start.cjs.
 "use strict";
@@ -11,9 +12,15 @@ const v8 = require("node:v8");
 const vm = require("node:vm");
 const { crc32 } = require("node:zlib");
 
-/** Per build. Each Node.js version and set of V8 flags needs one; further combinations are not cached. */
+/**
+ * Maximum number of caches per build. Each combination of Node.js version and V8 flags needs a
+ * separate cache. Combinations beyond this limit are not cached.
+ */
 const MAX_CACHES = 8;
-/** The checksum follows the data, because V8 copies data that is not aligned to 8 bytes. */
+/**
+ * The checksum is stored after the cached data so that the data stays aligned. V8 copies data that
+ * is not aligned to 8 bytes.
+ */
 const CHECKSUM_BYTES = 4;
 
 const codePath = __filename.replace(/\.cjs$/, ".code.cjs");
@@ -64,7 +71,7 @@ class CompiledCode {
     }
   }
 
-  /** Saves the functions of `script` that are compiled so far. Call `prepare` first. */
+  /** Saves the functions of `script` that have been compiled so far. Call `prepare` first. */
   save(script) {
     const partialPath = `${this.path}.${process.pid}.${process.hrtime()[1]}`;
     try {

@@ -26,9 +26,10 @@ const options = {
 };
 
 /**
- * One process can load up to four copies of the library: two formats of two packages. All copies of the
- * same build export the classes of the copy that was loaded first, so `instanceof` works across them and
- * a client of the test server can be passed to the recipes of either package.
+ * One process can load up to four copies of the library: two formats of two packages. All copies of
+ * the same build export the classes of the copy that was loaded first. As a result, `instanceof`
+ * works across copies, and a client created by the test server can be passed to the recipes of
+ * either package.
  */
 function entryModule({ path, names, id }) {
   return `

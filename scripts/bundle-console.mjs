@@ -1,5 +1,6 @@
-// Builds the web console into dist/console. The assets are stored gzipped, which is how the console
-// extension serves it. Their names, except index.html, contain a hash of the contents.
+// Builds the web console into dist/console. The assets are stored gzipped, because the console
+// extension serves them that way. Every file name except index.html contains a hash of the file's
+// contents.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -29,7 +30,7 @@ export async function bundleConsole() {
     write: false,
     logLevel: "warning",
   });
-  // The stylesheet of the entry point includes those of the lazily loaded pages.
+  // The entry point's stylesheet includes the stylesheets of the lazily loaded pages.
   const files = new Map(
     outputFiles
       .map(({ path, contents }) => [basename(path), contents])

@@ -1,9 +1,10 @@
 // Writes `kvorum/server` and `kvorum/testing` (dist/server.cjs and dist/testing.cjs) and the type
-// declarations of all libraries. Both are CommonJS, so `import` and `require` return the same classes.
+// declarations of all libraries. Both bundles are CommonJS, so `import` and `require` return the
+// same classes.
 //
-// Before Node.js imports a CommonJS file, it scans the text for exported names, which takes longer than
-// running it. The entry files therefore contain only the names and a loader that uses V8's code cache
-// (library-start.cjs). The code is in server.code.cjs and testing.code.cjs.
+// Before Node.js imports a CommonJS file, it scans the source for exported names, which takes
+// longer than running the file. The entry files therefore contain only the names and a loader that
+// uses V8's code cache (library-start.cjs). The code is in server.code.cjs and testing.code.cjs.
 
 import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";

@@ -30,7 +30,9 @@ function externalPackages() {
   return names.filter((name) => !name.startsWith("@kvorum/") && !bundledPackages.includes(name));
 }
 
-/** Defines what `import.meta.url` is replaced with. Must precede the code of each bundle. */
+/**
+ * Defines the variable that replaces `import.meta.url`. It must precede the code of each bundle.
+ */
 export const BUNDLE_URL = 'const bundleUrl = require("node:url").pathToFileURL(__filename).href;';
 
 export function commonOptions(plugins) {

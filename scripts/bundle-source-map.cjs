@@ -1,10 +1,12 @@
-// The header of each command bundle. Maps stack traces, and with them the `caller` field of log lines,
-// to source locations, for all bundles in the same directory. Each table is read on first use.
+// The header of each command bundle. It maps stack traces to source locations for all bundles in
+// the same directory. The `caller` field of log lines relies on this mapping too. Each table is
+// read on first use.
 //
-// <name>.code.lines starts with one line of JSON: an array of source names, the first of which is empty.
-// Binary rows follow: a character offset in the bundle (32 bits, ascending), then the source index and
-// line (16 bits each; 0, 0 for none) of the code that starts at that offset. The table uses offsets
-// because V8 scans the whole script the first time that a line number is requested.
+// <name>.code.lines starts with one line of JSON: an array of source names, the first of which is
+// empty. Binary rows follow. Each row holds a character offset in the bundle (32 bits, ascending),
+// then the source index and line number (16 bits each) of the code that starts at that offset. Both
+// are 0 if the code has no source location. The table uses offsets because V8 scans the whole
+// script the first time that a line number is requested.
 {
   const ROW_BYTES = 8;
   const tables = new Map();

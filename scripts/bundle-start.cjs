@@ -1,5 +1,6 @@
-// Runs the bundle of a command. `npm run build` writes bundle-cache.cjs and this file to <command>.cjs.
-// If there is no code cache for this Node.js, it compiles the whole bundle and saves one.
+// Runs the bundle of a command. `npm run build` writes bundle-cache.cjs and this file to
+// <command>.cjs. If there is no code cache for this version of Node.js, this script compiles the
+// whole bundle and saves a cache.
 
 // The bundle is ASCII, which V8 stores as a one-byte string without decoding.
 const compiledCode = new CompiledCode(fs.readFileSync(codePath, "latin1"));

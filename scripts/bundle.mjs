@@ -37,9 +37,10 @@ ${readScript("bundle-source-map.cjs")}`;
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
 const commands = [...launcher.commands, ...launcher.tools, "cli"];
 /**
- * Rarely used modules that are loaded with `import()`. In the command's bundle they would slow every
- * startup, and esbuild would turn the constants that they share with it into variables. Each has a
- * separate copy of its imports, so `instanceof` does not work across the boundary.
+ * Rarely used modules that are loaded with `import()`. Including them in the command's bundle would
+ * slow every startup, and esbuild would turn shared constants into variables. Each module has a
+ * separate copy of its imports, so `instanceof` does not work between the module and the command's
+ * bundle.
  */
 const lateParts = {
   "etcd-discovery": "etcd/dist/discovery/discover.js",
@@ -60,8 +61,9 @@ const parts = {
 };
 
 /**
- * Redirects imports to the bundles in `parts`. The offline tools are half of the code that etcdctl can
- * reach and are rarely used, so etcdctl and etcdutl share one bundle for them.
+ * Redirects imports to the bundles in `parts`. The offline tools make up half of the code reachable
+ * from etcdctl but are rarely used, so they are in a separate bundle that etcdctl and etcdutl
+ * share.
  */
 const separateParts = {
   name: "separate-parts",
@@ -139,7 +141,10 @@ async function bundleCommands() {
   }
 }
 
-/** Keeps the output of older builds, such as a bundle that was renamed, out of the releases. */
+/**
+ * Removes the output of older builds, such as a bundle that has since been renamed, so that it is
+ * not included in a release.
+ */
 function removeOutputsBefore(timeMs) {
   for (const name of readdirSync(target)) {
     const stats = statSync(join(target, name), { throwIfNoEntry: false });

@@ -1,5 +1,5 @@
-// Checks the Markdown documents: links and anchors resolve, the files and flags that they name exist,
-// tables are not split, and the manual's shell examples are run by a test.
+// Checks the Markdown documents: links and anchors resolve, the files and flags that the documents
+// mention exist, tables are not split, and the manual's shell examples are run by a test.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -42,8 +42,9 @@ function releasedFiles() {
 }
 
 /**
- * Returns the names by which a document may refer to files. A name may omit `packages/`. It may omit
- * any leading directories too, but in a package's README only for that package's files.
+ * Returns the names by which a document may refer to files. A name may omit `packages/` or any
+ * other leading directories. In a package's README, other leading directories may be omitted only
+ * for that package's own files.
  */
 function namesFor(document, paths) {
   const home = relative(root, dirname(document));

@@ -142,8 +142,9 @@ const layers = {
   },
 };
 /**
- * The folders of a package, lowest first. A file may import from its own and from earlier folders. Files at
- * the top level connect the folders: they may import from all of them, and no folder may import them.
+ * The folders of a package, lowest layer first. A file may import from its own folder and from
+ * earlier folders. Top-level files wire the folders together. They may import from any folder, and
+ * no folder may import a top-level file.
  */
 const folderLayers = {
   member: [

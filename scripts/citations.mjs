@@ -1,5 +1,6 @@
 // Checks citations of the specification in comments. A citation such as `docs/spec/apply.md 5.3 and
-// 6` must name an existing page, and numbers that appear in it as headings or in bold.
+// 6` must name an existing page. Each cited number must appear on that page as a heading or in
+// bold.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -12,8 +12,9 @@ const packages = fileURLToPath(new URL("../packages", import.meta.url));
 
 const DOC_COMMENT = /\/\*\*[\s\S]*?\*\//g;
 /**
- * A doc comment that contains `@internal` and the declaration after it: its first line, all lines that
- * are indented further, and the lines at its own indentation that close a bracket.
+ * Matches a doc comment that contains `@internal`, together with the declaration after it. The
+ * declaration consists of its first line, all lines that are indented further, and the lines at the
+ * same indentation that close a bracket.
  */
 const INTERNAL =
   /^( *)\/\*\*(?:(?!\*\/)[\s\S])*@internal\b[\s\S]*?\*\/\n\1(.*\n(?:\1[ })\]>].*\n)*)/gm;
@@ -26,13 +27,15 @@ const SPECIFIER = /(\{ (.*) \} from |\bfrom |\bimport\(|^import )"([^"]+)"/gm;
 const ALL = "*";
 
 function withoutInternals(text) {
-  // Without any constructor, the class would appear to have a public one with no parameters.
+  // If all constructors were removed, the class would appear to have a public constructor with no
+  // parameters.
   const stripped = text.replace(INTERNAL, (_, indent, declaration) =>
     declaration.startsWith("constructor(") ? `${indent}protected constructor();\n` : "",
   );
   // `#private` makes a class nominal: an Etcd from `kvorum` would not be an Etcd from `kvorum-client`.
   const structural = stripped.replace(/^ *#private;\n/gm, "");
-  // The placeholder is not needed, and not allowed, in a class that has a public overload.
+  // The placeholder constructor is neither needed nor allowed in a class that has a public
+  // constructor overload.
   return structural.replace(CLASS, (body) =>
     /^ {4}constructor\(/m.test(body) ? body.replaceAll("    protected constructor();\n", "") : body,
   );
@@ -57,14 +60,20 @@ function withoutUnusedImports(text) {
   );
 }
 
-/** Returns an import or export statement with only the names that pass, or "" if none does. */
+/**
+ * Returns an import or export statement with only the names that satisfy `keep`, or "" if no name
+ * does.
+ */
 function filterNames({ start, list, end }, keep) {
   const names = list.split(", ").filter((item) => keep(localName(item)));
   if (names.length === 0) return "";
   return `${start}{ ${names.join(", ")} }${end}`;
 }
 
-/** For a list item such as `type A as B`: A and B. The last item may end with a comma. */
+/**
+ * Given a list item such as `type A as B`, `originalName` returns A and `localName` returns B. The
+ * last item may end with a comma.
+ */
 const originalName = (item) => /^(?:type )?([\w$]+)/.exec(item)[1];
 const localName = (item) => /([\w$]+),?$/.exec(item)[1];
 
@@ -84,8 +93,8 @@ const published = (file) => relative(packages, file).replace("/dist/", "/");
 
 /**
  * Returns the published text of a declaration file.
- * @param wanted - the names that other files import from it. Its other re-exports are dropped, so that
- *   importing one type from a package's index does not publish the whole package.
+ * @param wanted - the names that other files import from this file. All other re-exports are
+ *   dropped, so that importing one type from a package's index does not publish the whole package.
  */
 function publishedText(file, wanted) {
   const compiled = readFileSync(file, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");

@@ -1,4 +1,4 @@
-// Finds import cycles between the folders of a package. Biome finds those between files.
+// Finds import cycles between the folders of a package. Biome finds cycles between files.
 
 import { dirname, join, relative, sep } from "node:path";
 

@@ -1,8 +1,8 @@
-// Loads the bundle of `kvorum/server` or `kvorum/testing`. `npm run build` writes bundle-cache.cjs and
-// this file to <library>.cjs.
+// Loads the bundle of `kvorum/server` or `kvorum/testing`. `npm run build` writes bundle-cache.cjs
+// and this file to <library>.cjs.
 //
-// Functions are compiled lazily. Shortly after the first load, or at exit if that is earlier, those that
-// were compiled so far are saved in the code cache.
+// Functions are compiled lazily. The functions compiled so far are saved in the code cache shortly
+// after the first load, or at exit if the process exits sooner.
 
 const SAVE_AFTER_MS = 1_000;
 

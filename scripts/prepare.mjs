@@ -1,15 +1,17 @@
-// npm runs this when it packs the repository, as for `npm install git+URL`, which requires a build. It
-// also runs it after each install in a checkout; in that case nothing is built.
+// npm runs this script when it packs the repository, for example for `npm install git+URL`. Packing
+// requires a build. npm also runs this script after each install in a checkout, in which case
+// nothing is built.
 
 import { installAndBuild } from "./setup.mjs";
 
 const environment = process.env;
 const isInstall = ["install", "ci"].includes(environment["npm_command"]);
-// Set only while npm packs a dependency. Other package managers do not set it and always build.
+// This variable is set only while npm packs a dependency. Other package managers do not set it, so
+// with them the package is always built.
 const isPacked = environment["npm_package_resolved"] !== undefined;
 const isNpm = (environment["npm_config_user_agent"] ?? "").startsWith("npm/");
-// npm sets this in its clone to the Git URLs being prepared, ours last. It is unset for `npm link`
-// and `npm install -g .`.
+// In its temporary clone, npm sets this variable to the list of Git URLs being prepared, with this
+// package's URL last. The variable is unset for `npm link` and `npm install -g .`.
 const url = environment["_PACOTE_NO_PREPARE_"]?.split("\n").at(-1);
 if (environment["npm_config_global"] === "true" && url) {
   // npm also installs its temporary clone globally, without the build tools.

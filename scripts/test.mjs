@@ -1,10 +1,11 @@
 // npm test: installs, builds, runs the checks and then the tests. See test-selection.mjs for the
 // arguments.
 //
-// Unit tests run first, several files of a package per process, because loading a package takes
-// longer than most of its tests. Integration tests (*.integration.test.ts) start processes; they follow,
-// one file per process and two at a time, longest first. Tests that do not depend on real time, such as
-// the simulator, run in the background at a lower priority throughout.
+// Unit tests run first. Each process runs several test files of one package, because loading a
+// package takes longer than most of its tests. Integration tests (*.integration.test.ts), which
+// start processes, run next. Each file gets its own process, two files run at a time, and the
+// longest files start first. Tests that do not depend on real time, such as the simulator, run in
+// the background at a lower priority throughout.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -53,7 +54,10 @@ const unit = all.filter((file) => !integration.includes(file));
 
 /** Timeout for a test and for a whole file. The slowest file takes about three minutes. */
 const TEST_TIMEOUT_MS = 10 * 60_000;
-/** Background tests get only the CPU time that the other tests leave. */
+/**
+ * Timeout for background tests. It is longer because they get only the CPU time that the other
+ * tests do not use.
+ */
 const BACKGROUND_TIMEOUT_MS = 25 * 60_000;
 
 const FILES_PER_GROUP = 12;

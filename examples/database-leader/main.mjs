@@ -21,7 +21,7 @@ export async function main({ etcd, args: [address], print, signal }) {
   following.abort();
   await followed;
   print(`${address} takes writes`);
-  // Stop writing as soon as the leadership is lost, because another server may have it.
+  // Stop writing as soon as leadership is lost, because another server may already be the leader.
   await once(AbortSignal.any([signal, leadership.signal]), "abort");
   print(`${address} takes no more writes`);
   await leadership.release();

@@ -1,13 +1,15 @@
-// The archive for hosts without npm. Like etcd's, it is one directory with the commands at the top.
+// Builds the release archive for hosts without npm. Like etcd's archive, it contains one directory
+// with the commands at the top level.
 
 import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gzip, writeTar } from "./tar.mjs";
 
-/** @param installation - the directory to pack, which has the name that it gets in the archive */
+/** @param installation - the directory to pack. It keeps its name in the archive. */
 export function packArchive({ installation, folder, work }) {
   const name = basename(installation);
-  // The first of several hard links holds the data, and only that one can be extracted alone.
+  // In a tar file, only the first of several hard links holds the data, so only that entry can be
+  // extracted on its own.
   const first = "etcdctl";
   const others = readdirSync(installation).filter((entry) => entry !== first);
   const entries = [first, ...others.sort()].map((entry) => `${name}/${entry}`);

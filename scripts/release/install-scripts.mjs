@@ -10,7 +10,10 @@ import { root } from "../setup.mjs";
 /** The packages whose code lmdb brings into the bundles. */
 const LMDB_SOURCES = ["lmdb", "@harperfast/extended-iterable", "ordered-binary", "weak-lru-cache"];
 
-/** The bundles contain lmdb's JavaScript (scripts/bundle-addons.mjs), so only its binaries remain. */
+/**
+ * The bundles contain lmdb's JavaScript (scripts/bundle-addons.mjs), so only lmdb's binaries remain
+ * as dependencies.
+ */
 function replaceLmdb(manifest, stage) {
   delete manifest.dependencies.lmdb;
   Object.assign(manifest.optionalDependencies, manifestOf("lmdb").optionalDependencies);

@@ -67,7 +67,10 @@ function readArguments() {
   }
 }
 
-/** Returns the parts that can be built. Skipping a part is an error only if it was named. */
+/**
+ * Returns the parts that can be built. Skipping a part is an error only if it was requested on the
+ * command line.
+ */
 function selectParts(named) {
   return (named.length === 0 ? Object.keys(requirements) : named).filter((part) => {
     const missing = requirements[part].map((check) => check()).filter((one) => one !== null);

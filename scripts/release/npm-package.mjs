@@ -24,7 +24,10 @@ function pack({ stage, manifest, folder }) {
   return join(folder, JSON.parse(packed)[0].filename);
 }
 
-/** `kvorum`: the `files` of the root manifest and the man pages, without what only a checkout needs. */
+/**
+ * Packs `kvorum`, which contains the man pages and the `files` of the root manifest. Anything that
+ * only a checkout needs is omitted.
+ */
 export function packNpm({ folder, work }) {
   const stage = mkdtempSync(join(work, "npm-"));
   const listed = output("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"]);

@@ -1,4 +1,7 @@
-/** `@kvorum/backup/control`: what a member needs in order to run an archiver. It loads no store. */
+/**
+ * `@kvorum/backup/control`: the API that a member needs to run an archiver. Importing it does not
+ * load the store.
+ */
 
 export type { ChainSummary, FullSummary, PointSummary } from "./archive/summary.ts";
 export {

@@ -16,7 +16,7 @@ export class ObjectError extends BackupError {
 }
 
 export function messageOf(error: unknown): string {
-  // A connection that fails on every address of a host has no message of its own.
+  // If a connection fails on every address of a host, the AggregateError has an empty message.
   if (error instanceof AggregateError) return error.errors.map(messageOf).join("; ");
   return error instanceof Error ? error.message : String(error);
 }

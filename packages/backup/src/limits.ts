@@ -4,7 +4,7 @@
 export const SEGMENT_BYTES = 16 << 20;
 /** A segment also ends at this many time marks, which bounds the size of its header. */
 export const SEGMENT_MARKS = 1000;
-/** A segment header or a manifest that is larger is corrupt. */
+/** The maximum size of a segment header or manifest. Anything larger is treated as corrupt. */
 export const HEADER_BYTES = 128 << 10;
 /** Objects are read, and uploaded to S3, in chunks of this size. */
 export const CHUNK_BYTES = 16 << 20;
@@ -15,7 +15,10 @@ export const CONCURRENT_READS = 8;
 /** A directory destination on the member's own disk rejects writes below this much free space. */
 export const SPARE_DISK_BYTES = 256 << 20;
 
-/** S3's limit on the parts of one upload. With CHUNK_BYTES, an object can have 156 GiB. */
+/**
+ * S3's limit on the number of parts per upload. With CHUNK_BYTES per part, the maximum object size
+ * is 156 GiB.
+ */
 export const S3_PARTS = 10_000;
 export const S3_CONCURRENT_PARTS = 2;
 /** A request fails if its connection is idle for this long. */

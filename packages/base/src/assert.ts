@@ -27,9 +27,8 @@ export class CorruptionError extends Error {
 }
 
 /**
- * Throws an AssertionError if `condition` is false. Enabled in production. On hot paths, write `if
- * (!condition) assert(false, ...)` if the message interpolates values, so that it is not built on
- * every call.
+ * Throws an AssertionError if `condition` is false. Enabled in production. On hot paths, avoid
+ * building an interpolated message on every call by writing `if (!condition) assert(false, ...)`.
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);

@@ -78,8 +78,9 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Copies `source` to `target` at `offset`, for use when either is in shared memory. `set` is ten
- * times slower there because it copies byte by byte unless both arrays have the same alignment.
+ * Copies `source` to `target` at `offset`. Use it when either array is in shared memory. On shared
+ * memory, `set` is ten times slower because it copies byte by byte unless both arrays have the same
+ * alignment.
  */
 export function copySharedBytes(source: Uint8Array, target: Uint8Array, offset: number): void {
   // fill() throws if the value is empty.

@@ -63,8 +63,8 @@ export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed 
 }
 
 /**
- * carries[j][k * 256 + b] is the effect of byte k of a difference, with value b, after 2^j more
- * bytes.
+ * Tables for `carryCrc32c`. If byte k of a checksum difference has the value b, then carries[j][k *
+ * 256 + b] is that byte's effect after 2^j more bytes of input.
  */
 const carries: Uint32Array[] = [];
 

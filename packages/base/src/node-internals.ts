@@ -1,10 +1,11 @@
 /**
- * Every use of an undocumented part of Node.js. `npm run check` rejects such uses elsewhere, and each
- * hook has a test in `node-internals.test.ts` that fails if Node.js stops supporting it. A hook needs
- * either a measured gain per request or a behavior that no public API provides.
+ * This file contains every use of undocumented Node.js APIs. `npm run check` rejects such uses
+ * elsewhere. Each hook has a test in `node-internals.test.ts` that fails if Node.js stops
+ * supporting the hook. A hook must either have a measured gain per request or provide behavior that
+ * no public API does.
  *
- * The figures are CPU time on Node.js 20; those of sockets are per 100-byte request and response, which
- * take about 14 us through the public stream API.
+ * The timings are CPU time on Node.js 20. Socket timings are per round trip with a 100-byte request
+ * and response. Such a round trip takes about 14 us through the public stream API.
  */
 
 import type { Server as HttpServer } from "node:http";
@@ -67,8 +68,9 @@ export function writeUnqueued(
 }
 
 /**
- * Returns a function that reports the socket's file descriptor, for `fs.writeSync`, which saves 1.5 us.
- * It reports -1 for TLS, on Windows, and once the descriptor may have been closed and reused.
+ * Returns a function that returns the socket's file descriptor. Writing to it with `fs.writeSync`
+ * saves 1.5 us. The function returns -1 for TLS, on Windows, and once the descriptor may have been
+ * closed and reused.
  */
 export function descriptorOf(socket: Socket): () => number {
   const isEncrypted = (socket as Partial<TLSSocket>).encrypted === true;
@@ -87,7 +89,10 @@ export function takenBytes(socket: Socket): number {
   return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
 }
 
-/** The connection that a server-side TLS socket wraps. The caller must reject the connection on null. */
+/**
+ * Returns the connection that a server-side TLS socket wraps. If the result is null, the caller
+ * must reject the connection.
+ */
 export function rawSocketOf(socket: TLSSocket): Socket | null {
   return (socket as TLSSocket & { readonly _parent?: Socket })._parent ?? null;
 }

@@ -1,7 +1,7 @@
 /**
- * Time slicing for one event loop. All long work shares one budget per event-loop iteration, so a
- * small request waits for at most about one budget however many kinds of long work are pending.
- * See docs/decisions/0011-one-scheduler.md.
+ * Time slicing for one event loop. All long-running work shares one budget per event-loop
+ * iteration. A small request therefore waits for at most about one budget, no matter how many kinds
+ * of work are pending. See docs/decisions/0011-one-scheduler.md.
  */
 
 import type { Clock, Timers } from "./ports.ts";
@@ -28,7 +28,10 @@ export type Priority = keyof typeof MAX_SHARES;
 /** The fraction of the budget reserved for each priority that has pending tasks. */
 const MIN_SHARE = 1 / Object.keys(MAX_SHARES).length;
 
-/** The fraction that background work shrinks to while the event loop is otherwise idle. */
+/**
+ * The reduced fraction of the budget that background work gets while the event loop is otherwise
+ * idle.
+ */
 const IDLE_SHARE = 1 / 40;
 
 /**
@@ -78,8 +81,9 @@ export class Scheduler {
   }
 
   /**
-   * Creates a scheduler with a separate budget, for tests and the simulator. A budget of 0 runs one
-   * step per priority and iteration, which interleaves tasks even if the clock does not advance.
+   * Creates a scheduler with a separate budget, for tests and the simulator. With a budget of 0,
+   * each priority runs one step per iteration, so tasks interleave even if the clock does not
+   * advance.
    */
   constructor({ clock, timers }: EventLoop, budgetMs = BUDGET_MS) {
     this.#clock = clock;
@@ -99,8 +103,9 @@ export class Scheduler {
   }
 
   /**
-   * Runs a task synchronously while the budget lasts, and queues it if it does not finish. Only queues
-   * it if another task is running, or if tasks of the same priority are pending.
+   * Runs a task synchronously while the budget lasts, and queues it if it does not finish. If
+   * another task is running or tasks of the same priority are pending, queues the task without
+   * running it.
    */
   run(priority: Priority, task: Task): void {
     const lane = this.#laneOf[priority];
@@ -116,7 +121,10 @@ export class Scheduler {
     if (task === this.#current) this.#isCurrentCanceled = true;
   }
 
-  /** Charges the running task for work that it has caused but that runs after it returns. */
+  /**
+   * Charges the running task for deferred work, which the task caused but which runs after the task
+   * returns.
+   */
   charge(durationMs: number): void {
     this.#chargedMs += durationMs;
   }
@@ -133,7 +141,10 @@ export class Scheduler {
     return Math.min(lane.maxMs - lane.spentMs, Math.max(freeMs, minMs - lane.spentMs));
   }
 
-  /** Runs at least one step: of `only` if given, otherwise of the pending tasks, round-robin. */
+  /**
+   * Runs at least one step. Runs the task `only` if it is given, and otherwise runs the pending
+   * tasks round-robin.
+   */
   #runSlice(lane: Lane, sliceMs: number, only: Task | null): void {
     const startMs = this.#clock.monotonicMs();
     let nowMs = startMs;
@@ -158,7 +169,8 @@ export class Scheduler {
       this.#spentMs += nowMs - startMs;
     }
     if (hasMore && only !== null) lane.tasks.add(only);
-    // Only a pass resets the budget. Small amounts carry over instead, which saves a timer per request.
+    // Only a pass resets the budget. If little time was spent, carry it over instead of scheduling
+    // a pass. This avoids one timer per request.
     if (hasMore || this.#spentMs > MIN_SHARE * this.#budgetMs) this.#arm();
   }
 
@@ -175,7 +187,8 @@ export class Scheduler {
         if (lane.tasks.size === 0) continue;
         let sliceMs = this.#availableMs(lane);
         if (lane === this.#laneOf.background) {
-          // Match the time that other work took: a lone request then waits for almost nothing.
+          // Limit the slice to the time that other work took, so that a lone request is barely
+          // delayed.
           const othersMs = this.#clock.monotonicMs() - this.#armedMs!;
           sliceMs = Math.min(sliceMs, Math.max(IDLE_SHARE * this.#budgetMs, othersMs));
         }

@@ -33,7 +33,7 @@ export class SeededRandom implements Random {
   below(bound: number): number {
     const isBound = Number.isInteger(bound) && bound >= 1 && bound <= 0x1_0000_0000;
     if (!isBound) assert(false, `bound ${bound}`);
-    // Rejection keeps the result uniform for bounds that do not divide 2^32.
+    // Rejection sampling keeps the result uniform for bounds that do not divide 2^32.
     const limit = 0x1_0000_0000 - (0x1_0000_0000 % bound);
     for (;;) {
       const value = this.nextUint32();

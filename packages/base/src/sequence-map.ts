@@ -6,7 +6,7 @@
  * promoted to the old generation, every later entry survives scavenges until the next full collection.
  */
 
-/** Deleted slots that are tolerated in addition to one per entry. */
+/** The number of deleted slots allowed, in addition to one deleted slot per live entry. */
 const SPARE_SLOTS = 16;
 /** Arrays up to this length are never shrunk. */
 const KEPT_SLOTS = 4096;

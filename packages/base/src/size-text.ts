@@ -1,4 +1,4 @@
-/** Sizes as the recordings of etcdctl and etcdutl show them. */
+/** Formats sizes to match the recorded output of etcdctl and etcdutl. */
 
 const SIZE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB", "EB"] as const;
 

@@ -4,8 +4,8 @@
  */
 
 /**
- * Matches from the colon after the user name, which may be an email address, to the last at sign
- * before the next URL.
+ * Matches from the colon after the user name to the last `@` before the next URL. The user name may
+ * be an email address.
  */
 const passwords = /(\/\/[^/?#:]*):(?:(?!:\/\/).)*@/gs;
 

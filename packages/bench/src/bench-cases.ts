@@ -15,7 +15,7 @@ export interface UnaryCase extends CaseBase {
   readonly kind: "unary";
   readonly operation: UnaryOperation;
   readonly streams: number;
-  /** Requests use only this many of the store's first keys. */
+  /** If set, requests use only the first `keysCount` keys of the store. */
   readonly keysCount?: number;
   /** Keys on a page; 100 by default. */
   readonly pageKeys?: number;
@@ -139,7 +139,8 @@ export interface CatchUpCase {
 }
 
 export const catchUpCases: readonly CatchUpCase[] = [
-  // With default settings neither server retains this many log entries, so it sends a snapshot.
+  // With default settings, neither server retains this many log entries, so the leader sends a
+  // snapshot.
   { name: "cluster catch-up by snapshot", flags: [] },
   { name: "cluster catch-up by log", flags: ["--snapshot-count", "10000000"] },
 ];

@@ -16,7 +16,7 @@ import { allScenarios } from "./scenarios/all-scenarios.ts";
 
 export const ALL_SCENARIOS = "scenarios";
 
-/** In the order of the tables. */
+/** Returns the case names in the order in which the tables list them. */
 export function allCaseNames(withH2load = true): string[] {
   const clusterCases = [
     ...clusterReadCases,
@@ -36,8 +36,9 @@ export function allCaseNames(withH2load = true): string[] {
 }
 
 /**
- * A pattern selects the case with that name, or else all cases whose names contain it. Only a pattern
- * that contains "cluster" selects cluster cases. No patterns select everything.
+ * A pattern selects the case with that exact name. If there is none, it selects all cases whose
+ * names contain the pattern. Cluster cases are selected only by a pattern that contains "cluster".
+ * An empty list of patterns selects all cases.
  * @throws Error if a pattern selects nothing.
  */
 export function selectCases(patterns: readonly string[], withH2load: boolean): Set<string> {

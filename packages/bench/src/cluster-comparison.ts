@@ -181,7 +181,10 @@ function startCluster(
   });
 }
 
-/** Sequentially: a leader transfers leadership before it stops, and waits if no member can take it. */
+/**
+ * Stops the members sequentially. A leader transfers leadership before it stops, and it waits if no
+ * other member can take over.
+ */
 async function stopAll(cluster: Cluster): Promise<void> {
   for (const member of cluster.members) await member.stop();
 }

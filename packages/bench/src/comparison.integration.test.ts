@@ -38,7 +38,7 @@ test("every case runs with tiny parameters on the installed servers", {
     writeCases: writes,
     rounds: 1,
     warmUpMs: 20,
-    // A case continues until it has a response, however busy the host is.
+    // A case runs until it has received a response, even on a busy host.
     durationMs: 50,
     keysCount: 500,
     valueBytes: 64,

@@ -175,7 +175,8 @@ export async function measureCase(
   if (target.pids.includes(null)) {
     throw new LoadError(`${label}: a member died\n${target.output}`);
   }
-  // h2load does not report when its warm-up ends, so its share is estimated from the durations.
+  // h2load does not report when its warm-up ends, so the warm-up's share of CPU time is estimated
+  // from the durations.
   const servedMs = load.elapsedMs + warmUpMsOf(benchCase, options);
   const serverCpuUs = load.serverCpuUs ?? (cpuMs * 1000 * (load.elapsedMs / servedMs)) / load.count;
   options.log(

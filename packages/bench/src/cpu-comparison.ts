@@ -17,7 +17,7 @@ import { runLoadProcess } from "./load-process.ts";
 import { advantage, type Row } from "./report/rows.ts";
 import type { ScenarioMeasurement } from "./scenarios/compare-scenarios.ts";
 
-/** A larger increase in CPU time is reported as a regression. */
+/** CPU time that grows by more than this factor is reported as a regression. */
 const TOLERANCE = 1.1;
 /** The unmeasured first window lasts this many times `warmUpMs`. */
 const FIRST_WINDOW_FACTOR = 3;

@@ -1,9 +1,11 @@
 /**
- * Drives nghttp2's `h2load` with one gRPC request, as a second opinion on our own generator.
+ * Runs nghttp2's `h2load` with a single gRPC request, to cross-check our load generator. The key is
+ * fixed.
  *
- * h2load looks at HTTP statuses only, so a refused call would count as a success: the request is
- * sent once by our own client before and after the run and must return status OK, and puts must
- * have moved the store's revision by as much as h2load counts. The key is fixed.
+ * h2load checks only the HTTP status, so it would count a rejected call as a success. To detect
+ * this, our client sends the request once before and once after the run and requires status OK. For
+ * puts, the store's revision must also have increased by the number of requests that h2load
+ * reports.
  */
 
 import { execFile } from "node:child_process";

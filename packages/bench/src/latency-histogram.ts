@@ -41,7 +41,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * Returns the smallest value that is >= at least `share` (0 < share <= 1) of the recorded values.
+   * Returns a percentile: the smallest value that at least `share` of the recorded values do not
+   * exceed. Requires 0 < share <= 1.
    */
   percentileUs(share: number): number {
     if (this.#total === 0) return 0;

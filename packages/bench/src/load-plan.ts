@@ -73,6 +73,9 @@ export interface LoadResult {
   readonly replyBytes: number;
   /** The load process's CPU time (user and system) per counted request. */
   readonly clientCpuUs: number;
-  /** The same for `serverPids`, during the measured time only. Absent without them. */
+  /**
+   * The CPU time of `serverPids` per counted request, during the measured interval only. Absent if
+   * the plan has no `serverPids`.
+   */
   readonly serverCpuUs?: number;
 }

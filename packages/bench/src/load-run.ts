@@ -193,8 +193,9 @@ async function runUnary(plan: UnaryPlan): Promise<LoadResult> {
 }
 
 /**
- * Waits for the measured time, polling so that a failed run stops early. On a busy host a short
- * window may have no response. It is then extended, up to the response timeout.
+ * Waits for the measurement window to end, polling so that a failed run stops early. On a busy
+ * host, no response may arrive within a short window. The window is then extended, up to the
+ * response timeout.
  */
 async function untilMeasured(plan: UnaryPlan, state: LoopState): Promise<void> {
   const endMs = performance.now() + plan.durationMs;
@@ -283,8 +284,8 @@ function one(connection: RawConnection, template: CallTemplate, body: Uint8Array
 }
 
 /**
- * Counts the events of one watch stream and measures their latency, matching each to its put by the
- * number in the key.
+ * Counts the events of one watch stream and measures their latency. The number in the key matches
+ * an event to its put.
  */
 class WatchSlot implements CallSink, WatchEvents {
   readonly #state: WatchState;

@@ -103,7 +103,7 @@ async function main(args: string[]): Promise<void> {
   if (flags.render) return log(`wrote ${publish(null).join(", ")}`);
   if (flags.save && flags.quick) throw new Error("the results of --quick cannot be saved");
   const cases = selectCases(flags.case, flags.h2load);
-  // A check that the cases work should not have to build another release.
+  // A quick smoke test should not have to build another release.
   if (flags.quick && flags.case.length === 0) cases.delete(CPU_CASE);
   const previous = flags.previous ?? PREVIOUS_RELEASE;
   const names = new Set(flags.server.length === 0 ? ["kvorum", "etcd"] : flags.server);

@@ -1,4 +1,4 @@
-/** Builds an earlier commit of this repository to compare with. */
+/** Builds an earlier commit of this repository as a baseline for comparison. */
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";

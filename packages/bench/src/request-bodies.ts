@@ -10,7 +10,10 @@ import type { UnaryOperation } from "./load-plan.ts";
 export interface KeyShape {
   readonly keyPrefix: string;
   readonly keyBytes: number;
-  /** A page extends to the key with this number; by default, to the end of the store. */
+  /**
+   * The number of the key at which a page's range ends. By default, the range extends to the end of
+   * the store.
+   */
   readonly keysCount?: number;
 }
 
@@ -86,7 +89,9 @@ export class RequestBody {
     while (at > first) bytes[--at] = 48;
   }
 
-  /** Writes `mark` into the value so that it differs from the previous request's. */
+  /**
+   * Writes `mark` into the value, so that the value differs from the one in the previous request.
+   */
   setValueMark(mark: number): void {
     const at = this.#valueStart;
     if (at < 0) return;

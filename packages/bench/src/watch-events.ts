@@ -1,6 +1,6 @@
 /**
- * Walks an encoded WatchResponse without building objects: what a fan-out measurement needs is how
- * many events there are and which put caused each.
+ * Scans an encoded WatchResponse without allocating objects. A fan-out measurement needs only the
+ * number of events and the put that caused each event.
  */
 
 export interface WatchEvents {

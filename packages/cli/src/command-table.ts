@@ -30,7 +30,10 @@ export const root: Command = {
   subcommands: commands,
 };
 
-/** Lists a command that bin/kvorum starts itself if the first argument is its exact name. */
+/**
+ * Creates a table entry for a command that bin/kvorum launches directly when the first argument is
+ * the command's exact name.
+ */
 function launched(name: string, summary: string): Command {
   return {
     name,

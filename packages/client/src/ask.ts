@@ -30,10 +30,10 @@ interface ChoiceOptions {
 }
 
 /**
- * Sends a hedged read: if nothing arrives from the first member, the read also goes to another one,
- * and the first response wins. A dead member therefore cannot delay a read for long, and a slow
- * response is not lost. An error from the second member fails the call only if the first has failed
- * too.
+ * Sends a hedged read. If nothing arrives from the first member, the read is also sent to a second
+ * member, and whichever response arrives first is used. A dead member therefore cannot delay a read
+ * for long, and a slow response is not lost. An error from the second member fails the call only if
+ * the first member has also failed.
  */
 export function askWithChoice(
   pool: EndpointPool,

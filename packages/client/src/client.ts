@@ -42,7 +42,7 @@ import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
 
-/** The API version that this client implements, in the servers' numbering. */
+/** The API version that this client implements, as an etcd server version. */
 const CLIENT_API_VERSION = "3.7";
 
 export type Credentials =
@@ -57,12 +57,12 @@ export interface FailedAttempt {
   readonly attempt: number;
   /** Why the attempt failed. */
   readonly error: ClientError;
-  /** The endpoint and the local address of the connection; null if there was none. */
+  /** The endpoint and the local address of the connection, or null if there was no connection. */
   readonly peer: { readonly address: string; readonly localAddress: string } | null;
 }
 
 export interface ClientOptions {
-  /** See parseEndpoint(). At least one. */
+  /** At least one endpoint. See parseEndpoint() for the format. */
   readonly endpoints: readonly string[];
   readonly connect: Connect;
   readonly credentials?: Credentials | null;
@@ -100,7 +100,10 @@ interface AttemptOptions extends CallOptions {
 export interface StreamOptions extends CallOptions {
   /** Limits only the wait for a connection, whereas `timeoutMs` limits the whole stream. */
   readonly connectTimeoutMs?: number | null;
-  /** The caller reopens the stream after Unavailable, so it may be moved off an unresponsive member. */
+  /**
+   * Set this if the caller reopens the stream after Unavailable. The client may then close the
+   * stream to move it off an unresponsive member.
+   */
   readonly isResumable?: boolean;
 }
 
@@ -275,9 +278,9 @@ export class Client {
   }
 
   /**
-   * Obtains a token for the name and password. Does nothing if there are none or the token is
-   * fresh. It is not an error if the server has authentication disabled. Calls log in
-   * automatically; use this method to verify the password up front.
+   * Obtains a token for the user name and password. Does nothing if the client has no password or
+   * already has a fresh token. It is not an error if the server has authentication disabled. Calls
+   * log in automatically; use this method to verify the password up front.
    *
    * @throws ClientError
    */
@@ -302,8 +305,9 @@ export class Client {
   }
 
   /**
-   * Whether a stream that was rejected with this error is worth reopening, because the token is no
-   * longer valid or users and roles have changed. If so, the next call requests a new token.
+   * Returns true if a stream that failed with this error should be reopened, which is the case if
+   * the token is no longer valid or if users or roles have changed. The next call then requests a
+   * new token.
    */
   renewsIdentity(error: unknown): boolean {
     if (!(error instanceof ClientError)) return false;
@@ -312,7 +316,8 @@ export class Client {
   }
 
   /**
-   * Whether the server identifies the caller on each call, as it does from a client certificate.
+   * Whether the server identifies the caller again on each call, as it does with a client
+   * certificate.
    */
   get #hasNamedCaller(): boolean {
     return this.#credentials === null;
@@ -397,8 +402,9 @@ export class Client {
       ) {
         throw error;
       }
-      // Users or roles changed while the call was in flight, and it had no effect. A signed token
-      // stays stale; other callers are authenticated again on the next attempt.
+      // Users or roles changed while the call was in flight, so the call had no effect. A signed
+      // token remains stale and must be replaced. Other callers are authenticated again on the next
+      // attempt.
       if (error.code === "AuthOldRevision" && changesCount < MAX_AUTH_CHANGES_PER_CALL) {
         changesCount++;
         if (this.#hasNamedCaller || changesCount % 2 === 1) continue;
@@ -497,7 +503,8 @@ export class Client {
       const cause = endpoint && connectionError("no response from", endpoint);
       return deadlineError({ isSent: failure.isSent, reason: failure.message, cause });
     }
-    // etcd's own Unavailable errors, such as "no leader", explain themselves.
+    // etcd's Unavailable errors, such as "no leader", are not network failures and need no further
+    // detail.
     const isNetworkFailure =
       endpoint !== undefined &&
       failure.status === GrpcStatus.Unavailable &&
@@ -620,8 +627,8 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
 }
 
 /**
- * Classifies an abort. A shared login is also aborted by signal when its last caller's deadline
- * expires.
+ * Returns why a call was aborted. A shared login's signal is also aborted when the last caller's
+ * deadline expires, which counts as a deadline and not as a cancellation.
  */
 function endReason(signal: AbortSignal | undefined): GivenUp {
   return signal?.reason === LAST_DEADLINE ? "deadline" : "canceled";

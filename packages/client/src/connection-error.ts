@@ -4,8 +4,8 @@ import { addressText, type Endpoint } from "./endpoint.ts";
 import { shareIdentity } from "./shared-identity.ts";
 
 /**
- * Describes why a member could not be reached. It is the `cause` of a `ClientError`, and its own `cause`
- * is the underlying error.
+ * Describes why a member could not be reached. This error appears as the `cause` of a
+ * `ClientError`, and it wraps the underlying error as its own `cause`.
  */
 export class ConnectionError extends Error {
   static {
@@ -26,7 +26,10 @@ export class ConnectionError extends Error {
   }
 }
 
-/** Describes a failure on one endpoint. `summary` is followed by the address, as in "cannot connect to". */
+/**
+ * Describes a failure on one endpoint. The message starts with `summary`, such as "cannot connect
+ * to", followed by the address.
+ */
 export function connectionError(
   summary: string,
   endpoint: Endpoint,

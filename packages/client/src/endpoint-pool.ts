@@ -1,11 +1,12 @@
 /**
- * A client's connection pool: at most one connection per endpoint accepts calls, and they are used
- * round-robin.
+ * A client's connection pool. At most one connection per endpoint accepts calls, and calls are
+ * distributed round-robin across these connections.
  *
  * Each request for a channel opens all missing connections, with exponential backoff on failure, so
  * that a restarted member is soon used again. A connection that no longer accepts calls, for
- * example after a graceful GOAWAY, is replaced in the same way and stays open for its streams. A
- * caller waits until any endpoint is connected, its deadline expires or its signal is aborted.
+ * example after a graceful GOAWAY, is replaced in the same way but stays open for its existing
+ * streams. A caller waits until any endpoint is connected, or until the caller's deadline expires
+ * or its signal is aborted.
  *
  * Connections are only attempted on demand, so an idle client with a dead server costs nothing. A
  * member that is unresponsive on an open connection is used only as a last resort, until it
@@ -141,7 +142,10 @@ export class EndpointPool {
     return this.#slots.length;
   }
 
-  /** Explains why no endpoint is connected; undefined if one is. */
+  /**
+   * Returns an error that explains why no endpoint is connected, or undefined if any endpoint is
+   * connected.
+   */
   connectionError(): ConnectionError | undefined {
     if (this.#slots.some(({ channel }) => channel?.isOpen)) return undefined;
     return combineConnectionErrors(
@@ -152,8 +156,8 @@ export class EndpointPool {
   }
 
   /**
-   * Replaces the endpoints. Connections to remaining ones are kept; the others close after a grace
-   * period.
+   * Replaces the endpoints. Connections to endpoints that are still listed are kept. The other
+   * connections close after a grace period.
    */
   replace(endpoints: readonly Endpoint[]): void {
     const before = this.#slots;
@@ -242,7 +246,7 @@ export class EndpointPool {
     this.#openMissing();
   }
 
-  /** Records a response. Must be called for each one. */
+  /** Records that the member responded. Must be called for every response. */
   answers(channel: Channel): void {
     if (!this.#silent.delete(channel)) return;
     const slot = this.#slots.find((one) => one.channel === channel);
@@ -285,7 +289,7 @@ export class EndpointPool {
   }
 
   #openMissing(): void {
-    // In round-robin order, because a waiting caller gets the first connection that opens.
+    // Connect in round-robin order, because a waiting caller gets the first connection that opens.
     const slots = this.#slots;
     for (let step = 0; step < slots.length; step++) {
       const slot = slots[(this.#next + step) % slots.length]!;

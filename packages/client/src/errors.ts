@@ -37,7 +37,10 @@ export class ClientError extends Error {
   readonly status: number;
   /** The server's message without the `rpc error:` prefix, or the reason for a timeout. */
   readonly description: string;
-  /** Whether the operation may have been applied. It is safe to retry if it `"did not happen"`. */
+  /**
+   * Whether the operation may have been applied. Retrying is safe if the value is `"did not
+   * happen"`.
+   */
   readonly outcome: "did not happen" | "may have happened";
 
   constructor(options: {

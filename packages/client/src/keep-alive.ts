@@ -1,11 +1,11 @@
 /**
- * Lease keep-alive. A renewal is sent every third of the TTL over a stream that is reopened if it
- * breaks, until the server reports that the lease no longer exists or the TTL passes without a
- * response.
+ * Lease keep-alive. A renewal is sent every third of the TTL, over a stream that is reopened if it
+ * breaks. Renewals stop when the server reports that the lease no longer exists, or when the TTL
+ * passes without a response.
  *
  * The TTL is measured from when the last acknowledged renewal was sent, so that the holder detects
  * the loss before another client can acquire anything attached to the lease. If a member does not
- * respond within a third of the TTL, the client fails over to the next one.
+ * respond within a third of the TTL, the client fails over to the next member.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -128,7 +128,10 @@ export async function* keepAlive(
   }
 }
 
-/** Returns the response timeout. Leaving a slow member only helps if there is another endpoint. */
+/**
+ * Returns the response timeout. With a single endpoint there is no timeout, because there is no
+ * other member to fail over to.
+ */
 function responseLimitMs(client: Client, lifeMs: number): number {
   return client.endpoints.length > 1 ? lifeMs / 3 : Infinity;
 }

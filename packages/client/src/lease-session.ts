@@ -1,7 +1,7 @@
 /**
  * A lease that is kept alive for the lifetime of this object. Locks and election candidacies are
- * attached to it. If the lease is lost (the server was unreachable for the whole TTL, or the lease
- * was revoked), `lost` resolves and everything attached to it is deleted.
+ * attached to the lease. The lease is lost if it is revoked or if the server is unreachable for the
+ * whole TTL. In that case `lost` resolves and all keys attached to the lease are deleted.
  */
 
 import type { Client } from "./client.ts";

@@ -7,8 +7,8 @@
 export const DEFAULT_MAX_REQUEST_BYTES = 2 * 1024 * 1024;
 
 /**
- * Default maximum response size in bytes. A range has no other bound, so this is the largest
- * message that gRPC can frame with a signed length. A larger response fails the call with
+ * Default maximum response size in bytes. Range responses have no other size limit, so this is the
+ * largest message that gRPC can frame with a signed length. A larger response fails the call with
  * ResourceExhausted, and the connection stays open.
  */
 export const DEFAULT_MAX_RESPONSE_BYTES = 2 ** 31 - 1;
@@ -17,8 +17,8 @@ export const DEFAULT_MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 export const DEFAULT_DIAL_TIMEOUT_MS = 2000;
 
 /**
- * Minimum HTTP/2 ping interval, since servers close connections that ping more often. Smaller
- * values are raised to it.
+ * Minimum HTTP/2 ping interval, because servers close connections that ping more often. Smaller
+ * configured values are raised to this minimum.
  */
 export const MIN_KEEPALIVE_TIME_MS = 10_000;
 
@@ -53,8 +53,8 @@ export const MAX_READ_WAIT_MS = 5000;
 export const REFUSED_READ_PAUSE_MS = 250;
 
 /**
- * Minimum time without a received byte before a member is considered unresponsive. A short caller
- * deadline proves nothing.
+ * Minimum time without a received byte before a member is considered unresponsive. A call that
+ * times out sooner than this does not show that the member is unresponsive.
  */
 export const MIN_SILENCE_MS = 500;
 
@@ -96,8 +96,8 @@ export const MAX_WATCH_REFUSALS = 20;
 export const STREAM_RETRY_PAUSE_MS = 100;
 
 /**
- * Timeout for querying a member's version, in milliseconds. Until the version is known, the member
- * may be running an old release.
+ * Timeout for querying a member's version, in milliseconds. Until the version is known, the client
+ * assumes that the member may be running an old release.
  */
 export const VERSION_TIMEOUT_MS = 2000;
 

@@ -1,6 +1,6 @@
 /**
- * Implements the recipes' calls on a Client. A signal cancels them; the cleanup that follows has a
- * separate timeout of a few seconds.
+ * Implements the recipes' calls on a Client. Aborting the signal cancels the calls. The cleanup
+ * that follows has a separate timeout of a few seconds.
  */
 
 import { type Init, type etcdserverpb as pb, RequestError } from "@kvorum/proto";
@@ -13,7 +13,7 @@ import { WatchConnection } from "./watch.ts";
 
 export interface RecipeCallsOptions {
   readonly signal?: AbortSignal;
-  /** Timeout for each call. Defaults to the client's. */
+  /** Timeout for each call. Defaults to the client's call timeout. */
   readonly timeoutMs?: number | null;
   /** Whether watches fail when the cluster loses its leader. */
   readonly requireLeader?: boolean;

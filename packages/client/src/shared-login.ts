@@ -1,6 +1,7 @@
 /**
  * Shares one login among all calls that wait for it. Each caller waits with its own deadline and
- * signal. The login continues if a caller stops waiting, and is aborted when the last one does.
+ * signal. The login continues as long as any caller is waiting, and is aborted when the last caller
+ * stops waiting.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -28,8 +29,9 @@ export class SharedLogin {
   }
 
   /**
-   * Joins the login in progress, or starts one. Resolves with null if it succeeds. Rejects with the
-   * login's error, including when this caller was the last one and aborted it.
+   * Joins the login in progress, or starts a new login. Resolves with null if the login succeeds.
+   * Rejects with the login's error, even if the login failed because this caller was the last to
+   * stop waiting.
    */
   wait(options: { timeoutMs: number | null; signal: AbortSignal | null }): Promise<GivenUp | null> {
     const { timeoutMs, signal } = options;

@@ -17,7 +17,7 @@ export interface SrvRecord {
 /** Looks up SRV records. Rejects with an error whose message states the cause. */
 export type ResolveSrv = (name: string) => Promise<readonly SrvRecord[]>;
 
-/** Queries the system's name servers, unless `options` names others. */
+/** Queries the system's name servers, unless `options` specifies other name servers. */
 export async function resolveSrv(
   name: string,
   options: SrvLookupOptions = {},

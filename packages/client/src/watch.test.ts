@@ -139,7 +139,8 @@ test("WatchConnection.watch() resumes from progress notifications and yields the
     pb.encodeWatchResponse({ watchId, header: { revision } });
   for (const id of [0n, 1n]) first.deliver(created(id));
   for (const id of [0n, 1n]) first.deliver(notice(id, 900));
-  // A revision older than one already seen, as sent for a watch that starts at a future revision.
+  // Send a revision that is older than one already seen. Servers do this for a watch that starts at
+  // a future revision.
   first.deliver(notice(0n, 7));
   await settled();
   opened = nextStream();

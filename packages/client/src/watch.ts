@@ -52,8 +52,9 @@ export interface WatchConnectionOptions {
   /** Whether watches also yield their creation response, including after each reconnect. */
   readonly yieldsCreation?: boolean;
   /**
-   * Whether to check that the member's responses to requestProgress() are reliable. Reliable
-   * responses carry their watch's ID, as notifications do; others carry -1.
+   * Whether to check that the member's responses to requestProgress() are reliable. A reliable
+   * response carries the watch's ID, like a progress notification. An unreliable response carries
+   * the ID -1.
    */
   readonly checksProgress?: boolean;
 }
@@ -273,7 +274,10 @@ class WatchState implements Watch {
   readonly request: WatchRequest;
   /** The server's watch ID on the current stream; null until the server responds. */
   id: bigint | null = null;
-  /** The revision at which the next stream must resume; zero means just after creation. */
+  /**
+   * The revision at which the next stream must resume. Zero means that the watch starts right after
+   * it is created.
+   */
   nextRevision: number;
   isDone = false;
   /** The number of consecutive auth rejections. */
@@ -404,7 +408,8 @@ async function hasProgressInOrder(stream: WireStream): Promise<boolean | null> {
     return reportsProgressInOrder(version);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    // Only releases that report progress in order restrict Status to users with the root role.
+    // A permission error implies in-order progress, because only releases that report progress in
+    // order require the root role for Status.
     return error.description.endsWith("permission denied") ? true : null;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Resolves the command that a command line names. A name may be shortened to any unambiguous
+ * Finds the command that a command line refers to. A name may be shortened to any unambiguous
  * prefix, and flags may precede it. As in cobra, a flag that is unknown at the current level is
  * assumed to take a value, because its type is not known yet.
  */

@@ -5,7 +5,7 @@ import type { Terminal } from "./terminal.ts";
 
 /** A parsed command line. */
 export interface CommandCall {
-  /** From the root to the command. */
+  /** The commands from the root down to the invoked command. */
   readonly path: readonly [Command, ...Command[]];
   /** Positional arguments. */
   readonly args: readonly string[];
@@ -32,7 +32,7 @@ export interface Command {
   /** Flags of a group that its subcommands inherit. */
   readonly groupFlags?: readonly FlagSpec[];
   readonly subcommands?: readonly Command[];
-  /** Loads the implementation; a group has none. */
+  /** Loads the implementation. Absent for a command group. */
   readonly load?: () => Promise<Run>;
   /** Disables flag parsing: all arguments after the command name are passed through unchanged. */
   readonly takesRawWords?: boolean;

@@ -1,4 +1,4 @@
-/** Exit codes, and the error that propagates one to the top level. */
+/** Exit codes, and the error class that carries an exit code to the top level. */
 
 /** Exit codes: docs/spec/etcdctl.md 7.1. */
 export const ExitCode = {

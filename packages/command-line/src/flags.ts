@@ -86,7 +86,9 @@ export class FlagSet {
     return this.#changed.has(name);
   }
 
-  /** @throws ValueError; the flag then has its type's zero value. */
+  /**
+   * @throws ValueError if `text` is invalid. The flag is then set to the zero value of its type.
+   */
   set(spec: FlagSpec, text: string): void {
     let value: FlagValue;
     try {
@@ -125,8 +127,9 @@ export class FlagSet {
   }
 
   /**
-   * Returns an integer flag as a number, for counter fields in requests. Clamps it to the safe
-   * integer range; no server counter comes near that limit, so the response is the same.
+   * Returns an integer flag as a number, for counter fields in requests. The value is clamped to
+   * the safe integer range. Clamping does not change the response, because no server counter comes
+   * near that limit.
    */
   counter(name: string): number {
     return clampToCounter(this.int(name));
@@ -239,8 +242,8 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
 }
 
 /**
- * Parses one line of comma-separated values, with CSV quoting rules. Blank items, which scripts
- * often produce when joining names, are dropped unless all items are blank.
+ * Parses one line of comma-separated values, with CSV quoting rules. Blank items are dropped unless
+ * all items are blank. Scripts often produce blank items when they join names.
  */
 function parseList(text: string): readonly string[] {
   const items = splitList(text);

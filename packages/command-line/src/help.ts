@@ -1,4 +1,7 @@
-/** Help and usage output. The wording is Kvorum's; the choice of stream matches etcdctl. */
+/**
+ * Help and usage output. The wording is specific to Kvorum, but the text goes to the same stream
+ * (stdout or stderr) as in etcdctl.
+ */
 
 import { formatDuration } from "@kvorum/base";
 import type { Command } from "./command.ts";

@@ -35,7 +35,7 @@ export function jsonBytes(bytes: Uint8Array): string {
 }
 
 export interface JsonOptions {
-  /** Print these fields, 64-bit identifiers, as strings of hexadecimal digits. */
+  /** The 64-bit identifier fields to print as hexadecimal strings. */
   readonly hexFields?: ReadonlySet<string>;
 }
 

@@ -23,10 +23,7 @@ export interface Terminal {
   readonly isInteractive?: boolean;
   /** Reads the rest of stdin, up to EOF. */
   readInput(): Uint8Array;
-  /**
-   * Reads one line from stdin and strips its newline, which the last line may lack. Returns null at
-   * EOF.
-   */
+  /** Reads one line from stdin and strips the trailing newline, if any. Returns null at EOF. */
   readLine(): string | null;
   /** Iterates over the lines of stdin without blocking the event loop. */
   inputLines(): AsyncIterable<string>;

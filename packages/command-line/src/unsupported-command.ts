@@ -1,4 +1,4 @@
-/** Commands of older etcd releases that runbooks still contain. */
+/** Commands from older etcd releases that still appear in runbooks. */
 
 import type { Command } from "./command.ts";
 import { badFeature } from "./exit.ts";

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 
-// The browser test of the shell checks the budget of the first load, 100 kB, for each page.
+// The 100 kB budget for each page's first load is checked separately, by the shell's browser test.
 const TOTAL_BYTES = 300_000;
 
 const folder = new URL("../../../dist/console/", import.meta.url);

@@ -16,8 +16,8 @@ export interface EmbeddedMemberOptions {
   /** Flags of `etcd` without their dashes: `{ "data-dir": "data", "snapshot-count": 10_000 }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Receives each line of the member's log, without its newline. By default the log is discarded. The first
-   * exception that it throws becomes a process warning.
+   * Receives each line of the member's log, without its newline. By default the log is discarded.
+   * If the callback throws, the first exception is reported as a process warning.
    */
   readonly log?: (line: string) => void;
 }
@@ -46,7 +46,10 @@ const schema: Schema = {
   ],
 };
 
-/** Starts a member in this process. Resolves when it serves clients, or rejects with the reason why it cannot. */
+/**
+ * Starts a member in this process. Resolves once the member is serving clients, or rejects with the
+ * reason why startup failed.
+ */
 export async function startMember(options: EmbeddedMemberOptions = {}): Promise<EmbeddedMember> {
   checkOptions("startMember()", options, schema);
   for (const [name, value] of Object.entries(options.flags ?? {})) {

@@ -11,7 +11,8 @@ import { subcommandOf } from "./subcommands.ts";
 // Must run first, because it may re-execute this program with the same environment and umask.
 sizeHeap();
 
-// Files are private to this user, except log files, which other users' processes collect.
+// Make files private to this user. Log files are the exception, because log collectors run as other
+// users.
 const callersMask = process.umask(0o077);
 
 // Set by bin/etcd if SIGHUP was ignored at startup, as under nohup.

@@ -98,7 +98,10 @@ test("--memory-mlock without /proc fails and reports the cause", { skip }, async
   assert.match(stderr, /"fatal".*--memory-mlock: mlock: \/proc must be mounted/);
 });
 
-/** Runs a command for which loading any addon whose path contains `addon` fails, as it does on musl. */
+/**
+ * Runs a command in which every addon whose path contains `addon` fails to load, as it would on
+ * musl.
+ */
 function runWithBrokenAddon(t: TestContext, addon: string, [command, ...args]: readonly string[]) {
   const directory = temporaryPath(t);
   const preloaded = join(directory, "preloaded.cjs");

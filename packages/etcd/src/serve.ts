@@ -57,7 +57,8 @@ export function serve(
 }
 
 async function run(config: ServerConfig, log: Logger): Promise<void> {
-  // During startup, these signals terminate any process by default, except PID 1.
+  // During startup, the default action of these signals terminates the process. PID 1 ignores them
+  // by default, so it needs a handler.
   if (process.pid === 1) {
     for (const signal of stopSignals) process.on(signal, endEarly);
   }

@@ -30,8 +30,8 @@ export function childProblem(result: ChildResult): string | null {
 }
 
 /**
- * Merges this process's environment with `added` for a child. `winner` decides which value is used
- * if a name is in both.
+ * Builds a child's environment by merging this process's environment with `added`. `winner` decides
+ * which value is used if a variable is set in both.
  */
 export function childEnvironment(
   own: {

@@ -1,10 +1,11 @@
 /**
  * Reads flags from environment variables named `ETCDCTL_` plus the upper-case flag name. A flag on
- * the command line takes precedence over its variable. An unparsable value is silently dropped,
- * which leaves the type's zero value (docs/spec/etcdctl.md 3).
+ * the command line takes precedence over its variable. If a value cannot be parsed, the flag is
+ * silently set to its type's zero value (docs/spec/etcdctl.md 3).
  *
- * The command timeout is the exception: it keeps its default and a warning is logged. etcd's `get`
- * and `put` ignore that variable, and a zero timeout would fail every command.
+ * The command timeout is the exception. If its value cannot be parsed, it keeps its default and a
+ * warning is logged. This is because etcd's `get` and `put` ignore that variable, and a zero
+ * timeout would fail every command.
  */
 
 import { ValueError } from "@kvorum/base";

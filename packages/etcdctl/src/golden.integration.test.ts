@@ -1,6 +1,7 @@
 /**
- * Replays the recorded scenarios against real members. Debian's Go etcd verifies this client
- * independently of our server. Against a Kvorum member, the output must match exactly.
+ * Replays the recorded scenarios against real members. Running against Debian's Go etcd verifies
+ * this client independently of the Kvorum server. Against a Kvorum member, the output must match
+ * exactly.
  */
 
 import assert from "node:assert/strict";
@@ -26,7 +27,10 @@ const GO_SCENARIOS = [...SCENARIOS, "member", "lock-elect"] as const;
 const etcdctl = [join(repositoryRoot, "bin/etcdctl")];
 const lines = loadGoldenLines();
 
-/** Skipped because the recorded command never exits. It only shows that nothing is rejected. */
+/**
+ * Skipped because the recorded command never exits. The recording only shows that the command is
+ * not rejected.
+ */
 const ENDLESS_LINES: ReadonlySet<number> = new Set([172]);
 /**
  * The recorded command fails if a flag and its variable are both set. In Kvorum the flag takes

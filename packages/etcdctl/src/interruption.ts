@@ -5,7 +5,8 @@ import { type Session, withSession } from "./session.ts";
 
 /**
  * Runs `body` with a session and converts a failed call into an etcdctl error.
- * @param body - an interrupt aborts its `stop` signal instead of terminating the process.
+ * @param body - receives a `stop` signal. An interrupt aborts that signal instead of terminating
+ *   the process.
  */
 export async function withInterruptibleSession(
   call: CommandCall,

@@ -1,4 +1,7 @@
-/** Key range helpers. A range is [key, end), and a single zero byte as the end means unbounded. */
+/**
+ * Key range helpers. A range is [key, end). If the end is a single zero byte, the range is
+ * unbounded.
+ */
 
 export const OPEN_END: Uint8Array = Uint8Array.of(0);
 

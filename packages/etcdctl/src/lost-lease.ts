@@ -1,8 +1,8 @@
 import type { LeaseSession } from "@kvorum/client";
 
 /**
- * Calls `giveBack` to release what a lease holds, unless the lease is already lost. In that case
- * there is nothing to release, and the member may be unresponsive.
+ * Calls `giveBack` to release whatever is held under the lease. Skips the call if the lease is
+ * already lost, because there is then nothing to release and the member may be unresponsive.
  * @throws any error from `giveBack`
  */
 export async function unlessLost(

@@ -55,13 +55,13 @@ export interface Session {
    */
   readonly tls: ReadTls | null;
   /**
-   * Returns a logged-in client for the given endpoints, by default the session's. The session
-   * closes it.
+   * Returns a logged-in client for the given endpoints, which default to the session's endpoints.
+   * The session closes the client.
    */
   client(options?: { endpoints?: readonly string[]; logger?: string }): Promise<Client>;
   /**
-   * Returns a client that has connected to a server within `--dial-timeout`. For commands that then
-   * wait without a deadline.
+   * Returns a client that has connected to a server within `--dial-timeout`. Intended for commands
+   * that wait without a deadline after connecting.
    */
   connectedClient(options?: { logger?: string }): Promise<Client>;
   display(rendering: Rendering): void;
@@ -330,9 +330,9 @@ function tlsSettings(flags: FlagSet, serverName: string): ReadTls | null {
 }
 
 /**
- * Reads the TLS configuration from `options`, or returns null if TLS is not requested. The returned
- * function re-reads the files. While they are unusable, for example halfway through replacing a key
- * pair, it returns the last valid configuration.
+ * Returns a function that reads the TLS files named in `options`, or null if TLS is not requested.
+ * The function re-reads the files on each call. If the files are temporarily unusable, for example
+ * while a key pair is being replaced, it returns the last valid configuration.
  *
  * @throws CommandError if a file is missing, or if only one of certificate and key is set.
  */

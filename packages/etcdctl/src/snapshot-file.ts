@@ -27,7 +27,10 @@ export class SnapshotFile {
   #sizeBytes = 0;
   #state: "open" | "saved" | "closed" = "open";
 
-  /** @throws CommandError with the Interrupted exit code, as do all methods. */
+  /**
+   * @throws CommandError with the Interrupted exit code. All other methods throw the same error on
+   *   failure.
+   */
   constructor(path: string) {
     // Check up front to fail before the download and to avoid replacing a device such as /dev/null.
     const obstacle = obstacleAt(path);

@@ -1,7 +1,7 @@
 /**
  * Parses a transaction script (docs/spec/etcdctl.md 9.4): comparisons, success requests and failure
- * requests. An empty line terminates each section. In a file, the end of the file also terminates the
- * requests.
+ * requests. An empty line terminates each section. If the input is a file, EOF also terminates the
+ * request sections.
  */
 
 import { parseInt64, quotedEnd, quoteText, textToBytes, unquote, ValueError } from "@kvorum/base";
@@ -30,8 +30,9 @@ export async function readTransaction(
     prompt: (title: string) => void;
     usage: (command: string) => string;
     /**
-     * Whether stdin is a file. Editors drop trailing empty lines, but a pipe that closes before the
-     * last empty line may have lost part of the transaction.
+     * Whether stdin is a file. A file may omit the final empty lines, because editors drop them. A
+     * pipe may not, because closing before the last empty line could mean that part of the
+     * transaction was lost.
      */
     isSavedFile: boolean;
   },

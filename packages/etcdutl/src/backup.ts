@@ -11,9 +11,7 @@ import { foreseen } from "./commands/expected-errors.ts";
 import { handBack } from "./hand-back/hand-back.ts";
 import { Release } from "./hand-back/release.ts";
 
-/**
- * The target release. Every supported release that has the v2 API accepts this release's format.
- */
+/** The target release. Its format is accepted by every supported release that has the v2 API. */
 const RELEASE = "3.4.0";
 
 export interface BackupOptions {

@@ -16,8 +16,8 @@ test("members of a Go cluster are replaced one by one under load, then rolled ba
     for (const member of cluster.members) {
       await replace(cluster, member, kvorum!, load);
       if (member === cluster.members[1]) {
-        // While a Go member remains, the cluster stays at its version, so other members can roll
-        // back.
+        // While a Go member remains, the cluster version stays at the Go member's version, so the
+        // other members can roll back.
         await cluster.agreement();
         await load.settled(20);
         await replace(cluster, member, go!, load);

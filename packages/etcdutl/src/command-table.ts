@@ -1,4 +1,4 @@
-/** Every command with its flags. Implementations load on use. */
+/** All commands and their flags. Implementations are loaded lazily. */
 
 import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-line";
 import { globalFlags } from "./global-flags.ts";

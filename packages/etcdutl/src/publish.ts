@@ -1,7 +1,7 @@
 /**
- * The last step in creating a data directory: moving what was built under temporary names into place.
- * The log may have a separate directory. A Go member that finds only one of the two starts empty, so
- * nothing else happens between the two moves.
+ * The last step in creating a data directory: moves the temporary directories to their final paths.
+ * The WAL may be in a separate directory. A Go member that finds only the WAL or only the data
+ * starts empty, so no other work is done between the two moves.
  */
 
 import { dirname, join, relative, sep } from "node:path";
@@ -14,13 +14,14 @@ export interface NewDirectory {
 }
 
 /**
- * Chooses where to build the log:
- * - inside the new data, if it belongs there;
- * - inside its directory, if that exists, because a mount point or a symbolic link cannot be replaced;
- * - otherwise next to its directory.
+ * Chooses where to build the WAL:
+ * - inside the new data directory, if the WAL belongs there;
+ * - inside the WAL directory, if that directory exists, because a mount point or a symbolic link
+ *   cannot be replaced;
+ * - otherwise next to the WAL directory.
  *
- * `apart` must be published before the data.
- * @param walDirectory - absolute, like both paths of `data`
+ * The returned `apart` directory must be published before the data.
+ * @param walDirectory - an absolute path. Both paths of `data` must also be absolute.
  */
 export function placeOfLog(
   walDirectory: string,
@@ -48,8 +49,10 @@ export function syncWayTo(fileSystem: FileSystem, log: string, directory: string
 }
 
 /**
- * Durable on return. After an error, nothing is published.
- * @param built - complete directories, the log before the data. The targets are absent or empty.
+ * Moves the directories to their final paths. The result is durable when this function returns.
+ * After an error, nothing is published.
+ * @param built - the completed directories, with the WAL before the data. The targets must be
+ *   absent or empty.
  */
 export function publish(fileSystem: FileSystem, built: readonly NewDirectory[]): void {
   const published: string[] = [];

@@ -1,7 +1,7 @@
 /**
- * Backup and recovery as described in etcd's documentation: snapshot a populated cluster, lose all
- * members, and restore three members from that file. Tested with Kvorum's tools, and in both
- * directions between Kvorum's tools and those of the system's Go etcd.
+ * Tests backup and recovery as described in etcd's documentation: snapshot a populated cluster,
+ * lose all members, and restore three members from that file. The tests use Kvorum's tools alone,
+ * and also mix them with the tools of the system's Go etcd in both directions.
  */
 
 import assert from "node:assert/strict";

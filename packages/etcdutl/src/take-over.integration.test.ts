@@ -113,8 +113,8 @@ test("authentication data and changed passwords survive take-over and hand-back"
     await owner.logIn("root", "second");
     await owner.ask("Auth/UserAdd", { name: "late", password: "l" });
     const after = await owner.state();
-    // After a kill, entries that 3.4 cannot apply, such as a hashed password, exist only in the
-    // WAL.
+    // After a kill, the entries that 3.4 cannot apply exist only in the WAL. An entry with a hashed
+    // password is one example.
     await member.kill();
     owner.handBack("--target-version", "3.4");
     await owner.restartGuarded(go!, { name: "reader", password: "r" });

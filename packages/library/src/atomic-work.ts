@@ -1,6 +1,7 @@
 /**
- * Software transactional memory. A callback reads from one revision and its writes are buffered. They are
- * committed in one transaction if no key that it read has changed; otherwise the callback runs again.
+ * Software transactional memory. A callback reads from one revision, and its writes are buffered.
+ * The writes are committed in one transaction if none of the keys that the callback read has
+ * changed. Otherwise the callback runs again.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -70,7 +71,7 @@ export class AtomicView<Value> {
   }
 
   /**
-   * Returns false if a key that was read has changed since.
+   * Commits the buffered writes. Returns false if a key has changed since this view read it.
    *
    * @internal
    */
@@ -119,7 +120,8 @@ export class AtomicView<Value> {
     const first = this.#store.list({ from: key, to: successor(key) }, this.#options);
     this.#revision = first.then(({ revision }) => revision);
     this.#revision.catch(() => {
-      // The first read reports the error, and no other read may be waiting for the revision.
+      // Ignore the rejection here. The first read reports the error, and there might be no other
+      // read that awaits the revision.
     });
     return (await first).entries[0] ?? null;
   }

@@ -1,4 +1,4 @@
-/** The error of a wait whose client was closed. */
+/** Creates the error with which a pending wait rejects when its client is closed. */
 
 import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";

@@ -65,7 +65,8 @@ export function jsonCodec<Value>(): Codec<Value> {
     encode(value) {
       const text = JSON.stringify(value);
       if (text === undefined) throw wrongType("a value that JSON can hold", value);
-      // A replacer is slow, and every value that it rejects is written as one of these two.
+      // A replacer is slow, so run it only if the output contains `null` or `{}`. Every value that
+      // it rejects is serialized as one of these.
       if (text.includes("null") || text.includes("{}")) JSON.stringify(value, rejectLossy);
       return utf8ToBytes(text);
     },
@@ -122,7 +123,8 @@ export function checkedJsonCodec<Value>(
 }
 
 /**
- * Wraps an application's codec. Without this, a string from encode() would be stored as zero bytes.
+ * Wraps an application's codec to validate it. Otherwise, a string returned by encode() would be
+ * stored as a run of zero bytes.
  *
  * @internal
  */

@@ -63,7 +63,8 @@ const schema: Schema = {
 
 /** Returns options whose `endpoints` is an array without credentials. */
 export function normalizeOptions(argument: unknown, extra: unknown): EtcdOptions {
-  // map() passes an index as the second argument.
+  // Reject only an object here, because Array.prototype.map() passes an index as the second
+  // argument.
   if (typeof extra === "object") {
     throw new TypeError(
       `${CALL} takes one argument, as in new Etcd({ endpoints, user, password })`,
@@ -99,7 +100,10 @@ export function normalizeOptions(argument: unknown, extra: unknown): EtcdOptions
   return { ...Object.fromEntries(known), endpoints, user, password } as EtcdOptions;
 }
 
-/** Splits a comma-separated list. A socket path may contain a comma, so only a scheme ends it. */
+/**
+ * Splits a comma-separated list. A socket path may contain commas, so it ends only at a comma that
+ * is followed by a URL scheme.
+ */
 function splitList(list: string): readonly string[] {
   const separator = /^\s*unixs?:/.test(list) ? /,(?=\s*(?:unixs?|https?):)/ : ",";
   return list.split(separator).filter((part) => part.trim() !== "");
@@ -122,7 +126,7 @@ function takeCredentials(text: string): {
   return { endpoint, credentials };
 }
 
-/** The message never quotes the endpoint, because it contains a password. */
+/** The error message never quotes the endpoint, because the endpoint contains a password. */
 function parseUserInfo(userInfo: string): { readonly user: string; readonly password: string } {
   const colon = userInfo.indexOf(":");
   try {

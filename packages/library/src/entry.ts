@@ -36,7 +36,7 @@ export class Entry<Value = string> {
   readonly lease: bigint | null;
   readonly #codec: Codec<Value>;
 
-  /** One getter for all entries keeps their shape monomorphic. */
+  /** All entries share one getter, which keeps their shape monomorphic. */
   static readonly #getValue = function (this: Entry<unknown>): unknown {
     return this.#decode();
   };
@@ -51,7 +51,7 @@ export class Entry<Value = string> {
     this.lease = kv.lease === 0n ? null : kv.lease;
     this.#codec = codec;
     defineKey(this, this.keyBytes);
-    // An own property, because object spread skips getters on the prototype.
+    // Define it as an own property, because object spread skips getters on the prototype.
     Object.defineProperty(this, "value", { get: Entry.#getValue, enumerable: !isKeyOnly });
   }
 
@@ -107,7 +107,8 @@ export function unreadableValue(keyBytes: Uint8Array, error: unknown): ValueErro
 }
 
 /**
- * Gives `target` its `key` property. For a key that is not UTF-8 it throws, and object spread skips it.
+ * Defines the `key` property on `target`. If the key is not valid UTF-8, reading the property
+ * throws and object spread skips it.
  *
  * @internal
  */

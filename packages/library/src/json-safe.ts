@@ -1,11 +1,11 @@
-/** Makes results that contain a bigint usable with JSON.stringify(), which throws on one. */
+/** Makes results that contain a bigint usable with JSON.stringify(), which throws on bigints. */
 
 /**
- * Adds a non-enumerable `toJSON()` to a result and returns it. In JSON, IDs are hexadecimal strings, as
- * etcdctl prints them, and bytes are base64.
+ * Adds a non-enumerable `toJSON()` to a result and returns the result. In JSON, IDs are hexadecimal
+ * strings, as etcdctl prints them, and bytes are base64.
  *
- * Object spread does not copy the method. An enumerable one would be copied, but it would make
- * structuredClone() and postMessage() throw, and deep comparisons with plain objects fail.
+ * Object spread does not copy the method. An enumerable method would be copied, but it would make
+ * structuredClone() and postMessage() throw and would break deep comparisons with plain objects.
  */
 export function jsonSafe<Result extends object>(result: Result): Result {
   return Object.defineProperty(result, "toJSON", { value: toJSON, configurable: true });

@@ -19,8 +19,9 @@ export type KeyRange =
       /** The start of the range (inclusive). Default: the first key. */
       readonly from?: Key;
       /**
-       * The end of the range (exclusive). Default: no end. An empty `to` selects nothing. Together with `from`
-       * and outside a namespace, `"\0"` means no end, as in etcd's API.
+       * The end of the range (exclusive). By default, the range is unbounded. An empty `to` selects
+       * nothing. If `from` is set and the client has no namespace, `"\0"` means unbounded, as in
+       * etcd's API.
        */
       readonly to?: Key;
     };
@@ -104,8 +105,8 @@ export class KeySpace {
   }
 
   /**
-   * Like strip(), but the result remembers the absolute key. A transaction condition on it tests that key
-   * from any namespace.
+   * Like strip(), but the result also records the absolute key. A transaction condition on the
+   * result tests that absolute key, regardless of the namespace in which the condition is used.
    */
   anchor(key: Uint8Array): Uint8Array {
     return Object.defineProperty(this.strip(key), ABSOLUTE_KEY, { value: key });
@@ -118,7 +119,8 @@ export class KeySpace {
 }
 
 /**
- * Returns the absolute key behind a result of KeySpace.anchor(), or undefined for any other value.
+ * Returns the absolute key recorded in a result of KeySpace.anchor(), or undefined for any other
+ * value.
  *
  * @internal
  */

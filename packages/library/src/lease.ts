@@ -1,10 +1,11 @@
 /**
- * A lease that renews itself. The server expires a lease one TTL after it receives the last renewal. The
- * client counts the TTL from when it sent that renewal, so it reports the loss before the server can have
- * deleted the keys.
+ * A lease that renews itself. The server expires a lease one TTL after it receives the last
+ * renewal. The client measures the TTL from the time when it sent that renewal, so it reports the
+ * loss before the server can have deleted the keys.
  *
- * A lost lease is never replaced automatically, because another client may now own what it protected.
- * Recipes for which a new lease is safe, such as service registration, grant one themselves.
+ * A lost lease is never replaced automatically, because another client may now own the resource
+ * that the lease protected. Recipes for which a new lease is safe, such as service registration,
+ * grant a new lease themselves.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -25,8 +26,8 @@ import { pollingAbortController } from "./polling-abort-controller.ts";
 import { callSchema } from "./schemas.ts";
 
 /**
- * The abort reason of a lease's or lock's `signal` when the lease is lost. Its keys have been deleted or soon
- * will be. If renewals failed, `cause` is the last error.
+ * The abort reason of a lease's or lock's `signal` when the lease is lost. The lease's keys have
+ * been deleted or soon will be. If renewals failed, `cause` is the last error.
  */
 export class LeaseLostError extends Error {
   static {

@@ -3,7 +3,7 @@
 /** The timeout of one call, including connecting. It is longer than a leader election. */
 export const DEFAULT_CALL_TIMEOUT_MS = 5_000;
 
-/** How long a ping may go without a response. It matches the time that a call would wait. */
+/** The timeout for a ping response. It matches the default call timeout. */
 export const DEFAULT_KEEPALIVE_TIMEOUT_MS = 5_000;
 
 /** The number of keys that scan() reads per request. */
@@ -19,8 +19,8 @@ export const MAX_UPDATE_ATTEMPTS = 1_000;
 export const DEFAULT_TTL_SECONDS = 15;
 
 /**
- * The fraction of its TTL after which a lease is renewed. With several endpoints it is also the timeout of
- * one renewal, which leaves time to try another member.
+ * The fraction of the TTL after which a lease is renewed. With several endpoints, this fraction
+ * also sets the timeout of one renewal attempt, which leaves time to try another member.
  */
 export const RENEWAL_FRACTION = 1 / 3;
 
@@ -28,8 +28,9 @@ export const RENEWAL_FRACTION = 1 / 3;
 export const RENEWAL_RETRY_MS = 250;
 
 /**
- * How long a canceled wait may take to delete its key before it rejects, because the application may close
- * the client next. A slower cleanup continues in the background.
+ * How long a canceled wait delays its rejection in order to delete its key. The delay is needed
+ * because the application may close the client right after the rejection. A slower cleanup
+ * continues in the background.
  */
 export const CLEANUP_GRACE_MS = 500;
 
@@ -38,7 +39,8 @@ export const CLEANUP_TIMEOUT_MS = 5_000;
 
 /**
  * How long LiveMap.reaches() waits for a change before it requests a progress notification, and the
- * interval between such requests. A server ignores them while the watch is catching up.
+ * interval between such requests. The server ignores progress requests while the watch is catching
+ * up.
  */
 export const PROGRESS_INTERVAL_MS = 50;
 
@@ -49,20 +51,24 @@ export const MAX_WAITING_CHANGES = 1_024;
 export const QUEUE_PAGE_ITEMS = 32;
 export const MAX_QUEUE_PAGE_ITEMS = 1_024;
 
-/** The delay before the first retry of a queue item, which is the shortest lease of a default server. */
+/**
+ * The delay before the first retry of a queue item. It equals the minimum lease TTL of a server
+ * with default settings.
+ */
 export const DEFAULT_RETRY_DELAY_SECONDS = 2;
 
 /** The longest delay between two attempts of a queue item. */
 export const DEFAULT_MAX_RETRY_DELAY_SECONDS = 300;
 
 /**
- * How often a queue item is delivered without a delay if its workers stop without calling nack(). A restart
- * or failover should not delay an item, but one that keeps crashing its workers must not block the queue.
+ * How many times a queue item is delivered without a delay if its workers stop without calling
+ * nack(). A restart or failover should not delay an item, but an item that keeps crashing its
+ * workers must not block the queue.
  */
 export const IMMEDIATE_ATTEMPTS = 3;
 
 /** The number of characters of an error message that are stored with a queue item. */
 export const MAX_STORED_ERROR_LENGTH = 1_000;
 
-/** The number of times that a snapshot is requested, each with a new token, before the error is final. */
+/** The maximum number of attempts to request a snapshot. Each retry uses a new auth token. */
 export const MAX_SNAPSHOT_ATTEMPTS = 3;

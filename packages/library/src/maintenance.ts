@@ -42,7 +42,7 @@ export interface MemberStatus {
   readonly errors: readonly string[];
 }
 
-/** An active alarm. While there is one, the cluster rejects some or all requests. */
+/** An active alarm. While an alarm is active, the cluster rejects some or all requests. */
 export interface Alarm {
   /** The ID of the member that raised the alarm. In JSON it is a hexadecimal string. */
   readonly memberId: bigint;
@@ -121,7 +121,7 @@ export class Maintenance {
     );
   }
 
-  /** Clears an alarm. Fix its cause first, or it is raised again. */
+  /** Clears an alarm. Fix the cause first, or the alarm will be raised again. */
   async disarm(alarm: Alarm, options: CallOptions = {}): Promise<void> {
     checkArgument("maintenance.disarm()", "kind", alarm.kind, must.oneOf("no space", "corrupt"));
     const kind = alarm.kind === "corrupt" ? pb.AlarmType.CORRUPT : pb.AlarmType.NOSPACE;

@@ -37,7 +37,7 @@ const conditionNames = ["if", "version", "prevValue", "prevIndex", "modRevision"
 
 export const previousRule: Rule = aliased(must.boolean, ...previousNames);
 
-/** A Lease that is passed in place of the options has an `id`. */
+/** Detects a Lease that was passed instead of the options object, by its `id` property. */
 export const leaseAsOptions: Mistake = [["id"], "pass a lease as { lease }"];
 
 const codecMistake: Mistake = [

@@ -78,8 +78,9 @@ export interface PutOptions extends CallOptions {
   /** Attaches the key to a lease. The key is deleted when the lease expires or is revoked. */
   readonly lease?: LeaseReference;
   /**
-   * Deletes the key after this many seconds, by attaching it to a new lease that is not renewed. The value
-   * is rounded up to whole seconds and to the server's minimum (2 by default). Excludes `lease`.
+   * Deletes the key after this many seconds, by attaching it to a new lease that is not renewed.
+   * The TTL is rounded up to whole seconds and to the server's minimum (2 by default). Cannot be
+   * combined with `lease`.
    */
   readonly ttlSeconds?: number;
 }
@@ -132,8 +133,9 @@ export class Store<Value = string> {
   }
 
   /**
-   * Returns a view whose values are JSON. Stored values are not validated against the type `Json`. Writing
-   * a Promise, NaN, Infinity or non-empty Map or Set in a value is a TypeError, because JSON would lose it.
+   * Returns a view whose values are JSON. Stored values are not validated against the type `Json`.
+   * Writing a value that contains a Promise, NaN, Infinity, or a non-empty Map or Set fails with a
+   * TypeError, because JSON cannot represent them.
    */
   json<Json = unknown>(): Store<Json> {
     return new Store(this.#shared, this.#keys, jsonCodec<Json>());
@@ -183,7 +185,8 @@ export class Store<Value = string> {
     for (;;) {
       const request = { key, rangeEnd, limit: pageSize, keysOnly, revision };
       const page = await this.#range(request, options).catch((error: unknown) => {
-        // This page went to a member that lags behind the one that served the first page.
+        // This page was requested from a member that lags behind the member that served the first
+        // page.
         const isBehind = error instanceof ClientError && error.code === "FutureRev";
         if (!isBehind || !options.serializable) throw error;
         return this.#range(request, { ...options, serializable: false });
@@ -495,7 +498,7 @@ export class Store<Value = string> {
     const response = await this.#call(kv.txn, { compare, success }, call);
     if (response.succeeded) return { revision: response.header?.revision ?? 0 };
     if (options.ttlSeconds != null) {
-      // Repeated attempts must not pile up empty leases with a long TTL.
+      // Revoke the unused lease, so that retries do not accumulate empty leases with a long TTL.
       await this.#call(leases.revoke, { ID: lease }, call).catch(() => {
         // The lease has no keys and expires by itself.
       });
@@ -503,7 +506,10 @@ export class Store<Value = string> {
     return null;
   }
 
-  /** Returns the lease ID for a write (0 for none), and the options with the time that is left for it. */
+  /**
+   * Returns the lease ID for a write, or 0 if there is no lease. Also returns call options with the
+   * remaining timeout for the write.
+   */
   async #leaseFor(
     name: string,
     options: PutOptions,

@@ -1,6 +1,7 @@
 /**
- * Runtime validation of transactions. The compiler cannot find unknown properties in them, because
- * transaction() infers the type of its argument, and an ignored condition or branch loses data.
+ * Runtime validation of transactions. The compiler cannot detect unknown properties, because
+ * transaction() infers the type of its argument. Silently ignoring a condition or branch could lose
+ * data.
  */
 
 import {
@@ -44,7 +45,8 @@ export function checkSpec(spec: object): void {
   });
   checkOptions(CALL, spec, specSchema);
   for (const [name, value] of Object.entries(spec)) {
-    // Whatever its name, a list is a branch or a set of conditions.
+    // An array under an unknown name must be meant as a branch or a set of conditions, so reject
+    // it.
     if (!Array.isArray(value) || Object.hasOwn(specSchema.options, name)) continue;
     throw new TypeError(`${CALL}: unknown option "${name}"; use "if", "do" or "else"`);
   }

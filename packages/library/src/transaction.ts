@@ -9,7 +9,10 @@ import { checkCondition, checkOperation, checkSpec, type Test } from "./transact
 
 type Comparison = "=" | "!=" | "<" | ">";
 
-/** No value has this type. It turns a common wrong name into a compile error that shows the right one. */
+/**
+ * A type that no value has. It turns a commonly mistaken property name into a compile error that
+ * shows the correct name.
+ */
 interface UseInstead<Name extends string> {
   readonly useInstead: Name;
 }
@@ -178,7 +181,10 @@ export type OutcomeOf<Spec, Value> =
         : readonly [];
     };
 
-/** A condition with every test, of which checkCondition() reports those that are present. */
+/**
+ * A condition type that declares every test. checkCondition() reports which of the tests are
+ * actually present.
+ */
 interface AllTests<Value> {
   readonly exists: boolean;
   readonly value: Value;

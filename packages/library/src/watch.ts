@@ -121,8 +121,8 @@ export interface RevisionChanges<Value = string> {
 }
 
 /**
- * Thrown by a watch when the revisions that it needs have been compacted. Read the keys again and watch from
- * that revision, or use a `LiveMap`, which does so automatically.
+ * Thrown by a watch when the revisions that it needs have been compacted. To recover, read the keys
+ * again and start a new watch from the revision of that read. A `LiveMap` does this automatically.
  */
 export class CompactedError extends Error {
   static {
@@ -140,8 +140,9 @@ export class CompactedError extends Error {
 }
 
 /**
- * An old etcd version sent a progress notification that earlier events may still follow. The caller must read
- * the keys again to know their state.
+ * Thrown when an old etcd version sends a progress notification, because events from earlier
+ * revisions may still arrive after it. The caller must read the keys again to determine their
+ * state.
  *
  * @internal
  */
@@ -163,8 +164,9 @@ export class WatchRefusedError extends Error {
 }
 
 /**
- * The changes of a key or range; see `Store.watch()`. Each change is reported once and in order, even across
- * reconnects, and a slow reader loses none. Iterate over it once; leaving the loop cancels the watch.
+ * The changes of a key or range; see `Store.watch()`. Each change is reported once and in order,
+ * even across reconnects, and no changes are lost if the reader is slow. A watch can be iterated
+ * only once. Leaving the loop cancels the watch.
  */
 export class Watch<Value> implements AsyncIterable<Change<Value>> {
   readonly #client: Client;

@@ -116,7 +116,8 @@ export class Member {
       published = resolve;
       ended = reject;
     });
-    // Avoid an unhandled rejection if the member fails before `start`, whose caller gets the error.
+    // Avoid an unhandled rejection if the member fails before `start` is called. The caller of
+    // `start` receives the error.
     this.#started.catch(() => {});
     const parts = createParts({
       ...options,
@@ -171,7 +172,7 @@ export class Member {
       loop,
       background,
     } = this.#parts;
-    // The check has already failed the member.
+    // If the version check rejects startup, it has already reported the fatal error.
     if (!duties.version.admitsStart()) return this.#started;
     const known = this.store.members.list;
     links.connect(known.length > 0 ? known : (this.#bootstrap?.members ?? []));
@@ -187,8 +188,8 @@ export class Member {
   }
 
   /**
-   * Runs the initial corruption check against the other members; call before `start`. Resolves with
-   * the reason this member must not serve, or null.
+   * Runs the initial corruption check against the other members. Call before `start`. Resolves with
+   * the reason why this member must not serve clients, or with null if it may.
    */
   checkBeforeServing(): Promise<string | null> {
     return this.#parts.duties.checkBeforeServing();
@@ -220,7 +221,10 @@ export class Member {
     this.#parts.failure.report(error);
   }
 
-  /** Halts after a fatal error and fails all requests, which may no longer be acknowledged. */
+  /**
+   * Halts after a fatal error and fails all pending requests, because they must no longer be
+   * acknowledged.
+   */
   #endAtOnce(): void {
     const { jobs, loop, background } = this.#parts;
     loop.stop();

@@ -123,18 +123,22 @@ export class RaftEventHandler implements EffectLoopEvents {
     logger.named("raft").info(`raft.node: ${id.toString(16)} ${change} at term ${node.term}`);
   }
 
-  /** Called when the first entry of this leader's term is applied. It may now act as the leader. */
+  /**
+   * Called when the first entry of this leader's term is applied. From then on, this member may act
+   * as the leader.
+   */
   #onLeading(): void {
     const { clock, duties, failover, failure, jobs, settings, store } = this.#parts;
-    // A former leader that is cut off renews leases until it notices. The extension covers that
-    // time, and after an early election also the election timeout that was skipped.
+    // A partitioned former leader keeps renewing leases until it detects the partition. The
+    // extension covers that period. After an early election, it also covers the election timeout
+    // that was skipped.
     const extendMs = (failover.wasElectionEarly ? 2 : 1) * settings.electionTimeoutMs;
     const failed = failure.report;
     promoteLessor({ lessor: store.lessor, jobs, clock, extendMs, failed });
     duties.leading();
   }
 
-  /** After each tick and its effects. */
+  /** Called after each tick, once the effects of the tick have been executed. */
   ticked(nowMs: number): void {
     const { leadership, loop, node, outgoing, proposer, requestTimeoutMs, settings } = this.#parts;
     loop.retryProposals();

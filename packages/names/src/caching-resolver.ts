@@ -22,7 +22,10 @@ import { type ResolveName, systemNames } from "./system-names.ts";
 type Waiter = (error: Error | null) => void;
 
 interface Entry {
-  /** The address in use comes first. Empty until the first successful lookup. */
+  /**
+   * The resolved addresses, with the address in use first. The list is empty until the first
+   * successful lookup.
+   */
   addresses: readonly string[];
   /** The address of the last successful connection. */
   proven: string | null;
@@ -84,7 +87,7 @@ export class CachingResolver {
 
   /**
    * Records a failed connection. If the name has several addresses, the next attempt uses the next
-   * one.
+   * address.
    */
   failed(name: string): void {
     const entry = this.#entries.get(name);
@@ -107,8 +110,8 @@ export class CachingResolver {
   }
 
   /**
-   * Resolves with the lookup's error, or null, when the lookup finishes. May resolve earlier if
-   * addresses are cached.
+   * Resolves when the lookup finishes, with its error or with null on success. May resolve earlier
+   * if addresses are cached.
    */
   #answered(name: string, entry: Entry): Promise<Error | null> {
     return new Promise((resolve) => {

@@ -13,14 +13,14 @@ export const QUERY_TIMEOUT_MS = 2_000;
 export const QUERY_TRIES = 2;
 
 /**
- * Milliseconds to wait for the other address family once one has resolved, because some name
- * servers never respond to IPv6 queries. The addresses received by then are used.
+ * Milliseconds to wait for the second address family after the first has resolved. Some name
+ * servers never respond to IPv6 queries. After this time, the addresses received so far are used.
  */
 export const OTHER_FAMILY_MS = 300;
 
 /**
- * Deadline in milliseconds for a whole lookup, across all candidate names and servers. The lookup
- * then fails.
+ * Timeout in milliseconds for a whole lookup, across all candidate names and servers. A lookup that
+ * takes longer fails.
  */
 export const LOOKUP_DEADLINE_MS = 15_000;
 
@@ -37,7 +37,7 @@ export const REMEMBERED_AFTER_MS = 250;
 export const FRESH_MS = 1_000;
 
 /**
- * Maximum number of cached names, far more than a cluster's peers have. Above it, the oldest entry
- * is evicted.
+ * Maximum number of cached names, which is far more than the peers of a cluster need. Above the
+ * limit, the oldest entry is evicted.
  */
 export const MAX_REMEMBERED_NAMES = 256;

@@ -11,7 +11,7 @@ export interface ResolverConfig {
   readonly attempts: number;
 }
 
-/** Defaults and limits are those of the C library. */
+/** Parses resolv.conf, with the same defaults and limits as the C library. */
 export function parseResolverConfig(text: string): ResolverConfig {
   let domains: readonly string[] = [];
   const options = new Map<string, number>();
@@ -70,7 +70,7 @@ export function hostsNames(text: string, address: string): readonly string[] {
   });
 }
 
-/** IPv6 has many spellings of one address. */
+/** Normalizes an address, because an IPv6 address can be written in many ways. */
 function canonicalAddress(address: string): string {
   if (!address.includes(":")) return address;
   const url = `http://[${address}]`;

@@ -24,7 +24,8 @@ export async function lookUpSrv(
 ): Promise<readonly SrvRecord[]> {
   const { resolvConf = readNamesFile(RESOLV_CONF) ?? "", servers = dns.getServers() } = options;
   const config = parseResolverConfig(resolvConf);
-  // Retried here, because Node doubles the timeout with each of its own retries.
+  // This function does the retrying, because Node doubles the timeout with each of its built-in
+  // retries.
   const resolver = new dns.Resolver({ timeout: config.timeoutSeconds * 1000, tries: 1 });
   resolver.setServers(servers);
   let failure: Error | null = null;
@@ -45,7 +46,7 @@ export async function lookUpSrv(
   throw new Error(`lookup ${name}${server}: ${reason}`, { cause: failure });
 }
 
-/** Node omits the default port. */
+/** Adds the default port to a name server's address, because Node omits it. */
 function withPort(server: string): string {
   if (server.startsWith("[") || /^[^:]*:\d+$/.test(server)) return server;
   return server.includes(":") ? `[${server}]:53` : `${server}:53`;

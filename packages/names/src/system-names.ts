@@ -1,12 +1,12 @@
 /**
- * Resolves host names as the system does, but avoids the blocking system resolver if possible. A
- * call to it occupies one of the few threads that also write files, for as long as the name servers
- * are unresponsive.
+ * Resolves host names as the system does, but avoids the blocking system resolver if possible.
+ * While the name servers are unresponsive, a call to the system resolver occupies one of the few
+ * threads that also write files.
  *
- * This module therefore reads the hosts file and queries the name servers directly. A name that
- * they do not know may come from another source (mDNS, a directory service), so it then falls back
- * to the system resolver. Only one such call runs at a time, so it never occupies more than one
- * thread.
+ * This module therefore reads the hosts file and queries the name servers directly. If neither
+ * knows the name, it falls back to the system resolver, because the name may come from another
+ * source (mDNS, a directory service). Only one such call runs at a time, so the fallback never
+ * occupies more than one thread.
  */
 
 import { lookup, Resolver } from "node:dns/promises";

@@ -9,8 +9,9 @@ export interface AbsenceOptions {
 }
 
 /**
- * Whether the connection to an HTTP or HTTPS URL is refused, or its host name does not exist. A
- * timeout or a DNS failure proves nothing, and yields false, as does any other kind of URL.
+ * Whether the connection to an HTTP or HTTPS URL is refused, or its host name does not exist.
+ * Returns false after a timeout or a DNS failure, because neither proves that the server is absent.
+ * Also returns false for any other kind of URL.
  */
 export async function isServerAbsent(
   url: string,

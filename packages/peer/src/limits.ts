@@ -6,18 +6,19 @@ import { assert } from "@kvorum/base";
 
 export interface TransportLimits {
   /**
-   * Maximum messages queued for one stream's socket. Defaults to 4096, as in Go etcd. Beyond it,
-   * messages are dropped and the peer is reported as unreachable.
+   * Maximum messages queued for one stream's socket. Defaults to 4096, as in Go etcd. Above the
+   * limit, messages are dropped and the peer is reported as unreachable.
    */
   readonly streamQueueMessages: number;
   /**
-   * Maximum bytes queued for one stream's socket. Defaults to 16 MiB, which is a few seconds on a
-   * slow link and small relative to a member's memory. A single larger message is still sent if the
-   * queue is empty. Beyond it, messages are dropped and the peer is reported as unreachable.
+   * Maximum bytes queued for one stream's socket. Above the limit, messages are dropped and the
+   * peer is reported as unreachable. A single larger message is still sent if the queue is empty.
+   * Defaults to 16 MiB, which takes a few seconds on a slow link and is small relative to a
+   * member's memory.
    */
   readonly streamQueueBytes: number;
   /**
-   * Maximum messages queued for POSTs to one peer. Defaults to 64, as in Go etcd. Beyond it,
+   * Maximum messages queued for POSTs to one peer. Defaults to 64, as in Go etcd. Above the limit,
    * messages are dropped and the peer is reported as unreachable.
    */
   readonly pipelineQueueMessages: number;
@@ -26,19 +27,19 @@ export interface TransportLimits {
   /** Maximum concurrent POSTs to one peer; further messages wait. Defaults to 4, as in Go etcd. */
   readonly pipelineInFlight: number;
   /**
-   * Maximum size of an incoming message in bytes, counting 64 extra bytes per entry. Defaults to
-   * 512 MiB, the protocol's limit. Memory use grows with the bytes received, not with the declared
-   * length. Beyond it, the stream is closed or the POST is rejected with 400.
+   * Maximum size of an incoming message in bytes, counting 64 extra bytes per entry. A larger
+   * message closes the stream, or gets status 400 if it was sent in a POST. Defaults to 512 MiB,
+   * the protocol's limit. Memory use grows with the bytes received, not with the declared length.
    */
   readonly messageBytes: number;
   /**
-   * Maximum bytes of the message that precedes a snapshot's database. Defaults to 64 MiB; larger
-   * ones get 400.
+   * Maximum size in bytes of the message that precedes a snapshot's database. Defaults to 64 MiB. A
+   * larger message is rejected with status 400.
    */
   readonly snapshotMessageBytes: number;
   /**
-   * Maximum members known only from their own requests. Defaults to 128, far more than any cluster
-   * has. Further members are not recorded.
+   * Maximum number of members that this member knows only because they sent it a request. Further
+   * members are not recorded. Defaults to 128, far more than any cluster has.
    */
   readonly remotes: number;
   /** Maximum bytes read from a peer's response headers or error body. Defaults to 16 KiB. */
@@ -68,8 +69,8 @@ export interface TransportLimits {
   /** Response timeout for a POST to /raft. Defaults to 30 s. */
   readonly postTimeoutMs: number;
   /**
-   * A snapshot transfer fails if it makes no progress for this long. Defaults to 60 s. The time for
-   * the receiver to verify it is limited by `snapshotResponseMs`.
+   * A snapshot transfer fails if it makes no progress for this long. Defaults to 60 s.
+   * `snapshotResponseMs` limits the time that the receiver takes to verify the snapshot.
    */
   readonly snapshotStalledMs: number;
   /**

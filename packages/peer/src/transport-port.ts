@@ -21,13 +21,17 @@ export interface PeerTransport {
    * not reported.
    */
   removePeer(id: bigint): void;
-  /** Adds only a pipeline, for responding to a sender that is not yet known to be a member. */
+  /**
+   * Opens a pipeline but no streams, so that this member can respond to a sender that it does not
+   * yet know as a member.
+   */
   addRemote(id: bigint, urls: readonly string[]): void;
 
   /**
-   * Sends messages in order; none may be a MsgSnap. The transport takes ownership and either
-   * encodes them before returning or retains them. Messages to an unknown target are dropped. If a
-   * queue is full, they are dropped and the peer is reported as unreachable.
+   * Sends messages in order. None of them may be a MsgSnap. The transport takes ownership of the
+   * messages, and either encodes them before returning or retains them. Messages to an unknown
+   * target are dropped. If a peer's queue is full, its messages are dropped and the peer is
+   * reported as unreachable.
    */
   send(messages: readonly raftpb.Message[]): void;
 
@@ -38,8 +42,8 @@ export interface PeerTransport {
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void;
 
   /**
-   * Returns the database format that the member accepts in addition to bbolt, as advertised when it
-   * connects. Returns null if it advertises none, as with Go members.
+   * Returns the database format that the member accepts in addition to bbolt. A member advertises
+   * this format when it connects. Returns null if the member advertises none, as Go members do.
    */
   snapshotFormatOf(id: bigint): string | null;
 
@@ -70,7 +74,7 @@ export interface SnapshotSink {
   write(chunk: Uint8Array): void;
   /**
    * Called when the body is complete. Resolves once the database is verified and durable and Raft
-   * has accepted the message. Otherwise cleans up and rejects with SnapshotRefused or the disk
+   * has accepted the message. On failure, cleans up and rejects with SnapshotRefused or the disk
    * error.
    */
   finish(): Promise<void>;
@@ -81,8 +85,8 @@ export interface SnapshotSink {
 /** The member's callbacks, which a transport invokes. */
 export interface PeerReceiver {
   /**
-   * Delivers Raft messages in the order of their channel. Never includes a MsgSnap or a link
-   * heartbeat.
+   * Delivers Raft messages in the order in which they arrived on their channel. Never includes a
+   * MsgSnap or a link heartbeat.
    */
   receive(messages: readonly raftpb.Message[]): void;
   /**
@@ -91,14 +95,14 @@ export interface PeerReceiver {
    */
   openSnapshot(message: raftpb.Message, format: string | null): SnapshotSink;
   /**
-   * Whether the member was permanently removed. If so, its streams get 410 and its messages are
-   * rejected.
+   * Whether member `id` was permanently removed. If so, its stream requests get status 410 and its
+   * messages are rejected.
    */
   isRemoved(id: bigint): boolean;
   reportUnreachable(id: bigint): void;
   /**
-   * Called once per outage when a peer's process appears to have exited: all its streams are closed,
-   * including those that it dialed, and each of its URLs has refused a connection.
+   * Called once per outage when a peer's process appears to have exited. This means that all
+   * streams to and from the peer are closed, and that each of its URLs has refused a connection.
    */
   reportDown(id: bigint): void;
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void;

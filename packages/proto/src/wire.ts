@@ -257,7 +257,7 @@ export class Reader {
     return this.position + length;
   }
 
-  /** Checks that the message ended exactly at `end`, and returns it. */
+  /** Checks that the message ended exactly at `end`, and returns the message. */
   finished<T>(end: number, message: T): T {
     if (this.position !== end) throw new DecodeError("field runs past the end of its message");
     return message;

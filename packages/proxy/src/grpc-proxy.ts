@@ -44,8 +44,8 @@ export interface GrpcProxyOptions {
    */
   readonly leasingPrefix: string;
   /**
-   * The URL that is advertised to clients as a member's address. If "", clients see the cluster's
-   * members.
+   * The URL that is advertised to clients as a member's address. If it is empty, clients see the
+   * cluster's members.
    */
   readonly advertiseClientUrl: string;
   /** TLS settings for the health check of the proxy's own address. */
@@ -174,7 +174,7 @@ export class GrpcProxy {
       [
         "owned_answers_total",
         "Reads of owned keys served locally.",
-        () => leasing?.respondsWithCount ?? 0,
+        () => leasing?.localResponsesCount ?? 0,
       ],
     ];
     for (const [shortName, help, read] of families) {

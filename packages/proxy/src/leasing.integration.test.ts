@@ -41,8 +41,8 @@ async function write(client: Client, key: string, value: string): Promise<void> 
 /** Reads `key` until the proxy owns it and serves it locally. */
 async function own({ proxy }: RunningProxy, client: Client, key: string): Promise<void> {
   const { leasing } = proxy;
-  const before = leasing!.respondsWithCount;
-  while (leasing!.respondsWithCount === before) await read(client, key);
+  const before = leasing!.localResponsesCount;
+  while (leasing!.localResponsesCount === before) await read(client, key);
 }
 
 test("owned keys are read locally and can be written through any proxy", {
@@ -138,7 +138,7 @@ test("clients of Go and Kvorum proxies see a single history", {
           .some(({ modRevision }) => modRevision === (found?.modRevision ?? 0));
         assert.ok(isTrue, `${key} was not ${found?.modRevision} after ${sinceRevision}`);
       }
-      assert.ok(own.some(({ proxy }) => proxy.leasing!.respondsWithCount > 0));
+      assert.ok(own.some(({ proxy }) => proxy.leasing!.localResponsesCount > 0));
     } finally {
       for (const client of [...clients, direct]) client.close();
       for (const running of own) await running.close();

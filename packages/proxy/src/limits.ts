@@ -22,8 +22,8 @@ export const GATEWAY_KEEP_ALIVE_MS = 15_000;
 /** Refresh interval for the members' SRV records, in milliseconds. */
 export const SRV_REFRESH_MS = 60_000;
 /**
- * Attempts to find a member that is not behind the revision a client has seen. The read is then
- * made linearizable.
+ * Maximum attempts to find a member that has reached the revision that a client has seen. After
+ * that many attempts, the read is made linearizable.
  */
 export const MAX_ORDERING_TRIES = 5;
 /** Maximum number of watches per client stream. Further ones are rejected. */
@@ -40,14 +40,14 @@ export const MAX_HELD_RESPONSES = 64;
 export const LEADER_WAIT_MS = 10_000;
 /**
  * Maximum number of keys that a proxy owns with --experimental-leasing-prefix, and their maximum
- * size in bytes, including per-key overhead.
+ * total size in bytes, including per-key overhead.
  */
 export const MAX_OWNED_KEYS = 10_000;
 export const MAX_OWNED_BYTES = 64 * 1024 * 1024;
 export const OWNED_KEY_OVERHEAD_BYTES = 300;
 /**
- * At either limit, a key can be evicted for another after it has not been read for this many
- * milliseconds.
+ * When MAX_OWNED_KEYS or MAX_OWNED_BYTES is reached, a key that has not been read for this many
+ * milliseconds can be evicted to make space for another.
  */
 export const IDLE_OWNED_KEY_MS = 10_000;
 /** How long to avoid acquiring a key that another proxy wants or owns, in milliseconds. */
@@ -72,8 +72,8 @@ export const OWN_CALL_TIMEOUT_MS = 10_000;
  * Minimum and maximum backoff, in milliseconds, before a writer checks again whether the owners
  * have released its keys. Usually a watch event wakes it immediately.
  */
-export const MIN_SELF_REMOVAL_WAIT_MS = 50;
-export const MAX_SELF_REMOVAL_WAIT_MS = 1000;
+export const MIN_RELEASE_WAIT_MS = 50;
+export const MAX_RELEASE_WAIT_MS = 1000;
 /** Timeout for revoking the ownership lease, in milliseconds. Shutdown waits for it. */
 export const OWNER_END_TIMEOUT_MS = 2000;
 /** Interval between liveness checks of the watch on ownership records, in milliseconds. */

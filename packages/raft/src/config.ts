@@ -64,19 +64,20 @@ export interface RaftConfig {
   /** Whether elections start with a pre-vote phase, which does not disrupt other members. */
   readonly preVote?: boolean;
   /**
-   * Whether a pre-candidate abandons its pre-vote in favour of an equally eligible one with a
-   * higher id. Otherwise, two surviving members that time out within one round trip split the vote,
-   * and no leader is elected for another timeout.
+   * Whether a pre-candidate abandons its pre-vote in favour of an equally eligible pre-candidate
+   * with a higher id. Without this option, two surviving members that time out within one round
+   * trip split the vote, and no leader is elected for another timeout.
    */
   readonly yieldPreVotes?: boolean;
   readonly readOnly?: ReadOnlyOption;
   /** Whether a follower drops proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean;
-  /** Conf changes are not checked when proposed. */
+  /** Whether to skip the validation of conf changes when they are proposed. */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * Whether a leader suppresses the response to an append that only carries the commit index, if
-   * the response would add no information. Followers without support for this still respond.
+   * Whether a leader tells followers not to respond to an append that only carries the commit
+   * index, if the response would add no information. Followers that do not support this still
+   * respond.
    */
   readonly quietCommits?: boolean;
   /** Whether a leader steps down immediately when it is no longer a voter. */
@@ -88,8 +89,8 @@ export interface RaftConfig {
 }
 
 /**
- * A RaftConfig with all defaults filled in, and with zeros that mean "unlimited" or "same as
- * another option" resolved.
+ * A RaftConfig with all defaults filled in. Zeros that mean "unlimited" or "same as another option"
+ * are replaced by their effective values.
  */
 export interface ResolvedConfig extends Required<RaftConfig> {}
 

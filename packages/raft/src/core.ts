@@ -6,8 +6,8 @@
  * Invariants (checked by testing/invariants.ts after every step of every test):
  * - A leader has lead = self and vote = self.
  * - A candidate has no known leader.
- * - Messages that require durability are never in `messages`, and `messagesAfterAppend` holds only
- *   those.
+ * - Messages that require durability are never in `messages`, and `messagesAfterAppend` holds no
+ *   other messages.
  */
 
 import { AssertionError, assert } from "@kvorum/base";
@@ -212,8 +212,8 @@ export class Core {
     this.role = "leader";
     self.becomeReplicate();
     self.recentActive = true;
-    // The log may hold any number of conf changes from earlier terms, so treat all of it as
-    // pending.
+    // The log may hold any number of conf changes from earlier terms, so assume that any existing
+    // entry may be a pending conf change.
     this.pendingConfIndex = this.log.lastIndex();
     const isAppended = this.appendEntries([createEntry(EntryType.EntryNormal, null)]);
     assert(isAppended, "the empty entry of a new leader is never refused");
@@ -258,8 +258,9 @@ export class Core {
   // Leader log
 
   /**
-   * Appends entries in the current term. Sets their term and index in place, so this core must own
-   * them. Returns false and changes nothing if the uncommitted tail would exceed its limit.
+   * Appends entries in the current term. The entries must not be shared, because their term and
+   * index are set in place. Returns false and changes nothing if the uncommitted tail would exceed
+   * its limit.
    */
   appendEntries(entries: Entry[]): boolean {
     const payloadBytes = payloadSizeBytes(entries);
@@ -287,7 +288,7 @@ export class Core {
     return true;
   }
 
-  /** Applied entries no longer count as uncommitted. */
+  /** Subtracts the payload size of applied entries from `uncommittedBytes`. */
   reduceUncommitted(payloadBytes: number): void {
     this.uncommittedBytes = Math.max(0, this.uncommittedBytes - payloadBytes);
   }

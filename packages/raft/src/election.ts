@@ -123,7 +123,8 @@ export function handleVoteRequest(core: Core, message: Message): void {
     term: core.term,
   });
   const response = createMessage(responseType(message.type), message.from);
-  // A pre-vote is for the next term. With the local term, the grant would look stale.
+  // Respond with the requested term, because a pre-vote is for the next term. A grant with the
+  // local term would look stale.
   response.term = message.term;
   core.send(response);
   if (!isPoll) {

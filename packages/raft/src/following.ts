@@ -99,8 +99,9 @@ function restore(core: Core, snapshot: Snapshot): boolean {
     events.event({ kind: "snapshot-fast-forwarded", id, commit: log.committed, snapshot });
     return false;
   }
-  // The application is about to apply a conf change that the snapshot already includes, and would
-  // apply it to the snapshot's configuration. The leader will retry.
+  // Reject the snapshot if the application is about to apply a conf change that the snapshot
+  // already includes. That change would otherwise be applied on top of the snapshot's
+  // configuration. The leader will retry.
   const range = { to: log.applying, pageBytes: core.config.maxApplyingBytes };
   if (log.unstable.snapshot === null && log.hasUnapplied(isConfChangeEntry, range)) {
     events.event({ kind: "snapshot-deferred", id, commit: log.committed, snapshot });

@@ -10,8 +10,9 @@ export const DEFAULT_MAX_MESSAGE_BYTES = 1024 * 1024;
 export const DEFAULT_MAX_INFLIGHT_MESSAGES = 512;
 
 /**
- * Maximum number of pending reads, applied separately to reads waiting for the leader's first
- * commit and reads waiting for a quorum. Without it, a partitioned leader would accumulate reads
- * without bound. At the limit, a read is dropped like a lost message, and the requester retries.
+ * Maximum number of pending reads. The limit applies separately to reads that wait for the leader's
+ * first commit and reads that wait for a quorum. Without a limit, a partitioned leader would
+ * accumulate reads indefinitely. At the limit, a read is dropped like a lost message, and the
+ * requester retries.
  */
 export const MAX_WAITING_READS = 65_536;

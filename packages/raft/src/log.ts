@@ -142,9 +142,9 @@ export class RaftLog {
   }
 
   /**
-   * Returns the highest index at or below `from.index` whose term is at most `from.term`, which is
-   * where the logs may match. The search stops at an index whose term is unknown and returns it
-   * with term 0.
+   * Returns the highest index at or below `from.index` whose term is at most `from.term`. This is
+   * the last index at which the two logs may match. If the search reaches an index whose term is
+   * unknown, it returns that index with term 0.
    */
   findByTerm(from: { readonly index: number; readonly term: number }): {
     index: number;
@@ -169,7 +169,7 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Storage acknowledged that entries up to `index` are applied; `bytes` is their encoded size. */
+  /** Records that entries up to `index` have been applied. `bytes` is their encoded size. */
   appliedTo(index: number, bytes: number): void {
     if (index < this.applied || index > this.committed) {
       throw new AssertionError(

@@ -39,7 +39,8 @@ export function switchMembership(core: Core, membership: Membership): ConfState 
   if (core.role !== "leader") return confState;
 
   if (tracker.self === null || core.isLearner) {
-    // Unless it steps down, it continues to lead the remaining voters without having a vote.
+    // The leader is no longer a voter. Unless it steps down, it continues to lead the remaining
+    // voters.
     if (core.config.stepDownOnRemoval) core.becomeFollower(core.term, NONE);
     return confState;
   }
@@ -66,7 +67,9 @@ export function switchMembership(core: Core, membership: Membership): ConfState 
   return confState;
 }
 
-/** The application has applied up to `index`; `bytes` is the encoded size of what it applied. */
+/**
+ * Records that the application has applied entries up to `index`. `bytes` is their encoded size.
+ */
 export function appliedTo(core: Core, index: number, bytes: number): void {
   const { log, tracker } = core;
   log.appliedTo(Math.max(index, log.applied), bytes);

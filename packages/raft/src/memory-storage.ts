@@ -1,6 +1,7 @@
 /**
- * An in-memory Storage. A member mirrors its log here and persists it in the WAL; tests use it on
- * its own. Entries are kept by reference. docs/spec/raft.md 17.1, 17.8 and 12S.8.
+ * An in-memory Storage. A member keeps a copy of its log here, and persists the log in the WAL.
+ * Tests use this class without a WAL. Entries are kept by reference. docs/spec/raft.md 17.1, 17.8
+ * and 12S.8.
  */
 
 import { assert } from "@kvorum/base";
@@ -34,8 +35,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Makes initialState() report `confState` instead of the snapshot's. For a state machine that
-   * persists its own configuration and skips conf changes up to its applied index.
+   * Makes initialState() report `confState` instead of the snapshot's ConfState. Use this if the
+   * state machine persists its own configuration and skips conf changes up to its applied index.
    */
   setInitialConfState(confState: ConfState): void {
     this.#initialConfState = confState;

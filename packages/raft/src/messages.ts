@@ -22,7 +22,7 @@ export const MessageType = raftpb.MessageType;
 export const ConfChangeType = raftpb.ConfChangeType;
 export const ConfChangeTransition = raftpb.ConfChangeTransition;
 
-/** No member: an unknown leader, an unused vote. Never the id of a member. */
+/** The id that means "no member", as when the leader is unknown or no vote has been cast. */
 export const NONE = 0n;
 /** Address of the driver's append thread. Never the id of a member. */
 export const LOCAL_APPEND_THREAD = 0xffff_ffff_ffff_ffffn;
@@ -33,7 +33,10 @@ export function isLocalThread(id: bigint): boolean {
   return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD;
 }
 
-/** A message with every other field at its default; the caller fills in what its type uses. */
+/**
+ * Creates a message with default values in all other fields. The caller fills in the fields that
+ * the message type uses.
+ */
 export function createMessage(type: number, to: bigint): Message {
   return {
     type,
@@ -110,7 +113,10 @@ export function isGatedType(type: number): boolean {
   );
 }
 
-/** Encoded size in bytes, with the type always present, as our encoder writes entries. */
+/**
+ * Returns the encoded size of an entry in bytes. It always includes the type field, because
+ * Kvorum's encoder always writes it.
+ */
 export function entrySizeBytes(entry: Entry): number {
   const data = entry.Data;
   const size = 4 + int64Size(entry.Term) + int64Size(entry.Index);

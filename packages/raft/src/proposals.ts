@@ -23,8 +23,8 @@ import { broadcastAppend } from "./sending.ts";
 import { isJoint } from "./tracker/configuration.ts";
 
 /**
- * Appends entries on the leader and broadcasts them. Sets their term and index in place, so this
- * core must own them. Returns false if the proposal is dropped.
+ * Appends entries on the leader and broadcasts them. The entries must not be shared, because their
+ * term and index are set in place. Returns false if the proposal is dropped.
  */
 export function proposeEntries(core: Core, entries: Entry[]): boolean {
   if (entries.length === 0) throw new AssertionError("a proposal without entries");

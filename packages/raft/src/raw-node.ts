@@ -108,8 +108,8 @@ export class RawNode {
   }
 
   /**
-   * Whether this member is a leader that may have an unapplied conf change. If so, it replaces
-   * another conf change with an empty entry.
+   * Whether this member is a leader that may have an unapplied conf change. If so, any further conf
+   * change is replaced with an empty entry.
    */
   get hasPendingChange(): boolean {
     return this.role === "leader" && this.core.pendingConfIndex > this.core.log.applied;
@@ -217,10 +217,11 @@ export class RawNode {
   }
 
   /**
-   * Locally removes the other of two voters, which has never participated and whose vote would be
-   * needed for its own removal. No data is lost, because every commit so far required this member.
-   * The caller must propose the removal as soon as this member is leader, and must ensure that the
-   * other voter does not do the same.
+   * Removes the other voter from the local configuration of a two-voter cluster. Use this if that
+   * voter has never participated, because a normal removal would need its vote. No data is lost,
+   * because every commit so far required this member. The caller must propose the removal as soon
+   * as this member is the leader, and must ensure that the other voter does not remove this member
+   * in the same way.
    */
   goOnWithout(voterId: bigint): void {
     const { voters, votersOutgoing } = this.core.tracker.configuration;
@@ -316,7 +317,7 @@ export class RawNode {
 
   /**
    * Returns the pending work. See Ready for the driver's obligations. Without asyncStorageWrites,
-   * advance() must be called before the next call.
+   * advance() must be called before ready() is called again.
    */
   ready(): Ready {
     const { core } = this;

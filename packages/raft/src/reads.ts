@@ -2,8 +2,8 @@
  * Linearizable reads without a log entry (ReadIndex). The leader responds with its commit index
  * once it has confirmed its leadership. docs/spec/raft.md 14.
  *
- * Upstream responds immediately in two cases in which this implementation waits, because the result
- * could be stale:
+ * In two cases, upstream responds immediately but this implementation waits, because an immediate
+ * result could be stale:
  * - A sole voter has not yet committed in its term. The commit index is not synced, so after a
  *   crash it may be behind earlier reads.
  * - The sole voter is a member other than the leader.

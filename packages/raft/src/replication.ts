@@ -37,8 +37,8 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
   // No follower can be ahead of the leader in this term. Accepting such an index would block
   // commits.
   if (index > log.lastIndex()) return;
-  // Probing also finishes if the probed index was already known to match. A response without an
-  // index, to a message from an earlier term, says nothing about the probed index.
+  // Probing also finishes if the probed index was already known to match. The response to a message
+  // from an earlier term has no index, so it does not confirm the probed index.
   const isProbeConfirmed =
     progress.state === "probe" && progress.match === index && progress.next === index + 1;
   if (!progress.maybeUpdate(index) && !isProbeConfirmed) return;

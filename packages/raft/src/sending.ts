@@ -17,11 +17,11 @@ import type { Progress } from "./tracker/progress.ts";
 
 /** The purpose of an append that has no entries. */
 export type EmptyAppend =
-  /** None, so it is not sent. */
+  /** The append has no purpose, so it is not sent. */
   | "useless"
-  /** It carries the commit index. */
+  /** The append carries the commit index. */
   | "news"
-  /** Its response shows how far the follower's log matches. */
+  /** The response to the append shows how far the follower's log matches. */
   | "question";
 
 /**
@@ -46,8 +46,8 @@ export function trySend(core: Core, progress: Progress, empty: EmptyAppend): boo
   message.logTerm = previousTerm;
   message.entries = entries as Message["entries"];
   message.commit = log.committed;
-  // A response would add nothing to the responses to earlier entries. Lost responses are requested
-  // again after a heartbeat.
+  // Request no response if it would only repeat the responses to earlier entries. If those
+  // responses were lost, they are requested again after a heartbeat.
   message.reject =
     core.config.quietCommits &&
     empty === "news" &&

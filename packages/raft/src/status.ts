@@ -14,7 +14,10 @@ export interface Status {
   /** The target of the leadership transfer in progress, or 0. */
   readonly leadTransferee: bigint;
   readonly configuration: Configuration;
-  /** Copies, ascending by id; empty unless this member leads. */
+  /**
+   * A copy of each member's progress, in ascending id order. Empty unless this member is the
+   * leader.
+   */
   readonly progress: readonly Progress[];
 }
 

@@ -32,8 +32,8 @@ export function isWellFormed(message: Message): boolean {
 }
 
 /**
- * Types that always carry a term between members. Without one, they would be mistaken for local
- * messages.
+ * Message types that always carry a term when they are sent between members. Without a term, they
+ * would be mistaken for local messages.
  */
 const needsTerm = typeTable([
   MessageType.MsgApp,

@@ -6,7 +6,9 @@
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 
 export interface RecipeCalls {
-  /** Like all calls except `withdraw`, rejects once the caller has cancelled. */
+  /**
+   * Reads a range. Like every method except `withdraw`, it rejects once the caller has cancelled.
+   */
   range(request: Init<pb.RangeRequest>): Promise<pb.RangeResponse>;
   txn(request: Init<pb.TxnRequest>): Promise<pb.TxnResponse>;
   deleteRange(request: Init<pb.DeleteRangeRequest>): Promise<pb.DeleteRangeResponse>;

@@ -64,7 +64,8 @@ export async function proclaim(
   { key, rev, lease }: Pick<v3electionpb.LeaderKey, "key" | "rev" | "lease">,
   value: Uint8Array,
 ): Promise<Header> {
-  // If the caller does not know the lease, the put must not detach the key from it.
+  // If the caller does not know the lease ID, the put must keep the key attached to its current
+  // lease.
   const bound = lease === 0n ? { ignoreLease: true } : { lease };
   const response = await calls.txn({
     compare: [isCreatedAt(key, rev)],
@@ -144,7 +145,8 @@ export async function* observeLeadership(
         }
         if (kv !== null) yield { header: response.header, kv };
       }
-      // Missing compacted events is harmless: the next iteration reads the current state.
+      // It is harmless to miss compacted events, because the next iteration reads the current
+      // state.
       hasEnded ||= response.compactRevision !== 0;
       if (hasEnded || response.canceled) break;
     }

@@ -20,7 +20,7 @@ export interface AcquiredLock {
 }
 
 /**
- * Waits for the lock. If the caller cancels, it is removed from the queue.
+ * Waits for the lock. If the caller cancels, its waiter key is removed from the queue.
  *
  * @throws RequestError SessionExpired if the lease is lost while waiting, or any error from
  *   `calls`.

@@ -43,8 +43,8 @@ export function queueRange(name: Uint8Array): { key: Uint8Array; rangeEnd: Uint8
 }
 
 /**
- * Whether a key under the prefix is a waiter key, meaning that it is named after the lease it is
- * attached to, as in the Go client. Other keys are unrelated and block no waiter.
+ * Whether a key under the prefix is a waiter key. As in the Go client, a waiter key is named after
+ * the lease that it is attached to. Other keys are unrelated and do not block any waiter.
  */
 export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
   if (lease === 0n) return false;
@@ -55,7 +55,10 @@ export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boo
 export interface FoundWaiter {
   /** Null if there is no such waiter. */
   readonly kv: mvccpb.KeyValue | null;
-  /** False if unrelated keys came first, in which case the waiter was read without its value. */
+  /**
+   * Whether `kv` includes the value. If unrelated keys came first, the waiter key was read without
+   * its value.
+   */
   readonly hasValue: boolean;
   /** Header of the first response. */
   readonly header: pb.ResponseHeader | null;
@@ -151,7 +154,7 @@ export async function enqueue(
 
 /**
  * Waits until all older waiter keys are deleted. Returns the response confirming that this waiter's
- * key still exists, or null if it was deleted too.
+ * key still exists, or null if this waiter's key was deleted too.
  */
 export async function waitForPredecessors(
   calls: RecipeCalls,

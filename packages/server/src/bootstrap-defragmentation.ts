@@ -3,7 +3,10 @@ import { databaseSizeFields } from "@kvorum/member";
 import type { Logger } from "@kvorum/telemetry";
 import type { GrpcMember } from "./member/grpc-member.ts";
 
-/** --bootstrap-defrag-threshold-megabytes: defragments if at least that much is free. 0 disables it. */
+/**
+ * Implements --bootstrap-defrag-threshold-megabytes: defragments the store if at least that much of
+ * it is free space. A threshold of 0 disables this.
+ */
 export async function defragmentAtBootstrap(
   member: GrpcMember,
   { thresholdMegabytes, logger }: { thresholdMegabytes: number; logger: Logger },

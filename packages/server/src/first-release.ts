@@ -1,4 +1,7 @@
-/** Keeps programs working that were written against the first release of `@kvorum/server`. */
+/**
+ * Backward compatibility for applications that were written against the first release of
+ * `@kvorum/server`.
+ */
 
 import { systemClock, systemTimers } from "@kvorum/http2";
 import type { Bootstrap, BootstrapMember } from "@kvorum/member";

@@ -51,7 +51,10 @@ export interface HttpEdgesOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Logger;
-  /** Contains the routes of the v2 API and of extensions. The built-in routes are added to it. */
+  /**
+   * The route table, which initially holds the routes of the v2 API and of extensions. The built-in
+   * routes are added to the same table.
+   */
   readonly httpRoutes: RouteTable;
   /** The peer protocol's handler. Returns false if it does not handle the request. */
   readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;

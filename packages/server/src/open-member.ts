@@ -130,7 +130,8 @@ export async function openMember(
 function diskStorage(config: ServerConfig, timers: Timers): NonNullable<Ports["storage"]> {
   const isSynced = !config.unsafeNoFsync;
   const fileSystem = new NodeFileSystem({ isSynced });
-  // Without a quota, start as with the default one. The map grows on demand.
+  // If there is no quota, use the default quota as the initial size. The memory map grows on
+  // demand.
   const expectedBytes = config.effectiveQuotaBytes || DEFAULT_QUOTA_BYTES;
   const engine = lmdbEngine({ fileSystem, timers, isSynced, expectedBytes, openCommitThread });
   return { fileSystem, engine };

@@ -20,8 +20,8 @@ export interface Ports {
   /** The heap that admission control protects. Defaults to the heap of this process. */
   readonly heap?: Heap;
   /**
-   * Called at most once, if the member is open but cannot serve clients until it learns of a
-   * leader.
+   * Called if the member has opened but must learn of a leader before it can serve clients. Called
+   * at most once.
    */
   readonly awaitingLeader?: () => void;
   /** Wraps communication with peers, so that tests can simulate partitions. */

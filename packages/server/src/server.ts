@@ -136,9 +136,10 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
     for (const listener of listeners.all) await listener.listen();
   };
   try {
-    // With a discovery token, bind first so that a port conflict does not use up the token.
-    // Otherwise bind afterwards, so that new members probing each other get an immediate connection
-    // refused from peers at the same stage. A bound port would make them wait.
+    // With a discovery token, bind the ports first so that a port conflict does not use up the
+    // token. Otherwise, bind them after finding the cluster. New members probe each other at this
+    // stage, and an unbound port refuses the connection immediately, whereas a bound port would
+    // make the peer wait.
     const isBoundFirst = isTokenNeeded(config);
     if (isBoundFirst) await listen();
     const findCluster = await clusterFinder(ports.extensions ?? [], config, logger);
@@ -160,7 +161,7 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
 
 /**
  * Locks the store in memory.
- * @throws StartRefused, logged
+ * @throws StartRefused, after logging the error
  */
 function lockStore({ disk }: GrpcMember, logger: Logger): void {
   try {
@@ -175,7 +176,7 @@ function lockStore({ disk }: GrpcMember, logger: Logger): void {
 
 // Parts --------------------------------------------------------------------------------------
 
-/** @throws StartRefused, logged as etcd logs it */
+/** @throws StartRefused, after logging the error in etcd's format */
 async function openTls(config: ServerConfig, logger: Logger, ports: TlsPorts): Promise<MemberTls> {
   try {
     return await createTls(config, logger, ports);
@@ -312,7 +313,7 @@ async function serve(
         (exchange) => v2.principalOf(exchange),
       );
       for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
-      // Unlike other prefixes, etcd does not redirect this one.
+      // etcd does not redirect `/v2` to `/v2/`, as it does for other prefixes.
       httpRoutes.add("/v2", notFound);
     }
     const edges = createEdges(config, logger, ports, routes, member, {

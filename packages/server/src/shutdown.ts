@@ -73,7 +73,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
 
 /**
  * Checkpoints the leases, so that the next leader keeps their remaining TTLs instead of resetting
- * them. This is best effort and times out without a quorum.
+ * them. The checkpoint is best effort, and times out if there is no quorum.
  */
 function writeLeases(member: GrpcMember, timers: Timers): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -111,8 +111,8 @@ async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Pro
       timer.cancel();
       done(true);
     });
-    // Raft aborts the transfer after one election timeout. If all members stop together, none takes
-    // over.
+    // Raft aborts the transfer after one election timeout. If all members stop at the same time, no
+    // member takes over as leader.
     const timer = timers.after(2 * member.settings.electionTimeoutMs, () => {
       giveUp();
       done(false);

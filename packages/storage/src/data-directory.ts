@@ -38,8 +38,8 @@ export interface DataDirectory {
   readonly hasWal: boolean;
   readonly stores: "none" | "lmdb" | "bbolt" | "both";
   /**
-   * The mode, such as `drwxr-xr-x`, if group or others have access, which warrants a warning.
-   * Otherwise null.
+   * The directory's mode, such as `drwxr-xr-x`, or null if only the owner has access. Access by the
+   * group or others warrants a warning.
    */
   readonly tooOpenMode: string | null;
   /** Releases the lock. */

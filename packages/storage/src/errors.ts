@@ -18,7 +18,10 @@ export type StorageErrorCode =
   | "unusable"
   /** A read returned an error. */
   | "read-failed"
-  /** A write, truncation, rename or creation returned an error. `systemCode` names ENOSPC and the like. */
+  /**
+   * A write, truncation, rename or creation returned an error. `systemCode` holds the system error
+   * code, such as ENOSPC.
+   */
   | "write-failed"
   /** A data or directory sync returned an error. */
   | "sync-failed"
@@ -26,7 +29,7 @@ export type StorageErrorCode =
   | "engine-failed"
   /** An LMDB commit timed out. */
   | "commit-stalled"
-  /** Used after close(), or after one of the errors above. */
+  /** The object was used after close(), or after one of the fatal errors above. */
   | "closed";
 
 export class StorageError extends Error {

@@ -19,8 +19,10 @@ export interface FileStatus {
 
 export interface FileSystem {
   /**
-   * `read`: must exist. `write`: must exist, read and write. `create`: must not exist, read and
-   * write, mode 0600.
+   * Opens a file in one of these modes:
+   * - `read` opens an existing file for reading.
+   * - `write` opens an existing file for reading and writing.
+   * - `create` creates a file with mode 0600 for reading and writing. The file must not exist.
    */
   open(path: string, mode: "read" | "write" | "create"): OpenFile;
   /** Returns the names in the directory, sorted by UTF-16 code unit. */
@@ -38,8 +40,8 @@ export interface FileSystem {
   syncDirectory(path: string): void;
   syncDirectoryAsync(path: string, callback: (error: Error | null) => void): void;
   /**
-   * Free space available to this process in a directory. Infinite if unknown or if the method is
-   * absent.
+   * Returns the free space available to this process in a directory, or Infinity if it is unknown.
+   * If this method is absent, free space is treated as unlimited.
    */
   freeBytes?(directory: string): number;
 }
@@ -65,9 +67,10 @@ export interface OpenFile {
   sync(): void;
   syncAsync(callback: (error: Error | null) => void): void;
   /**
-   * Tries to acquire an exclusive lock on the whole file without blocking. Returns false if it is
-   * already held. It is an open file description lock, the type that Go etcd uses on WAL segments.
-   * The kernel releases it when the file is closed or the process exits for any reason.
+   * Tries to acquire an exclusive lock on the whole file without blocking. Returns false if the
+   * lock is already held. The lock is an open file description lock, the type that Go etcd uses on
+   * WAL segments. The kernel releases it when the file is closed or the process exits for any
+   * reason.
    */
   lock(): boolean;
   unlock(): void;

@@ -19,8 +19,8 @@ export function hasCapacity(fileSystem: Pick<FileSystem, "freeBytes">, copy: Pla
 }
 
 /**
- * Bytes that may be preallocated in a directory: half the free space, since the store needs as much
- * as the WAL.
+ * Returns the number of bytes that may be preallocated in a directory. This is half of the free
+ * space, because the store needs as much space as the WAL.
  */
 export function reservableBytes(
   fileSystem: Pick<FileSystem, "freeBytes">,

@@ -37,8 +37,8 @@ function freeBytesOf(directory: string): number {
 }
 
 /**
- * Closes a descriptor. The last close of a deleted file blocks while the OS frees it, so that may
- * be done asynchronously.
+ * Closes a descriptor. The last close of a deleted file blocks while the OS frees the file's space,
+ * so such a file may be closed asynchronously.
  */
 function closeFile(descriptor: number, path: string): void {
   if (!isFreedAside(descriptor, path)) fs.closeSync(descriptor);
@@ -57,8 +57,8 @@ function isFreedAside(descriptor: number, path: string): boolean {
 }
 
 /**
- * Opens a large file so that unlinking it does not free it yet. Returns null for other paths or if
- * opening fails.
+ * Opens a large file, so that its space is not freed as soon as it is unlinked. Returns null if the
+ * path is not a large file or cannot be opened.
  */
 function holdIfLarge(path: string): number | null {
   try {

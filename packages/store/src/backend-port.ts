@@ -51,8 +51,7 @@ export interface Backend {
   /**
    * Visits `start <= key < end` in ascending byte order until `visit` returns false. A null `end`
    * means the end of the bucket. Views are valid only during `visit`, which must not call the
-   * backend. May flush the open batch first, so it must not be called while an entry is being
-   * applied.
+   * backend. A scan may flush the open batch first, so do not scan while an entry is being applied.
    */
   scan(
     bucket: BucketName,
@@ -66,8 +65,9 @@ export interface Backend {
    */
   getRevision(main: number, sub: number): Uint8Array | undefined;
   /**
-   * Calls `read` with bulk access to the committed put records; those of the open batch are not found.
-   * `read` must not write or keep `copies`. Present if this is faster than `getRevision` for many records.
+   * Calls `read` with bulk access to the committed put records. Records in the open batch are not
+   * visible. `read` must not write to the backend or retain `copies`. A backend provides this
+   * method only if it is faster than calling `getRevision` for many records.
    */
   copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
   /** Equivalent to `put` into bucket `key`. A tombstone's key ends in `t`. May retain `value`. */
@@ -80,8 +80,8 @@ export interface Backend {
   /** Commits the open batch. */
   commit(): void;
   /**
-   * Blocks commits until `releaseCommits`, while an entry is applied incrementally. If the backend
-   * closes in between, the open batch is discarded.
+   * Blocks commits until `releaseCommits` is called. Used while an entry is applied incrementally.
+   * If the backend is closed while commits are blocked, the open batch is discarded.
    */
   holdCommits(): void;
   releaseCommits(): void;
@@ -99,8 +99,13 @@ export interface Backend {
 export interface RecordCopies {
   /** Returns the length of the record, or a negative number if it does not exist. */
   find(main: number, sub: number): number;
-  /** Copies the record last found to `target[at...]`. Earlier bytes must no longer change. */
+  /**
+   * Copies the record from the last `find` call to `target[at...]`. The bytes before `at` must not
+   * change afterwards.
+   */
   copyFound(target: Uint8Array, at: number): void;
-  /** Whether all copies since the previous call match their checksums. */
+  /**
+   * Returns whether all records copied since the previous `areRight` call match their checksums.
+   */
   areRight(): boolean;
 }

@@ -6,7 +6,10 @@ export function finishSteps<Result>(steps: Generator<void, Result>): Result {
   }
 }
 
-/** Returns the result of work that finishes in its first slice; otherwise abandons it and returns null. */
+/**
+ * Runs the first slice of time-sliced work. Returns the result if the work has finished. Otherwise,
+ * abandons the work and returns null.
+ */
 export function tryFirstStep<Result>(steps: Generator<void, Result>): Result | null {
   const step = steps.next();
   return step.done === true ? step.value : null;

@@ -1,9 +1,9 @@
 /**
- * JSON as Go's encoding/json writes and reads it, for the membership records that members exchange
- * and store. Integers are parsed as bigint, so 64-bit IDs stay exact. Strings are escaped as in Go,
- * including HTML characters, so that the bytes equal those of a Go member.
+ * Encodes and parses JSON as Go's encoding/json does. Used for the membership records that members
+ * exchange and store. Integers are parsed as bigint, so 64-bit IDs stay exact. Strings are escaped
+ * as in Go, including HTML characters, so that the output is byte-identical to a Go member's.
  *
- * Parsing runs during apply. Every member must accept and reject the same input, also after an
+ * Parsing runs during apply, so every member must accept and reject the same inputs, even after an
  * upgrade of `lossless-json`.
  */
 
@@ -20,9 +20,12 @@ export interface JsonObject {
   readonly [name: string]: JsonValue;
 }
 
-/** The maximum number of arrays and objects around a value. */
+/** The maximum nesting depth of arrays and objects. */
 const MAX_DEPTH = 64;
-/** No 64-bit integer is longer, and converting a very long literal to bigint is slow. */
+/**
+ * Maximum length of a 64-bit integer literal. Longer literals are not converted to bigint, because
+ * converting a very long literal is slow.
+ */
 const MAX_INTEGER_LENGTH = 20;
 
 /** If an object has duplicate keys, the last one takes precedence, as in Go. @throws JsonError */

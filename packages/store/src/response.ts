@@ -19,7 +19,10 @@ export interface StoreResponse {
 export interface ApplyOutcome {
   /** The entry's request type (RequestField, AuthField), or 0 if it was not parsed. */
   readonly requestField: number;
-  /** Id that a local caller may wait for; 0n for an empty entry. For a ConfChange, its id. */
+  /**
+   * The request id that a local caller may be waiting for. It is 0n for an empty entry, and the id
+   * of the ConfChange for a ConfChange entry.
+   */
   readonly requestId: bigint;
   /** Null for replays, empty entries, conf changes and failures. */
   readonly response: StoreResponse | null;
@@ -32,15 +35,21 @@ export interface ApplyOutcome {
    * id 0, so that raft accepts conf changes again without changing the configuration.
    */
   readonly confChange: raftpb.ConfChange | null;
-  /** The write went over the quota: the member must propose the NOSPACE alarm for itself. */
+  /**
+   * Whether the write exceeded the quota. If so, the member must propose the NOSPACE alarm for
+   * itself.
+   */
   readonly raiseNoSpace: boolean;
   /** The requested compaction, even if its revision is already compacted or in the future. */
   readonly compaction: CompactionRequested | null;
   /** The result of a v2 API request; null for other requests. */
   readonly keyspace: KeyspaceOutcome;
-  /** The reason a committed entry was skipped. No member writes such entries. */
+  /** The reason why a committed entry was skipped as invalid. No member writes such entries. */
   readonly fault: string | null;
-  /** The entry was skipped as already contained in the backend (index <= consistent index). */
+  /**
+   * Whether the entry was skipped because the backend already contains it (index <= consistent
+   * index).
+   */
   readonly isReplay: boolean;
 }
 

@@ -110,7 +110,7 @@ export interface MembershipCommands {
  * nothing if there are no watchers.
  */
 export interface RevisionEvents {
-  /** The main revision; mod_revision of every event in it. */
+  /** The main revision, which is the mod_revision of every event. */
   readonly revision: number;
   readonly eventsCount: number;
   /** Returns the key of event `i`. Events are numbered from 0, like sub revisions. */
@@ -118,7 +118,10 @@ export interface RevisionEvents {
   isTombstone(i: number): boolean;
   /** The stored mvccpb.KeyValue. A tombstone's record holds only the key. */
   record(i: number): Uint8Array;
-  /** 0 for a tombstone; equals `revision` for a creation. */
+  /**
+   * Returns the create revision of event `i`. It is 0 for a tombstone, and equals `revision` if the
+   * event created the key.
+   */
   createRevision(i: number): number;
   /**
    * prev_kv: the key's record at `revision - 1`, read on demand. Null for a creation, if the key
@@ -129,13 +132,16 @@ export interface RevisionEvents {
 
 /** The watch hub's interface for mvcc. */
 export interface RevisionSink {
-  /** Called once for each applied revision that changed keys, ascending, after all its changes. */
+  /**
+   * Called once for each applied revision that changed keys, in ascending revision order, after all
+   * changes of the revision have been made.
+   */
   publish(events: RevisionEvents): void;
   /** Receives some changes of a long-running revision that is not visible yet. */
   gather(events: RevisionEvents): void;
   /**
-   * Replaces `publish` after `gather`. Receives the last changes, after which the revision is
-   * visible.
+   * Called instead of `publish` if `gather` was called for this revision. Receives the remaining
+   * changes, after which the revision is visible.
    */
   publishGathered(events: RevisionEvents): void;
 }
@@ -156,7 +162,10 @@ export interface HistoryEvent {
 export interface HistoryReader {
   /** Current revision of the store. */
   readonly revision: number;
-  /** Last compaction, -1 if never. Revisions below it can no longer be watched. */
+  /**
+   * Revision of the last compaction, or -1 if there has been none. Revisions below it can no longer
+   * be watched.
+   */
   readonly compactRevision: number;
   /**
    * Visits the changes with `fromRevision <= revision < beforeRevision` in ascending order until

@@ -75,9 +75,9 @@ export interface InstalledSnapshot {
   readonly index: number;
   readonly term: number;
   readonly confState: StoredConfState;
-  /** If null, the database's membership is used. */
+  /** The snapshot's membership. If null, the membership stored in the database is used. */
   readonly membership: MembershipState | null;
-  /** The v2 API data. If null, the database's is used. */
+  /** The snapshot's v2 API data. If null, the v2 data stored in the database is used. */
   readonly keyspace: KeyspaceImage | null;
 }
 
@@ -191,7 +191,7 @@ export class Store {
     return this.#mvcc.revision;
   }
 
-  /** Last compaction; -1 if never. */
+  /** Revision of the last compaction, or -1 if there has been none. */
   get compactRevision(): number {
     return this.#mvcc.compactRevision;
   }
@@ -216,7 +216,10 @@ export class Store {
     return this.#mvcc;
   }
 
-  /** Valid until the store is reloaded from a snapshot, so do not keep it across a yield. */
+  /**
+   * A browser over the keys. It is valid only until the store is reloaded from a snapshot, so do
+   * not keep it across a yield.
+   */
   get keys(): KeyBrowser {
     return new KeyBrowser(this.#mvcc);
   }

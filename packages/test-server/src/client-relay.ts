@@ -28,7 +28,10 @@ export class ClientRelay {
     });
   }
 
-  /** The member's port. Null means that the member is stopped, and closes all open connections. */
+  /**
+   * Sets the member's port. Setting it to null marks the member as stopped and closes all open
+   * connections.
+   */
   set target(port: number | null) {
     this.#targetPort = port;
     if (port === null) this.#cut();

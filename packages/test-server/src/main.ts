@@ -1,4 +1,7 @@
-/** `kvorum test-server`: members in memory, for tests in any language. */
+/**
+ * Entry point of `kvorum test-server`, which runs in-memory members for tests written in any
+ * language.
+ */
 
 import { runTestServer } from "./command.ts";
 

@@ -122,8 +122,8 @@ export class TestEtcd {
   }
 
   /**
-   * Advances the members' clock, so that leases expire and elections time out. Clients keep real time, so
-   * even a lease that this process renews expires.
+   * Advances the members' clock, so that leases expire and elections time out. Clients still run on
+   * real time, so a lease expires even if this process is keeping it alive.
    */
   async advance(durationMs: number): Promise<void> {
     checkArgument("advance()", "durationMs", durationMs, must.nonNegative);

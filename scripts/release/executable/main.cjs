@@ -1,5 +1,6 @@
-// The entry point of the single executable. `etcd`, `etcdctl`, `etcdutl` and `kvorum` are hard links to one
-// file, which selects the command by its name, locates the npm package and runs the package's launcher.
+// The entry point of the single executable. `etcd`, `etcdctl`, `etcdutl` and `kvorum` are hard
+// links to one file. This script selects the command by the name under which it was invoked,
+// locates the npm package and runs the package's launcher.
 
 const { existsSync, readdirSync, readFileSync } = require("node:fs");
 const Module = require("node:module");
@@ -20,9 +21,9 @@ function runScript([script, ...args]) {
 }
 
 /**
- * The container image starts in /, so that `docker exec ... bin/sh` works. Its lib/workdir names the
- * directory against which the commands resolve relative paths instead, including the default data
- * directory. A data directory that is already in / takes precedence.
+ * In the container image, the working directory is /, so that `docker exec ... bin/sh` works. The
+ * file lib/workdir names the directory that the commands use instead to resolve relative paths,
+ * including the default data directory. An existing data directory in / takes precedence.
  */
 function enterImageWorkdir(root) {
   const marker = join(root, "workdir");
@@ -42,11 +43,12 @@ function runCommand(command, args) {
     needsAddons: command === "etcd" || command === "etcdutl",
   });
   enterImageWorkdir(root);
-  // Node.js resets an inherited SIG_IGN before any script runs, so nohup is recognized by its other
-  // effect: neither output goes to a terminal.
+  // Node.js resets an inherited SIG_IGN before any script runs. nohup is therefore detected by its
+  // other effect, which is that neither stdout nor stderr is a terminal.
   if (command === "etcd" && !isatty(1) && !isatty(2)) process.env.KVORUM_NOHUP = "1";
   const script = join(root, "bin", command);
-  // The V8 flags are built in. If etcd re-executes itself, they must not come back as arguments.
+  // The V8 flags are built into the executable. They must not be passed again as arguments if etcd
+  // re-executes itself.
   process.execArgv = [];
   process.argv = [process.execPath, script, ...args];
   Module.createRequire(script)(script);

@@ -5,12 +5,15 @@
 const fs = require("node:fs");
 const { dirname, isAbsolute, join } = require("node:path");
 
-/** Identifies a build. In an extracted copy it is executable, which reveals a noexec mount. */
+/**
+ * The file that identifies a build. In an extracted copy the file is executable, so that a noexec
+ * mount can be detected.
+ */
 const BUILD_FILE = "build-id";
 /** Far below the age at which systemd-tmpfiles and tmpwatch delete temporary files. */
 const REFRESH_INTERVAL_MS = 10 * 60_000;
 
-/** No directory can hold the runtime files. */
+/** Thrown if no directory can hold the runtime files. */
 class RuntimeError extends Error {}
 
 /** Returns the lib directory next to the executable if it has the same owner and build, or null. */
@@ -26,7 +29,10 @@ function adjacentRuntime({ manifest, executable }) {
   }
 }
 
-/** The home directory comes late, because that of a service account is often its data directory. */
+/**
+ * Returns the candidate directories for extraction. The home directory has a low priority, because
+ * a service account's home is often its data directory.
+ */
 function candidates({ KVORUM_CACHE_DIR: chosen, TMPDIR: temporary, HOME: home }) {
   if (chosen) return [chosen];
   const usable = ["/var/tmp", temporary, "/tmp", home, "/dev/shm"].filter((path) =>
@@ -48,7 +54,9 @@ function ensurePrivate(directory) {
   }
 }
 
-/** Writes a file unless it has this content. Concurrent processes see only complete files. */
+/**
+ * Writes a file unless it already has this content. Concurrent processes see only complete files.
+ */
 function ensureFile(path, content, mode) {
   if (fs.existsSync(path) && fs.readFileSync(path).equals(content)) return;
   fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
@@ -62,7 +70,10 @@ function ensureFile(path, content, mode) {
   }
 }
 
-/** Compares every file, so that a copy that a crash or a cleanup job corrupted is repaired. */
+/**
+ * Extracts the embedded files. Every existing file is compared with the embedded version, which
+ * repairs any corruption left by a crash or a cleanup job.
+ */
 function extract({ manifest, contentOf }, parent, { allowsNoexec }) {
   const base = join(fs.realpathSync(parent), `.kvorum-${process.geteuid()}`);
   ensurePrivate(base);
@@ -77,7 +88,10 @@ function extract({ manifest, contentOf }, parent, { allowsNoexec }) {
   return root;
 }
 
-/** A member loads some files long after startup, so they must outlive age-based cleanup. */
+/**
+ * Periodically refreshes the files' timestamps so that age-based cleanup does not delete them. A
+ * member loads some files long after startup.
+ */
 function keepFresh(root, files, restore) {
   const refresh = async () => {
     const now = new Date();

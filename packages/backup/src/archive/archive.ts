@@ -28,7 +28,7 @@ export class Archive {
     this.identities = identities;
   }
 
-  /** Returns the chains in the order in which they started. Ignores foreign files. */
+  /** Returns the chains, sorted by start time. Ignores files that are not part of the archive. */
   async chains(): Promise<Chain[]> {
     const byChain = new Map<string, Listed[]>();
     for (const { name, sizeBytes } of await this.destination.list()) {
@@ -81,7 +81,8 @@ export class Archive {
     for (const segment of segments.toReversed()) {
       if (segment.last <= (full?.index ?? 0)) break;
       const header = await orObjectError(this.header(segment.name));
-      // A corrupt segment still extends the chain, so that a restore reports it.
+      // A corrupt segment still counts as part of the chain, so that a restore reports the
+      // corruption.
       if (header instanceof ObjectError) continue;
       return { index, revision: header.revisions[1], timeMs: header.timeMs };
     }

@@ -18,7 +18,10 @@ export interface Chain {
   readonly fulls: readonly Manifest[];
   /** Sorted by first index. Segments from two writers may overlap. */
   readonly segments: readonly SegmentFile[];
-  /** Files of full snapshots that have no readable manifest, and of interrupted writes. */
+  /**
+   * Leftover files: data files of full snapshots without a readable manifest, and files from
+   * interrupted writes.
+   */
   readonly strays: readonly { readonly name: string; readonly index: number }[];
   /** The manifests that could not be read. */
   readonly problems: readonly ObjectError[];
@@ -104,7 +107,9 @@ export function expiredIndex({ fulls }: Chain, nowMs: number): number {
   return fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0;
 }
 
-/** Returns the inclusive ranges of indexes that can be restored, judging by the object names. */
+/**
+ * Returns the inclusive ranges of indexes that can be restored. Only the object names are checked.
+ */
 export function restorableRanges(chain: UsableChain): { from: Manifest; lastIndex: number }[] {
   const gaps = gapsOf(chain);
   const ranges: { from: Manifest; lastIndex: number }[] = [];

@@ -16,13 +16,16 @@ import {
 
 export type Target =
   | { readonly kind: "latest" }
-  /** For a revision, the state right after the write that created it. For a time, Unix milliseconds. */
+  /**
+   * A revision selects the state right after the write that created it. A time is in Unix
+   * milliseconds.
+   */
   | { readonly kind: "revision" | "index" | "time"; readonly value: number };
 
 export interface RestorePoint {
   readonly chain: UsableChain;
   readonly stop: { readonly kind: "revision" | "index"; readonly value: number };
-  /** Null unless the archive's metadata records it, like `timeMs`. */
+  /** `revision` and `timeMs` are null unless the archive's metadata records them. */
   readonly revision: number | null;
   readonly timeMs: number | null;
 }
@@ -136,7 +139,10 @@ function onlyMatch(chains: readonly UsableChain[], target: Target): UsableChain 
   );
 }
 
-/** If two members start a chain concurrently, the one that yields leaves a single full snapshot. */
+/**
+ * If two members start a chain concurrently, one member abandons its chain, which then contains
+ * only a single full snapshot.
+ */
 function isOvertakenStub(
   chain: UsableChain,
   chains: readonly UsableChain[],

@@ -81,7 +81,7 @@ test("retention never removes what a restore inside the window needs", async () 
       removedCount += (await clean(sketch, windowHours, keepDaily)).removedCount;
       const names = namesOf(sketch);
       const objects = names.map((name) => parseName(name)!);
-      // The state at the start of the window is that of the last point before it.
+      // The last point before the window defines the state at the start of the window.
       const start = points.findLastIndex(
         ({ timeMs }) => timeMs <= sketch.timeMs - windowHours * HOUR_MS,
       );

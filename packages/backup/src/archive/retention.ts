@@ -29,7 +29,10 @@ export interface RetentionPolicy {
 
 export interface Removal {
   readonly chain: Chain;
-  /** Must be intact before anything is removed. */
+  /**
+   * The full snapshot that replaces the removed objects. It must be intact before anything is
+   * removed.
+   */
   readonly replacement: Manifest;
   readonly fulls: readonly Manifest[];
   readonly segments: readonly string[];
@@ -45,7 +48,8 @@ export function planRetention(
   const own = usable.filter((chain) => clusterOf(chain) === policy.clusterId);
   const windowStartMs = nowMs - policy.windowMs;
   const kept = fullsToKeep(own, policy.keepDaily, windowStartMs);
-  // Without a full snapshot of the chain that followed a reset, the reset would become invisible.
+  // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
+  // detected.
   for (const chain of usable) {
     const witness = resetAfter(chain, usable)?.fulls.at(-1);
     if (witness !== undefined) kept.add(witness);
@@ -66,7 +70,8 @@ export function planRetention(
       strays: chain.strays.filter(({ index }) => index < limit),
     });
   }
-  // A writer that was killed during its first full snapshot leaves a chain of nothing but strays.
+  // A writer that was killed during its first full snapshot leaves a chain that contains only stray
+  // files.
   const base = own.flatMap(({ fulls }) => fulls).findLast(({ timeMs }) => timeMs <= windowStartMs);
   for (const chain of allChains.filter(({ end }) => end === null)) {
     if (base === undefined || chainStartMs(chain.name) + DAY_MS > base.timeMs) continue;

@@ -20,15 +20,18 @@ export interface FullSummary extends PointSummary {
 
 export interface ChainSummary {
   readonly name: string;
-  /** Null if the chain has no readable full snapshot, like `memberId`. */
+  /** `clusterId` and `memberId` are null if the chain has no readable full snapshot. */
   readonly clusterId: string | null;
   readonly memberId: string | null;
-  /** The ranges that can be restored, judging by the object names. Both ends are inclusive. */
+  /** The inclusive ranges that can be restored. Only the object names are checked. */
   readonly ranges: readonly { readonly from: PointSummary; readonly to: PointSummary }[];
   readonly fulls: readonly FullSummary[];
   readonly segments: number;
   readonly sizeBytes: number;
-  /** Retention skips the chain, because the revision went back or the cluster ID changed after it. */
+  /**
+   * Whether retention skips this chain because a later chain has a lower revision or a different
+   * cluster ID.
+   */
   readonly protected: boolean;
   readonly problems: readonly string[];
 }

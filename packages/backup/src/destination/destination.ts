@@ -15,11 +15,14 @@ export interface Destination {
   readonly url: string;
   /** Lists all objects, in any order. The listing may lag behind writes. */
   list(): Promise<ListedObject[]>;
-  /** Returns fewer than `length` bytes only at the end, and null if the object does not exist. */
+  /**
+   * Returns fewer than `length` bytes only at the end of the object. Returns null if the object
+   * does not exist.
+   */
   read(name: string, offset: number, length: number): Promise<Buffer | null>;
   /** Stores an object atomically and durably. Returns false if it is known to exist already. */
   create(name: string, source: Source): Promise<boolean>;
-  /** Succeeds if the object does not exist. */
+  /** Removes an object. Also succeeds if the object does not exist. */
   remove(name: string): Promise<void>;
   close(): void;
 }

@@ -16,7 +16,10 @@ export class DirectoryDestination implements Destination {
   readonly #root: string;
   readonly #memberDirectories: readonly string[];
 
-  /** @param memberDirectories - the archive never fills a disk that holds one of these. */
+  /**
+   * @param memberDirectories - the archive never fills up a disk that holds one of these
+   *   directories.
+   */
   constructor(location: { url: string; path: string }, memberDirectories: readonly string[] = []) {
     this.url = location.url;
     this.#root = location.path;
@@ -26,7 +29,7 @@ export class DirectoryDestination implements Destination {
   async list(): Promise<ListedObject[]> {
     const objects: ListedObject[] = [];
     for (const chain of (await unlessMissing(fs.readdir(this.#root))) ?? []) {
-      // Foreign directories, such as lost+found, may be unreadable.
+      // Skip unrelated directories, such as lost+found, which may be unreadable.
       if (!/^\d{8}T\d{6}Z-/.test(chain)) continue;
       for (const folder of [`${chain}/full`, `${chain}/log`]) {
         for (const file of (await unlessMissing(fs.readdir(join(this.#root, folder)))) ?? []) {

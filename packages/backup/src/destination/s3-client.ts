@@ -39,7 +39,7 @@ export interface S3Response {
 /** An error response from the server. */
 export class S3Error extends BackupError {
   readonly status: number;
-  /** Such as `NoSuchKey`. Empty if the response has none. */
+  /** The S3 error code, such as `NoSuchKey`. Empty if the response has no code. */
   readonly code: string;
 
   constructor(action: string, { status, headers, body }: S3Response) {
@@ -68,7 +68,10 @@ const ENTITIES: Readonly<Record<string, string>> = {
   apos: "'",
 };
 
-/** Returns the raw contents of each element `name`. S3's responses do not nest equal names. */
+/**
+ * Returns the raw contents of each `name` element. S3 responses never nest elements of the same
+ * name.
+ */
 export function xmlElements(xml: string, name: string): string[] {
   return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, "gs"))].map((match) => match[1]!);
 }
@@ -147,7 +150,10 @@ export class S3Client {
     this.#agent = agent;
   }
 
-  /** Retries transient failures. Rejects with an S3Error or, without a response, a BackupError. */
+  /**
+   * Retries transient failures. Rejects with an S3Error for an error response, or with a
+   * BackupError if there was no response.
+   */
   async send(request: S3Request): Promise<S3Response> {
     const url = this.#urlOf(request);
     const action = `S3 ${request.method} ${url.origin}${url.pathname}`;
@@ -156,7 +162,7 @@ export class S3Client {
       let error: BackupError;
       try {
         const response = await this.#exchange(request, url, headers);
-        // Completing an upload can fail after the status 200 has been sent.
+        // Completing an upload can fail after the server has already sent status 200.
         const hasErrorBody = request.method === "POST" && response.body.includes("<Error>");
         if (response.status < 300 && !hasErrorBody) return response;
         error = new S3Error(action, response);
@@ -241,7 +247,8 @@ async function readCa(path: string): Promise<string | undefined> {
   if (path === "") return undefined;
   try {
     const pem = decodeTextFile(await readFile(path));
-    // Node.js ignores a file without certificates, so parse the first one to report that.
+    // Node.js silently ignores a file without certificates. Parse the first certificate to detect
+    // such a file.
     void new X509Certificate(pem);
     return pem;
   } catch (error) {

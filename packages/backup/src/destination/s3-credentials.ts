@@ -64,7 +64,10 @@ function fromEnvironment(environment: Environment): Credentials {
   );
 }
 
-/** Reads the format of ~/.aws/credentials. Settings before the first section are the default. */
+/**
+ * Reads a file in the format of ~/.aws/credentials. Settings before the first section belong to the
+ * default profile.
+ */
 async function fromFile(path: string, profile: string): Promise<Credentials> {
   let text: string;
   try {

@@ -1,4 +1,7 @@
-/** The S3 client against a scripted server, for the failures that a real one does not produce on demand. */
+/**
+ * Tests the S3 client against a scripted server, to cover failures that a real server cannot
+ * produce on demand.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -47,7 +47,10 @@ export function requireIdentities(object: string, identities: readonly string[])
   );
 }
 
-/** The caller must have verified the checksum, because any failure is blamed on the identities. */
+/**
+ * The caller must have verified the checksum, because any decryption failure is reported as a
+ * problem with the identities.
+ */
 export async function* decrypt(
   object: string,
   chunks: Chunks,

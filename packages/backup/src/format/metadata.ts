@@ -1,6 +1,7 @@
 /**
  * The clear-text metadata of an archive: the manifest of a full snapshot and the header of a
- * segment. Both are JSON objects with a format version and a checksum. They contain no keys or values.
+ * segment. Both are JSON objects with a format version and a checksum. They never contain etcd keys
+ * or values.
  */
 
 import { createHash } from "node:crypto";
@@ -28,7 +29,7 @@ export interface ApplySettings {
   readonly maxLearners: number;
 }
 
-/** The figures that a replay must reproduce. */
+/** A summary of the store's state, which a replay must reproduce. */
 export interface StateDigest {
   readonly revision: number;
   readonly compactRevision: number;
@@ -73,13 +74,16 @@ export interface SegmentHeader {
   readonly first: number;
   readonly last: number;
   readonly lastTerm: number;
-  /** Bounds on the revisions before the first and after the last entry. Exact at a time mark. */
+  /**
+   * A lower bound on the revision before the first entry, and an upper bound on the revision after
+   * the last entry. A bound is exact if it falls on a time mark.
+   */
   readonly revisions: readonly [lowest: number, highest: number];
   /** A time at which all entries had been applied. */
   readonly timeMs: number;
   readonly marks: readonly (readonly [index: number, revision: number, timeMs: number])[];
   readonly anchor: Anchor | null;
-  /** The chain's newest full snapshot when the segment was written. */
+  /** The index of the chain's newest full snapshot at the time the segment was written. */
   readonly fullIndex: number;
   readonly applySettings: ApplySettings;
   readonly isEncrypted: boolean;
@@ -97,7 +101,7 @@ export function encodeMetadata(fields: Manifest | SegmentHeader): Buffer {
   return Buffer.from(`${JSON.stringify({ ...content, checksum })}\n`);
 }
 
-/** @throws ObjectError if it is corrupt; BackupError if a later release wrote it. */
+/** @throws ObjectError if the metadata is corrupt, or BackupError if a later release wrote it. */
 export function decodeMetadata<Fields extends Manifest | SegmentHeader>(
   object: string,
   bytes: Buffer,

@@ -36,7 +36,7 @@ export function segmentName(chain: string, first: number, last: number): string 
   return `${chain}/log/${hex(first)}-${hex(last)}.seg`;
 }
 
-/** Returns null for a foreign file. */
+/** Returns null if the file is not part of an archive. */
 export function parseName(name: string): ParsedName | null {
   const match = NAME.exec(name);
   if (match === null) return null;

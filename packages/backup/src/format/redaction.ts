@@ -15,7 +15,7 @@ export function hashPassword(password: string): Uint8Array {
   return new TextEncoder().encode(bcrypt.hashSync(password, BCRYPT_COST));
 }
 
-/** Returns the number of the entry's request if it belongs to the Auth service, otherwise 0. */
+/** Returns the field number of the entry's request if it is an Auth request, or 0 otherwise. */
 function authFieldOf({ Type, Data }: raftpb.Entry, parser: EntryParser): number {
   if (Type !== raftpb.EntryType.EntryNormal || Data === null || Data.length === 0) return 0;
   parser.parse(Data);
@@ -24,8 +24,9 @@ function authFieldOf({ Type, Data }: raftpb.Entry, parser: EntryParser): number 
 }
 
 /**
- * Returns the entries as they are archived. A login carries a token and changes nothing that is
- * stored, so it becomes empty. Plaintext passwords, which etcd 3.4 writes to the log, are hashed.
+ * Returns the entries as they are archived. A login entry is replaced with an empty entry, because
+ * it contains a token and does not change stored data. Plaintext passwords, which etcd 3.4 writes
+ * to the log, are hashed.
  */
 export function redact(entries: readonly raftpb.Entry[]): CommittedEntry[] {
   const parser = new EntryParser();
@@ -49,8 +50,9 @@ function withHashedPassword(data: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the anchor of the last non-empty entry, or null if there is none. Only the request ID of
- * an auth entry is hashed, because the hash is not encrypted and a password could be guessed from it.
+ * Returns the anchor of the last non-empty entry, or null if there is none. For an auth entry, only
+ * the request ID is hashed. The hash is stored unencrypted, so hashing the whole entry would allow
+ * password guessing.
  */
 export function anchorOf(entries: readonly raftpb.Entry[]): Anchor | null {
   const entry = entries.findLast(({ Data }) => Data !== null && Data.length > 0);

@@ -99,7 +99,7 @@ export async function entriesOf(
       index: header.first + entries.length,
       term: raw.readUInt32BE(offset) * TWO_32 + raw.readUInt32BE(offset + 4),
       type: raw[offset + 8]!,
-      // The store relies on `slice` making a copy, which it does not for a Buffer.
+      // The store expects `slice` to return a copy, but `Buffer.slice` returns a view.
       data: length === 0 ? null : new Uint8Array(raw.buffer, raw.byteOffset + start, length),
     });
     offset = start + raw.readUInt32BE(offset + 9);

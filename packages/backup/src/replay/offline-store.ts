@@ -1,6 +1,7 @@
 /**
- * A full snapshot, loaded into a temporary store to which archived entries are applied. This is the
- * member's own applier, without timers: a lease or v2 key expires only through an archived entry.
+ * A temporary store that is loaded from a full snapshot and then applies archived entries. It uses
+ * the same applier as a member but has no timers, so a lease or v2 key expires only through an
+ * archived entry.
  */
 
 import { createHash } from "node:crypto";
@@ -39,7 +40,8 @@ export class OfflineStore {
   #settings: ApplySettings | null;
 
   /**
-   * @param options.settings - those of the first segment to apply, which saves reopening the store.
+   * @param options.settings - the apply settings of the first segment. Passing them avoids
+   *   reopening the store.
    * @throws ObjectError if a file of the snapshot is missing or corrupt.
    */
   static async load(options: {
@@ -82,7 +84,10 @@ export class OfflineStore {
     this.#store = this.#open();
   }
 
-  /** The object changes when a segment has other apply settings, so do not keep it. */
+  /**
+   * The current store. Do not keep a reference, because the store is replaced when a segment has
+   * different apply settings.
+   */
   get store(): Store {
     return this.#store;
   }
@@ -93,7 +98,9 @@ export class OfflineStore {
     return this.#store.revision;
   }
 
-  /** Applies entries until `isDone` returns true. Entries that the store contains are skipped. */
+  /**
+   * Applies entries until `isDone` returns true. Skips entries that the store has already applied.
+   */
   async apply(
     entries: readonly CommittedEntry[],
     settings: ApplySettings,

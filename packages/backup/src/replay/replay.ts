@@ -22,7 +22,7 @@ export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
   if (stop.kind === "index")
     return chain.fulls.filter(({ index }) => index <= stop.value).reverse();
   const below = chain.fulls.filter(({ revision }) => revision < stop.value).reverse();
-  // A snapshot at this very revision may include later changes to leases, users or v2 keys.
+  // A snapshot at exactly this revision may include later changes to leases, users or v2 keys.
   const same = chain.fulls.filter(({ revision }) => revision === stop.value);
   const isCutOff = gapsOf(chain).some(
     ({ first, last }) => last > (below[0]?.index ?? 0) && first <= (same[0]?.index ?? 0),
@@ -80,7 +80,11 @@ export async function loadFull(
   return OfflineStore.load({ archive, full, settings, workDirectory, onBytes });
 }
 
-/** Advances `state` to `stop`. @throws ObjectError, leaving the state before that object. */
+/**
+ * Advances `state` to `stop`.
+ * @throws ObjectError if an object is missing or corrupt. `state` then includes everything before
+ *   that object.
+ */
 export async function applySegments(
   { archive, onProgress, onWarning }: ReplayContext,
   chain: UsableChain,

@@ -1,4 +1,4 @@
-/** Computes the figures by which a replayed state is compared with a full snapshot. */
+/** Computes the digest that is used to compare a replayed state with a full snapshot. */
 
 import { createHash } from "node:crypto";
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -48,7 +48,7 @@ export function digestOf(store: Store): StateDigest {
   };
 }
 
-/** Returns one phrase for each figure that differs. */
+/** Returns a description of each field that differs. */
 export function differences(actual: StateDigest, expected: StateDigest): string[] {
   return (Object.keys(actual) as (keyof StateDigest)[])
     .filter((name) => actual[name] !== expected[name])

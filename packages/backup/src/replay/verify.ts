@@ -1,7 +1,7 @@
 /**
- * Verifies a chain in two passes. The first checks that every object exists and matches its
- * checksum. The second replays the log from each full snapshot and compares the result with the
- * next one; it needs the private key if the chain is encrypted.
+ * Verifies a chain in two passes. The first pass checks that every object exists and matches its
+ * checksum. The second pass replays the log from each full snapshot and compares the result with
+ * the next full snapshot. It needs the private key if the chain is encrypted.
  */
 
 import {
@@ -29,7 +29,7 @@ type Position = Pick<Point, "index" | "revision">;
 export interface Problem {
   readonly object: string;
   readonly message: string;
-  /** The newest state before the object that can be restored, if there is one. */
+  /** The newest restorable state that precedes the object, or null if there is none. */
   readonly lastRestorable: Position | null;
 }
 
@@ -83,7 +83,7 @@ class ChainCheck {
   readonly #chain: Chain;
   /** Objects that end at or before this index may be absent. */
   readonly #expiredIndex: number;
-  /** By object name, with the first index that the object affects. */
+  /** Maps an object name to its error and to the first index that the object affects. */
   readonly #errors = new Map<string, { error: ObjectError; index: number }>();
   readonly #intactFulls: Manifest[] = [];
   readonly #intactSegments: { first: number; last: number; lastMark: Position | null }[] = [];
@@ -171,7 +171,10 @@ class ChainCheck {
       });
   }
 
-  /** Returns the last index, and the last known position, that intact segments lead to. */
+  /**
+   * Returns the last index and the last known position that are reachable from `full` through
+   * intact segments.
+   */
   #reach(full: Manifest, limit = Number.POSITIVE_INFINITY): { index: number; position: Position } {
     let index = full.index;
     let position: Position = { index, revision: full.revision };

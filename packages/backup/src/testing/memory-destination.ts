@@ -5,7 +5,7 @@ import type { Destination, Source } from "../destination/destination.ts";
 export class MemoryDestination implements Destination {
   readonly url = "memory:";
   readonly objects = new Map<string, Buffer>();
-  /** Names that the listing omits, as that of an eventually consistent server may. */
+  /** Names to omit from the listing, to simulate an eventually consistent server. */
   readonly unlisted = new Set<string>();
 
   async list() {

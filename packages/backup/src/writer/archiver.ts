@@ -77,7 +77,10 @@ class Archiver {
   readonly #segments = new Queue();
   readonly #background = new Queue();
   #writer: ChainWriter | null = null;
-  /** The name of the chain to start, once it is known that none can be resumed. */
+  /**
+   * The name of the new chain to start. Null until it is known that no existing chain can be
+   * resumed.
+   */
   #newChain: string | null = null;
   #chainCheckedMs = 0;
   #activity: Activity | null = null;
@@ -242,7 +245,7 @@ class Archiver {
     try {
       result = await runJob("low", (job) => job.verify(settings, member, chain));
     } finally {
-      // A job that was killed leaves its files.
+      // A job that was killed leaves its temporary files behind.
       await emptyDirectory(member.workDirectory);
     }
     const { depth, problems } = result;

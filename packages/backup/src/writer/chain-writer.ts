@@ -52,9 +52,10 @@ export class ChainWriter {
   }
 
   /**
-   * Continues the chain whose last entry is in this member's log, if there is one. The cluster ID
-   * and the indexes prove nothing, because a restored cluster reuses both.
-   * @param catchUp - called after the listing, so that the log reaches the end of the chain.
+   * Resumes the chain whose last entry is in this member's log, if such a chain exists. Matching
+   * the cluster ID and the indexes is not enough, because a restored cluster reuses both.
+   * @param catchUp - called after the archive is listed, so that the member's log includes the end
+   *   of the chain.
    */
   static async resume(
     context: WriterContext,
@@ -171,7 +172,10 @@ function readerFrom(
   return new CommittedLogReader({ fileSystem: new NodeFileSystem(), directory, firstIndex });
 }
 
-/** Reads up to the entry `last`. Returns null if the log does not contain it with that term. */
+/**
+ * Reads entries up to and including `last`. Returns null if the log has no entry with that index
+ * and term.
+ */
 function readThrough(
   reader: CommittedLogReader,
   last: { index: number; term: number },

@@ -1,6 +1,7 @@
 /**
- * Starts a backup process. A thread would share the member's libuv thread pool, where I/O on a
- * hung mount would block the WAL, and it could not be killed or run at a lower priority everywhere.
+ * Starts a backup process. A worker thread would share the member's libuv thread pool, so I/O on a
+ * hung mount would block the WAL. A thread also cannot be killed or given a lower priority on every
+ * platform.
  */
 
 import { fork } from "node:child_process";
@@ -9,7 +10,10 @@ import { fileURLToPath } from "node:url";
 import { BackupError } from "../errors.ts";
 import { connect, type Remote } from "./rpc.ts";
 
-/** In a bundle, the file is next to this one. scripts/release/executable/main.cjs knows its name. */
+/**
+ * In a bundle, the entry point is next to this file. scripts/release/executable/main.cjs depends on
+ * the entry point's name.
+ */
 const ENTRY = import.meta.url.endsWith(".cjs") ? "./backup-process.cjs" : "./main.js";
 /** How much of the process's stderr is kept for the error message. */
 const STDERR_CHARACTERS = 2000;
@@ -48,7 +52,7 @@ export function startProcess<Calls>(
       // The member may have raised its own priority, which the child inherits.
       setPriority(child.pid!, Math.max(getPriority(), niceness));
     } catch {
-      // Some sandboxes forbid this call. The process then competes with the member as an equal.
+      // Some sandboxes forbid this call. The process then runs at the same priority as the member.
     }
   });
   return { calls: connect(child, handlers, exited), exited, kill: () => child.kill("SIGKILL") };

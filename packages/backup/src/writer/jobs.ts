@@ -1,6 +1,6 @@
 /**
- * The work that loads a whole store. Each job runs in a separate process, so it does not delay the
- * segments, and its memory is returned afterwards.
+ * Jobs that load a whole store. Each job runs in a separate process, so that it does not delay
+ * segment writes and its memory is freed afterwards.
  */
 
 import { BackupError } from "../errors.ts";

@@ -5,8 +5,9 @@ import { jobs } from "./jobs.ts";
 import type { MemberCalls } from "./protocol.ts";
 import { type Channel, connect } from "./rpc.ts";
 
-// A terminal or a service manager signals the whole process group, but the member still needs the
-// archiver for its last entries. SIGUSR1 would open the inspector.
+// A terminal or a service manager signals the whole process group. Ignore these signals, because
+// the member still needs the archiver to archive its last entries. SIGUSR1 is ignored because it
+// would open the inspector.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(signal, () => {});
 // Unlike `process.exit`, this does not wait for I/O on a hung mount. No write needs cleanup.
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));

@@ -54,15 +54,15 @@ export interface ArchiverStatus {
 
 export type LogFields = Readonly<Record<string, string | number>>;
 
-/** What the member offers to its archiver. */
+/** The methods that the archiver can call on the member. */
 export interface MemberCalls {
-  /** Returns the member's state, which is also the newest mark from now on. */
+  /** Returns the member's current state and records it as the newest mark. */
   currentMark(): Mark;
   /** Returns the oldest marks at or after `index`. */
   marksFrom(index: number, count: number): readonly Mark[];
   /** Waits until the member has applied all committed entries, and returns its state. */
   catchUp(): Promise<Mark>;
-  /** Replaces the open snapshot, if there is one. */
+  /** Opens a snapshot, replacing any snapshot that is already open. */
   openSnapshot(): Promise<{
     readonly index: number;
     readonly term: number;
@@ -70,9 +70,9 @@ export interface MemberCalls {
     readonly sizeBytes: number;
     readonly v2: Omit<KeyspaceImage, "nodes">;
   }>;
-  /** Returns the next bytes of the database; none at its end. */
+  /** Returns the next bytes of the database, or an empty array at the end. */
   readSnapshot(maxBytes: number): Promise<Uint8Array>;
-  /** Returns the next nodes of the v2 store; none at its end. */
+  /** Returns the next nodes of the v2 store, or an empty array at the end. */
   readV2Nodes(): KeyspaceImage["nodes"];
   closeSnapshot(): void;
   setStatus(status: ArchiverStatus): void;
@@ -80,14 +80,14 @@ export interface MemberCalls {
   countFailure(operation: Operation, message: string): void;
 }
 
-/** What the archiver offers to the member. */
+/** The methods that the member can call on the archiver. */
 export interface ArchiverCalls {
   /** Validates the settings without accessing the archive. */
   configure(settings: BackupSettings): Promise<void>;
   attach(member: MemberFacts): Promise<void>;
   /** Archives the entries applied so far, and starts the background work that is due. */
   sync(): Promise<void>;
-  /** Like `sync`, but only if a chain is open, and without starting background work. */
+  /** Like `sync`, but does nothing unless a chain is open, and never starts background work. */
   flush(): Promise<void>;
   /** Closes the chain because another member has become the writer. */
   release(): Promise<void>;

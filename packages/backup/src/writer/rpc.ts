@@ -19,8 +19,10 @@ export interface Channel extends Pick<EventEmitter, "on"> {
 }
 
 /**
- * Serves `handlers` and returns the other side's calls. Errors cross the channel as BackupErrors.
- * @param closed - resolves with the error for pending and later calls when the other side exits.
+ * Serves `handlers` and returns a proxy for calling the other process. Errors cross the channel as
+ * BackupErrors.
+ * @param closed - resolves with an error when the other process exits. Pending and later calls
+ *   reject with that error.
  */
 export function connect<Calls>(
   channel: Channel,

@@ -15,7 +15,7 @@ export interface MemberBackupStatus extends ArchiverStatus {
   /** The origin of the S3 service. Empty for AWS and for a directory. */
   readonly endpoint: string;
   readonly role: "writer" | "standby";
-  /** The member is in contact with the leader and, if it is the writer, makes progress. */
+  /** True if the member is in contact with the leader. The writer must also be making progress. */
   readonly healthy: boolean;
   /** The age of the oldest applied entry that is not archived. */
   readonly lagSeconds: number;

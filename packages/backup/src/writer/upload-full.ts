@@ -46,7 +46,10 @@ export async function uploadFull(archive: Archive, upload: FullUpload): Promise<
   return manifest;
 }
 
-/** Loads the files as a member would, so the figures describe exactly what is uploaded. */
+/**
+ * Loads the files as a member would, so that the manifest describes exactly the data that is
+ * uploaded.
+ */
 async function inspect(paths: FullUpload["paths"]) {
   const databaseBytes = statSync(paths.db).size;
   const file = new NodeFileSystem().open(paths.db, "read");
@@ -73,7 +76,7 @@ async function uploadFile(
     let sizeBytes = 0;
     async function* stored() {
       const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: 256 << 10 });
-      // An error destroys the gzip stream, and so reaches the loop.
+      // An error destroys the gzip stream, which makes the loop below throw.
       const compressed = pipeline(createReadStream(path), gzip, () => {});
       for await (const chunk of encrypt(compressed, recipients)) {
         hash.update(chunk);

@@ -12,10 +12,10 @@ const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers;
 const { hrtime } = process;
 
 export const systemClock: Clock = {
-  // As precise as `performance.now`, which takes several milliseconds to load and would slow down
-  // short commands.
+  // `hrtime` is as precise as `performance.now`, which takes several milliseconds to load and would
+  // slow down short commands.
   monotonicMs() {
-    // Index instead of destructuring, which uses an iterator in unoptimised code.
+    // Avoid destructuring, because it uses an iterator in unoptimised code.
     const time = hrtime();
     return time[0] * 1000 + time[1] / 1e6;
   },

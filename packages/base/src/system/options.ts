@@ -1,9 +1,9 @@
 /**
- * Runtime validation of the options objects of the public API. TypeScript does not protect JavaScript
- * callers, and it checks for unknown properties only in object literals.
+ * Runtime validation of the options objects of the public API. TypeScript does not protect
+ * JavaScript callers, and it checks for unknown properties only in object literals.
  *
- * An unknown option is a TypeError if ignoring it would change what the call does: it is a misspelling of
- * such an option, or a known mistake. Any other unknown option produces one process warning.
+ * An unknown option causes a TypeError if it is a known mistake, or a misspelling of an option that
+ * changes what the call does. Any other unknown option produces one process warning.
  */
 
 import { editDistance } from "../edit-distance.ts";
@@ -22,7 +22,7 @@ export interface Rule {
 /** Describes the options of one call. */
 export interface Schema {
   readonly options: Readonly<Record<string, Rule>>;
-  /** Options that callers may expect but the call does not have, with the advice to give. */
+  /** Unsupported options that callers may expect, each with advice for the error message. */
   readonly mistakes?: readonly Mistake[];
 }
 
@@ -62,7 +62,10 @@ export const must = {
     ),
 } as const;
 
-/** Returns `base` with names that other libraries use for the option. */
+/**
+ * Returns a copy of `base` with aliases, which are the names that other libraries use for the
+ * option.
+ */
 export function aliased(base: Rule, ...aliases: readonly string[]): Rule {
   return { ...base, aliases };
 }
@@ -132,7 +135,7 @@ function normalize(name: string): string {
   return name.toLowerCase().replace(/[-_]/g, "");
 }
 
-/** Short names get little tolerance, because `port` is not a typo of `sort`. */
+/** Short names must match more closely, because `port` is not a typo of `sort`. */
 function isTypo(given: string, known: string): boolean {
   if (known.length < 4 || given[0] !== known[0]) return false;
   const letters = (name: string): string => name.split("").sort().join("");

@@ -1,6 +1,6 @@
 /**
- * Receives datagrams on a Unix socket along with the sender's PID as reported by the kernel, like a
- * service manager. Uses Python because Node.js has no API for this.
+ * Acts as a service manager: receives datagrams on a Unix socket, along with the sender's PID as
+ * reported by the kernel. Uses Python because Node.js has no API for this.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";

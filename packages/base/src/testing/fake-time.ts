@@ -75,7 +75,7 @@ export class FakeTime implements Clock, Timers {
   }
 }
 
-/** Waits until promises that need no timer have settled. */
+/** Waits until all promises that do not depend on a timer have settled. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

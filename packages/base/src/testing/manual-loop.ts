@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle, Timers } from "../ports.ts";
 
-/** An event loop whose iterations the test runs one at a time, with a clock that the test sets. */
+/** A fake event loop. The test runs each iteration and sets the clock manually. */
 export class ManualLoop implements Clock, Timers {
   readonly clock: Clock = this;
   readonly timers: Timers = this;

@@ -105,7 +105,10 @@ function pairsOf(
   });
 }
 
-/** The cores that Go etcd needs for Kvorum's throughput, if its CPU time per request stays the same. */
+/**
+ * Estimates how many cores Go etcd would need to match Kvorum's throughput, assuming constant CPU
+ * time per request.
+ */
 function coresTable(rows: readonly LabelledRow[]): string {
   const lines = SCALED_CASES.flatMap((name) => {
     const of = (figure: string) => rows.find((row) => row.case === name && row.figure === figure);

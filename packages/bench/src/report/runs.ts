@@ -16,7 +16,10 @@ export interface Run {
   readonly rows: readonly Row[];
 }
 
-/** Adds a run. It replaces all earlier rows of its cases, so one case never mixes two methods. */
+/**
+ * Adds a run and removes all earlier rows for the same cases, so that a case never mixes results
+ * from two methods.
+ */
 export function mergeRun(runs: readonly Run[], added: Run): Run[] {
   const cases = new Set(added.rows.map((row) => row.case));
   return [

@@ -5,7 +5,10 @@ import { advantage, formatValue, type Row, THROUGHPUT } from "./rows.ts";
 /** `run` is the label of the run that measured the row. */
 export type LabelledRow = Row & { readonly run?: string };
 
-/** Ratios compare the first server with each other one. Above 1, the first server is better. */
+/**
+ * Ratios compare the first server with each of the others. A ratio above 1 means that the first
+ * server is better.
+ */
 export function renderTables(rows: readonly LabelledRow[], servers: readonly string[]): string {
   const loads = rows.filter((row) => row.figure === THROUGHPUT);
   const others = rows.filter((row) => !loads.some((load) => load.case === row.case));

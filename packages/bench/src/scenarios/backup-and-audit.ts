@@ -1,4 +1,7 @@
-/** What continuous backup and the audit log cost: puts with each of them on, against both off. */
+/**
+ * Measures the overhead of continuous backup and of the audit log. Compares puts with each feature
+ * enabled against puts with both disabled.
+ */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

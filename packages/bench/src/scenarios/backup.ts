@@ -1,7 +1,7 @@
 /**
- * `etcdctl snapshot save` and HashKV on a store of 400 MB. Each server is paired with the `etcdctl`
- * next to it, or else the one on PATH. "snapshot transfer" discards the bytes, so it shows the member's
- * share of the time.
+ * Measures `etcdctl snapshot save` and HashKV on a 400 MB store. Each server uses the `etcdctl` in
+ * its directory, falling back to the one on PATH. The "snapshot transfer" figure discards the
+ * received bytes, so it shows the member's share of the time.
  */
 
 import { execFile } from "node:child_process";

@@ -84,7 +84,10 @@ async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
   return [{ name: "longest /livez", value: longestMs, unit: "ms", better: "less" }];
 }
 
-/** A response is not seen before this thread runs again, and virtual machines stall occasionally. */
+/**
+ * Measures this thread's longest pause. Virtual machines stall occasionally, and the thread cannot
+ * see a response while it is stalled.
+ */
 async function ownPauses(_port: number, over: AbortSignal): Promise<Figure[]> {
   let longestMs = 0;
   do {

@@ -1,4 +1,7 @@
-/** The console's key tree over a million keys with one prefix, and its effect on another client. */
+/**
+ * Measures the console's key tree on a million keys that share one prefix, and its effect on
+ * another client.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { measureTree } from "@kvorum/console/tree-benchmark";
@@ -32,7 +35,7 @@ export const consoleScenario: Scenario = {
     });
     const client = await RawClient.connect({ port });
     site.onDispose(async () => client.close());
-    // A second item keeps the tree from opening the only prefix by itself.
+    // Add a second item, because the tree automatically expands a prefix that is its only item.
     await client.invoke("KV/Put", { key: Buffer.from("other/key") });
     const figures: Figure[] = [];
     const probed = async <Result>(name: string, work: Promise<Result>): Promise<Result> => {

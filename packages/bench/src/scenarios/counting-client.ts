@@ -16,7 +16,7 @@ const SILENCE_LIMIT_MS = 600_000;
 export interface PrefixRead {
   readonly prefix: string;
   readonly keysOnly: boolean;
-  /** A shorter response is incorrect. */
+  /** The minimum size of a correct response. */
   readonly leastBytes: number;
 }
 
@@ -35,7 +35,7 @@ export class CountingClient {
       settings: { initialWindowSize: WINDOW_BYTES },
     });
     session.once("connect", () => session.setLocalWindowSize(WINDOW_BYTES));
-    // The read in progress also fails, and so does the next one.
+    // Session errors can be ignored here, because they also fail the current read and the next one.
     session.on("error", () => {});
     this.#session = session;
   }

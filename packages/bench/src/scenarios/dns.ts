@@ -1,4 +1,7 @@
-/** Kvorum's DNS server: throughput against Consul's, and the delay until a write is visible. */
+/**
+ * Measures Kvorum's DNS server: its throughput compared with Consul, and the delay until a write is
+ * visible.
+ */
 
 import { execFile } from "node:child_process";
 import { Resolver } from "node:dns/promises";
@@ -21,7 +24,7 @@ const VISIBILITY_LIMIT_MS = 30_000;
 interface DnsServer {
   readonly name: string;
   readonly pid: number;
-  /** The URL of its Consul API. */
+  /** The URL of the server's Consul API. */
   readonly url: string;
   readonly dnsPort: number;
 }
@@ -56,7 +59,10 @@ const throughputScenario: Scenario = {
   },
 };
 
-/** Writes to the leader and queries a follower. The commit happens between the two starting points. */
+/**
+ * Writes to the leader and queries a follower. Latency is measured both from when the write is sent
+ * and from when it is acknowledged.
+ */
 const latencyScenario: Scenario = {
   name: "dns change latency",
   async run(site) {
@@ -159,7 +165,9 @@ async function dnsperf({ dnsPort, name }: DnsServer, file: string, durationMs: n
   return { completed, perSecond: number(/Queries per second:\s+([\d.]+)/) };
 }
 
-/** Queries without a delay, and returns the time of the first response that `isExpected` accepts. */
+/**
+ * Queries in a tight loop, and returns the time of the first response that `isExpected` accepts.
+ */
 async function untilResolved(
   port: number,
   service: string,

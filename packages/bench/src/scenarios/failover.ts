@@ -12,7 +12,7 @@ import type { Scenario } from "./scenario.ts";
 const KILLS = 3;
 const PROBE_INTERVAL_MS = 5;
 const LIMIT_MS = 30_000;
-/** Writes before each kill, so that all streams are established and the code is warm. */
+/** How long to write before each kill, so that all streams are established and the code is warm. */
 const WARM_UP_MS = 1000;
 const put = { key: Buffer.from("failover"), value: Buffer.from("value") };
 
@@ -59,8 +59,8 @@ async function killLeader(cluster: Cluster): Promise<{ probe: number; client: nu
 }
 
 /**
- * Returns when the first write was acknowledged. Probes do not wait for each other, because one that
- * is forwarded to the dead leader gets no timely response.
+ * Returns the time at which the first write was acknowledged. Probes run concurrently, because a
+ * probe that is forwarded to the dead leader gets no timely response.
  */
 async function probe(members: readonly ClusterMember[]): Promise<number> {
   const clients = await Promise.all(members.map((member) => member.control()));
@@ -80,7 +80,10 @@ async function probe(members: readonly ClusterMember[]): Promise<number> {
   return acknowledgedMs;
 }
 
-/** Returns when a write was acknowledged. Like an application, it retries one write at a time. */
+/**
+ * Returns the time at which a write was acknowledged. Like an application, it sends one write at a
+ * time and retries on failure.
+ */
 async function writeWithRetries(client: Etcd): Promise<number> {
   const untilMs = performance.now() + LIMIT_MS;
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Put latency of a few clients on three members that have just started, in the first second and
- * afterwards, on an idle host and on a busy one.
+ * Measures the put latency of a few clients on a three-member cluster that has just started. The
+ * first second is reported separately from the rest. Runs on both an idle host and a busy host.
  *
  * The client runs in this process and is warmed up first, so that its own startup is not measured.
  */

@@ -1,6 +1,6 @@
 /**
- * What a gRPC proxy costs: the same member behind each server's proxy, one after the other. Calls
- * and events through it, and the CPU time that it takes for them.
+ * Measures the overhead of a gRPC proxy. Each server's proxy runs in turn in front of the same
+ * member. Reports the calls and events that pass through the proxy, and the proxy's CPU time.
  */
 
 import { spawn } from "node:child_process";

@@ -173,8 +173,8 @@ function kindsOf(keysCount: number): readonly Kind[] {
     {
       name: "compaction",
       path: "/etcdserverpb.KV/Compact",
-      // Once a minute in production. More frequent here so that it overlaps with the other
-      // requests.
+      // Compaction runs once a minute in production. It runs more often here so that it overlaps
+      // with the other requests.
       perSecond: 0.5,
       next: () => ({
         body: etcdserverpb.encodeCompactionRequest({ revision: Math.max(1, newestRevision - 50) }),

@@ -1,9 +1,10 @@
 /**
- * Repeated reads of whole prefixes alongside small requests: read rate, latency of the small requests,
- * and memory, on one member and on the leader of three on a busy host. Also lists of many keys, with
- * the longest latency of a concurrent get.
+ * Repeatedly reads whole prefixes while small requests run concurrently. Measures the read rate,
+ * the latency of the small requests, and memory. Runs against a single member, and against the
+ * leader of a three-member cluster on a busy host. Also lists many keys and measures the highest
+ * latency of a concurrent get.
  *
- * The readers run in this process, and puts and gets in separate processes.
+ * The readers run in this process. The puts and gets run in separate processes.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,4 +1,7 @@
-/** Kvorum's plain HTTP API: single keys against etcd's JSON gateway, and pages of a large tree. */
+/**
+ * Measures Kvorum's plain HTTP API: single-key requests compared with etcd's JSON gateway, and
+ * paginated listing of a large tree.
+ */
 
 import { SeededRandom } from "@kvorum/base";
 import { LoadError, runLoad } from "../load-run.ts";

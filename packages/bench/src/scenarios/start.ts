@@ -1,6 +1,7 @@
 /**
- * The cost of starting a member, which matters if many start together or the host is busy, and the
- * duration of `etcdctl get`. An empty Node.js process is the lower bound for both.
+ * Measures the cost of starting a member and the duration of `etcdctl get`. Startup cost matters if
+ * many members start together or the host is busy. An empty Node.js process is the lower bound for
+ * both figures.
  */
 
 import { execFile } from "node:child_process";

@@ -25,7 +25,7 @@ export function assignedChecker(
   return best?.id ?? null;
 }
 
-/** FNV-1a with MurmurHash3's finalizer. Members of different releases must agree on it. */
+/** FNV-1a with MurmurHash3's finalizer. All releases must compute the same hash. */
 function hash(text: string): number {
   let state = 0x811c9dc5;
   for (let at = 0; at < text.length; at++)

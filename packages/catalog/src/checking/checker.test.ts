@@ -10,7 +10,7 @@ async function startListed(count: number, members = 1, seed = 1) {
   return { cluster, ids };
 }
 
-/** Collects the IDs of instances that lose their listing while their target is passing. */
+/** Collects the IDs of instances that are unlisted even though their target passes its check. */
 function wronglyUnlisted(cluster: SimulatedCluster): string[] {
   const ids: string[] = [];
   cluster.view.subscribe(({ instances }) => {

@@ -15,8 +15,8 @@ export interface CheckerPorts extends MonitorPorts {
   /** Whether this checker is responsible for a local instance that has a definition. */
   owns(instance: Instance): boolean;
   /**
-   * Hands all instances over to the other checkers. Resolves with false, and changes nothing, if this
-   * checker is the last one. Must not reject. An agent omits it.
+   * Hands all instances over to the other checkers. If this is the last checker, changes nothing
+   * and resolves with false. Must not reject. Agents do not provide this method.
    */
   readonly resign?: () => Promise<boolean>;
 }
@@ -27,7 +27,7 @@ export class Checker {
   readonly #context: MonitorContext;
   readonly #monitors = new Map<string, InstanceMonitor>();
   readonly #unsubscribe: () => void;
-  /** The outcome of the latest sample, which all failures within a second share. */
+  /** The outcome of the latest sample. All failures within one second share the same sample. */
   #sample = { startMs: Number.NEGATIVE_INFINITY, hasResigned: Promise.resolve(false) };
   #resignation = Promise.resolve(false);
 
@@ -89,8 +89,9 @@ export class Checker {
   }
 
   /**
-   * Regular probes are spread over their interval, so a checker that cannot reach its targets would unlist
-   * many of them before it noticed the pattern. Probing a sample first reveals it before any write.
+   * Probes a sample of the targets before a failure is written, to detect that this checker cannot
+   * reach its targets. Regular probes are spread over their interval, so relying on them would
+   * unlist many instances before the problem became apparent.
    */
   async #acceptsFailure(): Promise<boolean> {
     const { clock, resign } = this.#ports;
@@ -108,7 +109,7 @@ export class Checker {
     return this.#resignation;
   }
 
-  /** Resolves as soon as the majority of the sample is known. */
+  /** Resolves with whether most of the sampled probes fail, as soon as the outcome is certain. */
   #mostFail(): Promise<boolean> {
     const listed = [...this.#monitors.values()].filter(
       ({ isProbed, instance }) => isProbed && instance.isListed,

@@ -25,7 +25,10 @@ export class FairQueue {
     return [...this.#waiting.values()].reduce((sum, jobs) => sum + jobs.size, 0);
   }
 
-  /** Adding a job that is already waiting has no effect. Canceling one that has started has none either. */
+  /**
+   * Queues a job. Has no effect if the job is already waiting. Canceling a job that has started has
+   * no effect.
+   */
   add(group: string, job: Job): TimerHandle {
     const jobs = this.#waiting.get(group) ?? new Set<Job>();
     this.#waiting.set(group, jobs.add(job));
@@ -42,7 +45,8 @@ export class FairQueue {
   #startSome(): void {
     this.#isScheduled = false;
     let started = 0;
-    // A group that is deleted and set again is visited again, after the others.
+    // Deleting and reinserting a group moves it to the end of the map, so this loop visits it again
+    // after the other groups.
     for (const [group, jobs] of this.#waiting) {
       if (this.#runningCount === this.#maxRunning) return;
       if (this.#runningByGroup.get(group) === this.#maxPerGroup) continue;

@@ -9,11 +9,11 @@ import {
 } from "./limits.ts";
 
 /**
- * Returns the health record for the current statuses. The history is stored with it, so damping
- * survives a change of checker.
+ * Returns the health record for the current statuses. The record includes the history of changes,
+ * so damping continues if another checker takes over.
  *
- * @param hasListedPeer - whether the service has another listed instance. A flapping instance is better
- *   than none.
+ * @param hasListedPeer - whether the service has another listed instance. Listing a flapping
+ *   instance is better than listing no instance.
  */
 export function nextHealth(
   stored: Health | null,

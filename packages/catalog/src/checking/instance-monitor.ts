@@ -11,7 +11,10 @@ import { nextHealth } from "./flap-damping.ts";
 import { WRITE_RETRY_MS } from "./limits.ts";
 import { ProbeLoop, type TimePorts } from "./probe-loop.ts";
 
-/** One transaction. It must apply only if both revisions still hold and the checker is still live. */
+/**
+ * A write that is committed as one transaction. It must apply only if both revisions are unchanged
+ * and the checker is still live.
+ */
 export interface HealthWrite extends InstanceName {
   readonly definitionRevision: number;
   /** 0 if there is no health key. */
@@ -20,7 +23,7 @@ export interface HealthWrite extends InstanceName {
   readonly lease: bigint | null;
   /** The new value of the health key. Null deletes the key, and undefined leaves it unchanged. */
   readonly health: string | null | undefined;
-  /** The same for the listing. */
+  /** The new value of the listing key. Null deletes the key, and undefined leaves it unchanged. */
   readonly listing: string | null | undefined;
   /** If true, all keys of the instance are deleted instead. */
   readonly isExpired: boolean;
@@ -34,7 +37,10 @@ export interface MonitorPorts extends TimePorts {
   probe(instance: Instance, check: ProbedCheck): Promise<CheckResult>;
   /** Resolves with true after a round trip to a quorum. */
   isConnected(): Promise<boolean>;
-  /** The outcome is read from the view. A write that has no effect is retried. */
+  /**
+   * Sends the write. The monitor reads the outcome from the view, and retries a write that had no
+   * effect.
+   */
   write(write: HealthWrite): Promise<void>;
 }
 
@@ -52,13 +58,14 @@ interface Probed {
   /** The check as JSON. */
   readonly settings: string;
   loop: ProbeLoop | null;
-  /** A state change that the view does not show yet. */
+  /** A state change that has not yet appeared in the view. */
   unwritten: CheckStatus | null;
 }
 
 /**
- * Runs the checks of one instance, and keeps its health and listing in line with them. The stored health is
- * the state; the monitor adds only streaks and unwritten changes, so a successor loses nothing that matters.
+ * Runs the checks of one instance and updates its health and listing to match the results. The
+ * stored health is the source of truth. The monitor keeps only streaks and unwritten changes in
+ * memory, so nothing important is lost when another checker takes over.
  */
 export class InstanceMonitor {
   readonly #context: MonitorContext;
@@ -153,7 +160,10 @@ export class InstanceMonitor {
     );
   }
 
-  /** Plans again when it runs, because the state may have changed while it was queued. */
+  /**
+   * Recomputes the write before sending it, because the state may have changed while the job was
+   * queued.
+   */
   readonly #write = async (): Promise<void> => {
     const write = this.#phase === "idle" ? this.#plan() : null;
     if (write === null) return;
@@ -214,7 +224,7 @@ export class InstanceMonitor {
     };
   }
 
-  /** The statuses to store. A probed check has none until its first result. */
+  /** Returns the statuses to store. A probed check has no status until its first result. */
   #statuses(nowMs: number): CheckStatus[] {
     return this.#instance.checks.flatMap((viewed) => {
       const probed = this.#probed.get(viewed.id);
@@ -224,7 +234,10 @@ export class InstanceMonitor {
     });
   }
 
-  /** A stored failure counts only once this checker has seen it too, because it may be days old. */
+  /**
+   * A stored failure may be days old, so it counts toward expiry only after this checker has also
+   * observed the failure.
+   */
   #expiresMs(statuses: readonly CheckStatus[]): number {
     const { deregisterAfterMs } = this.#definition;
     if (deregisterAfterMs === 0 || this.#instance.keys.definition!.lease !== null)

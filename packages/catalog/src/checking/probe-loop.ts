@@ -17,9 +17,12 @@ export interface ProbeOwner {
   /** Runs `job` when there is capacity. */
   enqueue(job: () => Promise<void>): TimerHandle;
   probe(): Promise<CheckResult>;
-  /** Called before a probe that would make the check critical. False means that its failure is ignored. */
+  /**
+   * Called before a probe that could make the check critical. If the result is false, a failure of
+   * that probe is ignored.
+   */
   isConnected(): Promise<boolean>;
-  /** Called before the check becomes critical. False discards the failure. */
+  /** Called before the check becomes critical. If the result is false, the failure is discarded. */
   acceptsFailure(): Promise<boolean>;
   /** Called after each probe. */
   onResult(status: CheckStatus): void;
@@ -51,7 +54,10 @@ export class ProbeLoop {
     return this.#lastResult?.state === "critical";
   }
 
-  /** Probes ahead of schedule, and resolves with whether that fails. A known failure is not probed again. */
+  /**
+   * Probes ahead of schedule and resolves with whether the probe failed. If the check is already
+   * failing, resolves with true without probing.
+   */
   failsNow(): Promise<boolean> {
     if (this.isFailing) return Promise.resolve(true);
     if (this.#isIdle) {
@@ -77,8 +83,9 @@ export class ProbeLoop {
   }
 
   /**
-   * A member that is cut off sees every probe fail, and its write could commit after the partition heals.
-   * The decisive probe therefore counts only if the member reached a quorum after the previous failure.
+   * On a partitioned member every probe fails, and the resulting write could commit after the
+   * partition heals. The probe that makes a check critical is therefore accepted only if the member
+   * reached a quorum after the previous failure.
    */
   async #prepare(): Promise<void> {
     this.#isIdle = false;
@@ -88,7 +95,8 @@ export class ProbeLoop {
     this.#next = this.#owner.enqueue(async () => {
       const startMs = this.#ports.clock.monotonicMs();
       const result = await this.#owner.probe();
-      // Not awaited: the owner may need further probes to accept a failure, and those need this slot.
+      // Do not await this call. The owner may need more probes to accept a failure, and those
+      // probes need this queue slot.
       if (!this.#isStopped) void this.#evaluate(result, startMs, isConnected);
     });
   }
@@ -108,8 +116,9 @@ export class ProbeLoop {
     if (this.#isStopped) return;
     this.#streak = after.streak;
     const { intervalMs, failuresBeforeCritical } = this.#schedule;
-    // A takeover starts many checks together, so the second probe gets a random phase. Later ones are 5 to 10 %
-    // early, which leaves time for the write within the documented bound.
+    // A takeover starts many checks at the same time, so the second probe is scheduled at a random
+    // offset. Later probes run 5 to 10% early, which leaves time for the write within the
+    // documented bound.
     const permille = isFirst ? 200 + random.below(750) : 900 + random.below(50);
     const regularMs = startMs + (intervalMs * permille) / 1000 - clock.monotonicMs();
     const isSuspect = this.isFailing && after.status.state !== "critical";

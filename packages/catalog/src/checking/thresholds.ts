@@ -9,7 +9,10 @@ export interface Progress {
   readonly streak: number;
 }
 
-/** `status` keeps its identity unless the state changes or the check gets its first result. */
+/**
+ * Applies one result. Returns the same `status` object unless the state changes or this is the
+ * check's first result.
+ */
 export function observe(
   { status, streak }: Progress,
   result: CheckResult,

@@ -1,4 +1,4 @@
-/** The one rule for whether an instance is listed. Owners, checkers and readers all apply it. */
+/** Decides whether an instance is listed. Owners, checkers and readers all use this rule. */
 
 import { type Check, HEALTH_STATES, type HealthState } from "./check.ts";
 import { type Definition, type Drain, listingOf } from "./definition.ts";
@@ -16,7 +16,10 @@ export interface InstanceFacts {
 }
 
 export interface Assessment {
-  /** The worst state of the instance's checks and its node's. Critical during a flap damping hold. */
+  /**
+   * The worst state among the checks of the instance and of its node. Always critical during a flap
+   * damping hold.
+   */
   readonly state: HealthState;
   /** One status for each check of the definition, in the same order. */
   readonly checks: readonly CheckStatus[];
@@ -54,7 +57,10 @@ export function assess(facts: InstanceFacts): Assessment {
   return { state, checks, reasons, listingValue };
 }
 
-/** A TTL check follows its beat key directly, so a heartbeat is visible before the checker has seen it. */
+/**
+ * The status of a TTL check is read directly from its beat key, so a heartbeat is visible before
+ * the checker has seen it.
+ */
 function statusOf(check: Check, { health, beats }: InstanceFacts): CheckStatus {
   const { id } = check;
   const stored = health?.checks.find((one) => one.id === id);

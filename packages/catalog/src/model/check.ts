@@ -19,7 +19,7 @@ export type HealthState = (typeof HEALTH_STATES)[number];
 interface CheckBase {
   /** Unique within the instance. Defaults to the type, with a number if the type occurs twice. */
   readonly id: string;
-  /** A title for people, or empty. */
+  /** A human-readable title. May be empty. */
   readonly name: string;
   readonly notes: string;
   /** The state before the first result. */
@@ -100,7 +100,7 @@ export function isAgentCheck(check: Check): check is AgentCheck {
 export interface CheckContext {
   /** The address of the instance, which is the default target. */
   readonly address: string;
-  /** The IDs of the preceding checks. The new ID is added. */
+  /** The IDs of the preceding checks. `parseCheck` adds the new check's ID to this set. */
   readonly ids: Set<string>;
   readonly isStrict: boolean;
 }
@@ -178,7 +178,10 @@ function parseUrl(fields: Fields, address: string): string {
   return url;
 }
 
-/** These would let a check send a body, and thus a second request, or switch protocols. */
+/**
+ * These headers would let a check switch protocols, or send a body that could contain a second
+ * request.
+ */
 const RESERVED_HEADERS = /^(?:content-length|transfer-encoding|connection|upgrade|expect)$/i;
 
 function parseHeaders(fields: Fields): Record<string, string> {

@@ -1,4 +1,4 @@
-/** What the owner of an instance declares about it. */
+/** The definition of an instance, as declared by its owner. */
 
 import { utf8ToBytes } from "@kvorum/base";
 import { checkAddress, formatAddress } from "./address.ts";
@@ -35,7 +35,10 @@ export interface Definition {
   /** True if the node's agent runs the checks, and the members do not. */
   readonly isCheckedByAgent: boolean;
   readonly drain: Drain | null;
-  /** Data that the catalog only stores, such as the fields of a Consul registration that it has no use for. */
+  /**
+   * Opaque data that the catalog stores but does not interpret, such as unused fields of a Consul
+   * registration.
+   */
   readonly extra: Readonly<Record<string, unknown>>;
 }
 

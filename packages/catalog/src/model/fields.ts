@@ -1,4 +1,4 @@
-/** Validation of the JSON values that users pass in and that keys hold. */
+/** Validates JSON values from user input and from stored keys. */
 
 import { MAX_MAP_ENTRIES, MAX_NAME_LENGTH, MAX_TEXT_LENGTH } from "./limits.ts";
 
@@ -63,7 +63,10 @@ export class Fields {
     return (Object.hasOwn(this.#object, name) ? this.#object[name] : null) ?? undefined;
   }
 
-  /** Without `fallback`, the field is required. The same holds for the other readers. */
+  /**
+   * Reads a string field. As with the other readers, the field is required unless `fallback` is
+   * given.
+   */
   text(name: string, fallback?: string): string {
     return checkText(this.pathOf(name), this.#present(name, fallback));
   }

@@ -14,7 +14,7 @@ export const IMPORTS_PREFIX = `${CATALOG_ROOT}imports/`;
 export interface CatalogLayout {
   /** The prefix that listings are written to. */
   readonly prefix: string;
-  /** Further prefixes with the listings of other frameworks. They are never written. */
+  /** Additional read-only prefixes that hold the listings of other frameworks. */
   readonly readPrefixes: readonly string[];
   readonly datacenter: string;
 }
@@ -59,7 +59,10 @@ export function nodeKey(node: string): string {
   return NODES_PREFIX + node;
 }
 
-/** Separate from the node's key, so that a node stays drained while its agent restarts. */
+/**
+ * The drain key is separate from the node's key, so that a node stays drained while its agent
+ * restarts.
+ */
 export function nodeDrainKey(node: string): string {
   return `${nodeKey(node)}/drain`;
 }
@@ -68,12 +71,14 @@ export function checkerKey(checker: string): string {
   return CHECKERS_PREFIX + checker;
 }
 
-/** Has no lease: it marks the data center as known even after its copies have expired. */
+/**
+ * This key has no lease, so the data center remains known after its copied listings have expired.
+ */
 export function importKey(datacenter: string): string {
   return IMPORTS_PREFIX + datacenter;
 }
 
-/** Shares the lease of the copies, and is written once they are complete. */
+/** This key is written once all listings have been copied. It shares their lease. */
 export function importLiveKey(datacenter: string): string {
   return `${importKey(datacenter)}/live`;
 }

@@ -1,6 +1,9 @@
 /** Limits and defaults of the catalog. docs/service-discovery.md documents them. */
 
-/** Definitions that exceed one of these limits are rejected, and ignored if they are stored. */
+/**
+ * A definition that exceeds one of these limits is rejected. If it is already stored, it is
+ * ignored.
+ */
 export const MAX_CHECKS = 8;
 export const MAX_NAME_LENGTH = 255;
 export const MAX_TAGS = 256;
@@ -22,5 +25,8 @@ export const DEFAULT_THRESHOLD = 2;
 export const MAX_THRESHOLD = 100;
 export const DEFAULT_DEREGISTER_AFTER_MS = 72 * 3_600_000;
 
-/** How many deleted services keep their own revision. Older ones share one; see `ServiceTable`. */
+/**
+ * How many deleted services keep an individual revision. Services deleted earlier share a single
+ * revision; see `ServiceTable`.
+ */
 export const MAX_DELETED_SERVICES = 10_000;

@@ -21,7 +21,7 @@ export function encodeListing(listing: Listing): string {
 }
 
 /**
- * Reads a listing of this project, etcd's gRPC resolver, SkyDNS, go-zero, Kratos or go-micro.
+ * Parses a listing written by Kvorum, etcd's gRPC resolver, SkyDNS, go-zero, Kratos or go-micro.
  * Optional fields of the wrong type are ignored, because other writers may use the same names.
  *
  * @throws if the value has no usable address.

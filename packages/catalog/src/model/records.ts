@@ -11,7 +11,10 @@ export interface CheckResult {
   readonly reason: string;
 }
 
-/** The state of a check. `reason` is the one that caused the last change, not the latest one. */
+/**
+ * The state of a check. `reason` comes from the result that caused the last state change, not from
+ * the latest result.
+ */
 export interface CheckStatus extends CheckResult {
   readonly id: string;
   /** 0 until the check has a result. */
@@ -33,7 +36,9 @@ export interface NodeRecord {
   readonly checks: readonly CheckStatus[];
 }
 
-/** A member that runs checks. Clients read the cluster's layout from it. */
+/**
+ * Describes a member that runs checks. Clients read the cluster's catalog layout from this record.
+ */
 export interface CheckerRecord extends CatalogLayout {
   readonly name: string;
   /** Whether the member has `--health-check-allow`, and therefore runs network checks. */

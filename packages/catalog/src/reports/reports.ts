@@ -35,7 +35,7 @@ export interface ServiceReport extends Record<HealthState | "drained" | "listed"
   readonly name: string;
   readonly instances: number;
   readonly tags: readonly string[];
-  /** The most important reason of the instance that is worst off, or empty. */
+  /** The most important reason reported by the least healthy instance. May be empty. */
   readonly reason: string;
 }
 
@@ -104,7 +104,7 @@ export function uncheckedCount(view: CatalogView): number {
   return count;
 }
 
-/** Problems of the catalog as a whole. They name no service or key. */
+/** Returns warnings about the catalog as a whole. The warnings never name a service or key. */
 export function catalogWarnings(view: CatalogView): string[] {
   const warnings: string[] = [];
   const unchecked = uncheckedCount(view);

@@ -15,7 +15,10 @@ const LEASE_MS = 5000;
 const RESIGNATION_MS = 60_000;
 const MAX_LATENCY_MS = 20;
 
-/** "partitioned" reaches neither the store nor the targets. "blind" reaches only the store. */
+/**
+ * A "partitioned" member can reach neither the store nor the targets. A "blind" member can reach
+ * only the store.
+ */
 export type Condition = "up" | "killed" | "paused" | "partitioned" | "blind";
 
 /** The instances all belong to the service `web`. */
@@ -102,7 +105,10 @@ export class SimulatedMember {
   #condition: Condition = "up";
   #view = new CatalogView(DEFAULT_LAYOUT);
   #checker: Checker | null = null;
-  /** Timer callbacks that wait for a pause to finish, and messages that wait for any fault to. */
+  /**
+   * Timer callbacks that are deferred until a pause ends, and messages that are deferred until any
+   * kind of fault ends.
+   */
   #deferred: (() => void)[] = [];
   /** When the last message to this member arrives. Messages stay in order. */
   #arrivalMs = 0;
@@ -123,7 +129,10 @@ export class SimulatedMember {
     );
   }
 
-  /** A healed partition delivers everything that was sent during it, which is the worst case. */
+  /**
+   * Ends the fault. All messages sent during a partition are then delivered, which is the worst
+   * case.
+   */
   heal(): void {
     const wasKilled = this.#condition === "killed";
     this.#condition = "up";

@@ -1,4 +1,7 @@
-/** The catalog in memory. `followCatalog()` and `readCatalog()` of the library fill it. */
+/**
+ * An in-memory copy of the catalog, populated by the library's `followCatalog()` and
+ * `readCatalog()`.
+ */
 
 import { bytesToUtf8 } from "@kvorum/base";
 import { worstState } from "../model/assessment.ts";
@@ -91,7 +94,10 @@ export class CatalogView {
     this.layout = layout;
   }
 
-  /** False until all keys have been read once. Until then, a missing service proves nothing. */
+  /**
+   * False until all keys have been read once. Until then, a service that is missing from the view
+   * may still exist.
+   */
   get isLoaded(): boolean {
     return this.#loadedRevision > 0;
   }
@@ -173,7 +179,10 @@ export class CatalogView {
     return this.#unreadable;
   }
 
-  /** The last write to a key of the catalog, even if its value is unreadable; 0 if it does not exist. */
+  /**
+   * Returns the revision of the last write to a catalog key, even if its value is unreadable.
+   * Returns 0 if the key does not exist.
+   */
   revisionOfKey(key: string): number {
     return this.#keyRevisions.get(key) ?? 0;
   }

@@ -50,10 +50,10 @@ export interface Instance extends InstanceName, Listing {
   readonly reasons: readonly string[];
   /** Null for a plain listing and for an imported instance. */
   readonly definition: Definition | null;
-  /** The drain of the instance, or else that of its node. */
+  /** The instance's drain, or its node's drain if the instance has none. */
   readonly drain: Drain | null;
   readonly createRevision: number;
-  /** The last write to the listing, the definition or the health. */
+  /** The revision of the last write to the listing, definition or health key. */
   readonly modRevision: number;
   readonly keys: InstanceKeys;
 }
@@ -112,7 +112,7 @@ export function buildInstance(
   };
 }
 
-/** Returns an instance that has a listing as it appears to a reader of that key alone. */
+/** Returns a listed instance as it appears to a client that reads only the listing key. */
 export function listingOnly(instance: Instance): Instance {
   if (instance.definition === null) return instance;
   const keys = { ...instance.keys, definition: null, health: null, beats: NO_KEYS.beats };

@@ -12,8 +12,9 @@ interface Service {
 export type Services = Omit<ServiceTable, "set" | "touch" | "raiseFloor">;
 
 /**
- * The services of one data center. Each result has a revision: that of the last change to it, deletions
- * included. A revision is at least 1, never decreases, and increases whenever its result changes.
+ * The services of one data center. Each query result has the revision of its last change, including
+ * deletions. That revision is at least 1, never decreases, and increases whenever the result
+ * changes.
  */
 export class ServiceTable {
   readonly #services = new Map<string, Service>();
@@ -33,7 +34,10 @@ export class ServiceTable {
     return [...this.#services.keys()].sort();
   }
 
-  /** All instances of a service, listed or not, sorted by ID. The same array is returned until one changes. */
+  /**
+   * Returns all instances of a service, listed or not, sorted by ID. Returns the same array until
+   * an instance changes.
+   */
   instances(name: string): readonly Instance[] {
     const service = this.#services.get(name);
     if (service === undefined) return [];
@@ -50,7 +54,7 @@ export class ServiceTable {
     for (const { instances } of this.#services.values()) yield* instances.values();
   }
 
-  /** The revision of `instances(service)`, even if there are none. */
+  /** Returns the revision of `instances(service)`, even if the service has no instances. */
   revisionOf(service: string): number {
     return this.#services.get(service)?.revision ?? this.#deleted.get(service) ?? this.#floor;
   }
@@ -69,9 +73,9 @@ export class ServiceTable {
   }
 
   /**
-   * Records that the services changed at `revision`. Each prefix has a separate watch, so a change can
-   * arrive after a later one. The result's revision must increase even then, or a blocking query would
-   * miss the change.
+   * Records that the services changed at `revision`. Each prefix has a separate watch, so changes
+   * can arrive out of order. The result's revision must increase even then, or a blocking query
+   * would miss the change.
    */
   touch(names: Iterable<string>, revision: number): void {
     this.#revision = Math.max(this.#revision + 1, revision);
@@ -89,7 +93,7 @@ export class ServiceTable {
     }
   }
 
-  /** After the first load, sets every revision to that of the load. */
+  /** Sets every revision to the revision of the first load. Called after that load. */
   raiseFloor(revision: number): void {
     this.#floor = revision;
     this.#revision = revision;

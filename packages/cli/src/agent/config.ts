@@ -44,7 +44,10 @@ export interface UsageCheck extends AgentCheck {
 export type LocalCheck = NetworkCheck | CommandCheck | UsageCheck;
 
 export interface ServiceConfig extends InstanceName {
-  /** The part that is stored. It has no commands, paths or request headers. */
+  /**
+   * The part of the configuration that is stored in the cluster. It contains no commands, paths or
+   * request headers.
+   */
   readonly definition: Definition;
   /** The checks that are probed, by ID. */
   readonly checks: ReadonlyMap<string, LocalCheck>;
@@ -162,7 +165,10 @@ function readService(item: unknown, path: string, node: { name: string; address:
   }
 }
 
-/** The file spells durations as `interval: 5s`, and has settings that are never stored. */
+/**
+ * Parses a check from the file. Unlike the stored format, the file writes durations as `interval:
+ * 5s` and has settings that are never stored.
+ */
 function readCheck(item: unknown, path: string, context: { address: string; ids: Set<string> }) {
   const fields = new Fields(item, path);
   const type = fields.get("type");
@@ -243,7 +249,10 @@ function readImport(item: unknown, path: string): ImportConfig {
   return config;
 }
 
-/** Parses the values of `--import`. The flag has split them at commas, so a bare URL continues an import. */
+/**
+ * Parses the values of `--import`. The flag parser splits values at commas, so a bare URL belongs
+ * to the preceding import.
+ */
 export function parseImportFlag(values: readonly string[]): ImportConfig[] {
   const imports: { datacenter: string; endpoints: string[] }[] = [];
   for (const value of values) {

@@ -1,6 +1,7 @@
 /**
- * Copies the listings of another cluster. A lock elects one agent per data center. The copies share a lease
- * that is renewed only while they are known to be current, so they outlast a short outage but not a long one.
+ * Copies the listings of another cluster. A lock elects one agent per data center. The copies share
+ * a lease that is renewed only while they are known to be current. They therefore survive a short
+ * outage but expire during a long outage.
  */
 
 import { setMaxListeners } from "node:events";
@@ -35,7 +36,10 @@ export interface ImportOptions {
   readonly log: Log;
 }
 
-/** Runs until `signal` is aborted. The copies stay, for a successor to continue. */
+/**
+ * Runs until `signal` is aborted. The copies are left in place, so that another agent can take
+ * over.
+ */
 export async function runImport(options: ImportOptions, signal: AbortSignal): Promise<void> {
   const { local, config, log } = options;
   const { datacenter } = config;
@@ -63,7 +67,10 @@ class ImportTerm {
   readonly #prefix: string;
   /** The values to write by key, with null for a deletion. */
   readonly #pending = new Map<string, string | null>();
-  /** The stored copies that have the current lease. Other stored keys map to the empty string. */
+  /**
+   * The values of the stored copies that are attached to the current lease. Other stored keys map
+   * to the empty string.
+   */
   readonly #copies = new Map<string, string>();
   readonly #wakeup = new Wakeup();
 
@@ -159,7 +166,7 @@ class ImportTerm {
     }
   }
 
-  /** Any failure finishes the term. The next one compares all copies again. */
+  /** Any failure ends this agent's term. The next term compares all copies again. */
   async #commit(operations: readonly Operation[]): Promise<void> {
     const { key, token } = this.#lock;
     const fenced = { if: [{ key, createRevision: token }], do: operations };

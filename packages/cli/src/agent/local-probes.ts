@@ -1,4 +1,7 @@
-/** Runs the checks in the agent's file. Only the operator of the host can write it, so no allow list applies. */
+/**
+ * Runs the checks in the agent's configuration file. Only the host's operator can write that file,
+ * so no allow list applies.
+ */
 
 import { spawn } from "node:child_process";
 import { lookup } from "node:dns";
@@ -32,7 +35,8 @@ function usageProbe(check: UsageCheck): () => Promise<CheckResult> {
       ? "memory"
       : `${check.type === "disk" ? "space" : "inodes"} of ${check.path}`;
   let wasCritical = false;
-  // A call on a hung network mount holds a thread forever, so a probe reuses the one that is pending.
+  // A call on a hung network mount blocks a thread forever, so a probe reuses the pending call
+  // instead of starting another.
   let isPending = false;
   let report = (_result: CheckResult): void => {};
   const measure = async (): Promise<CheckResult> => {

@@ -50,10 +50,10 @@ export class NodeAgent {
   readonly #log: Log;
   readonly #statuses = new Map<string, CheckStatus>();
   readonly #wakeup = new Wakeup();
-  /** Outlives a term, so that a transient error does not deregister the services. */
+  /** The lease is kept across terms, so that a transient error does not deregister the services. */
   #lease: Lease | null = null;
 
-  /** @param prefix - the prefix of the listings, or empty for that of the members. */
+  /** @param prefix - the prefix of the listings. If empty, the members' prefix is used. */
   constructor(etcd: Etcd, config: NodeConfig, prefix: string, log: Log) {
     this.#etcd = etcd;
     this.#config = config;
@@ -130,7 +130,10 @@ export class NodeAgent {
     return all.filter((one) => !all.some((other) => other !== one && one.startsWith(other)));
   }
 
-  /** Takes the keys over from any predecessor, and restores them if they are deleted or edited. */
+  /**
+   * Takes over the keys from any previous agent, and restores the keys if they are deleted or
+   * edited.
+   */
   async #maintainKeys({ view, follower, lease, signal }: Term): Promise<void> {
     const etcd = this.#etcd;
     const { name, address, metadata, services } = this.#config;
@@ -204,7 +207,10 @@ function pathOf({ service, id }: InstanceName): string {
   return `${service}/${id}`;
 }
 
-/** An instance that another node has taken over is left to it, or the two agents would never stop. */
+/**
+ * If another node has taken over an instance, this agent does not reclaim it. Otherwise the two
+ * agents would overwrite each other forever.
+ */
 function isRegistered(view: CatalogView, service: ServiceConfig, lease: Lease, isFirst: boolean) {
   const stored = view.local.instance(service.service, service.id)?.keys.definition;
   if (stored == null) return false;

@@ -11,8 +11,9 @@ export type Log = (message: string) => void;
 export class RetryableError extends Error {}
 
 /**
- * Calls `term` again whenever it returns or fails with a retryable error, until `signal` is aborted.
- * The signal that `term` receives is aborted when that call is over, and `end` aborts it early.
+ * Calls `term` again whenever it returns or fails with a retryable error, until `signal` is
+ * aborted. Each call receives an AbortController, `end`, which is aborted when the call finishes.
+ * The call may also abort `end` early.
  */
 export async function runTerms(
   subject: string,

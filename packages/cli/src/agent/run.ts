@@ -70,7 +70,10 @@ function readConfig(path: string): AgentConfig {
   );
 }
 
-/** The local cluster's certificates are the default, but its password is never sent to another cluster. */
+/**
+ * Connects to a remote cluster, by default with the local cluster's certificates. The local
+ * password is never sent to another cluster.
+ */
 async function connectRemote(session: Session, config: ImportConfig): Promise<Etcd> {
   const { endpoints, user, passwordFile, cacert, cert, key } = config;
   const password = user === "" ? "" : readFile(passwordFile, decodeTextFile).replace(/\n$/, "");

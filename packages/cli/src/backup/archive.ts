@@ -1,4 +1,4 @@
-/** Opens the archive that the flags name, for the commands that read it directly. */
+/** Opens the archive specified by the flags, for commands that read the archive directly. */
 
 import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -24,7 +24,10 @@ import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
 import { asCommandError } from "@kvorum/etcdutl/restore";
 import type { Session } from "../framework/session.ts";
 
-/** The member's variables apply, so that its environment file also configures these commands. */
+/**
+ * Reads a setting. The member's environment variables also apply, so that its environment file can
+ * configure these commands.
+ */
 function setting({ flags, terminal }: Session, name: string, variable = name): string {
   if (flags.isChanged(name)) return flags.string(name);
   return terminal.env[`ETCD_${variable.toUpperCase().replaceAll("-", "_")}`] ?? "";

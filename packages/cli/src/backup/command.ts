@@ -1,7 +1,7 @@
 import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-line";
 import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
 
-/** Except for `--from` and `--work-dir`, these have the names of the member's flags. */
+/** Except for `--from` and `--work-dir`, these flags have the same names as the member's flags. */
 const archiveFlags: readonly FlagSpec[] = [
   text(
     "from",

@@ -1,4 +1,7 @@
-/** The commands against one member, and what happens when its archive or destination is broken. */
+/**
+ * Tests the backup commands against one member, including with a corrupt archive or a failing
+ * destination.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -137,7 +140,7 @@ test("an archive in a directory", async (t) => {
           `--from=${copy}`,
           ...(target?.startsWith("--") ? [target] : []),
         );
-        // The earlier full snapshot and the log replace a broken one.
+        // If a full snapshot is corrupt, the previous full snapshot and the log are used instead.
         if (target === "works")
           assert.match(exported.stdout, new RegExp(`Exported index ${before.index} `));
         else assert.match(exported.stderr, expected);

@@ -1,6 +1,6 @@
 /**
- * Restores of a cluster that was under random load while its members were killed. Set
- * KVORUM_BACKUP_SEED to repeat a run, and KVORUM_BACKUP_ROUNDS for a longer one.
+ * Tests restoring a cluster whose members were killed under random load. Set KVORUM_BACKUP_SEED to
+ * repeat a run, and KVORUM_BACKUP_ROUNDS for a longer run.
  */
 
 import assert from "node:assert/strict";
@@ -113,7 +113,8 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
     if (round === 0) assert.equal((await backupJson("now", ...via(owner))).chain, chain);
   }
 
-  // Lose every member under load. The allowance covers one interval and the upload.
+  // Kill every member under load. The allowed data loss is one segment interval plus the upload
+  // time.
   await waitForRevision(via(owner), await load.put(owner));
   const allowanceMs = stretched(SEGMENT_INTERVAL_MS + 800);
   const dueRevision = await load.put(owner);

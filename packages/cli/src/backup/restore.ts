@@ -8,7 +8,10 @@ import { describeSource, selectPoint, withArchive, withState } from "./archive.t
 import { count } from "./count.ts";
 import { readTarget } from "./target.ts";
 
-/** Exceeds any revision that the old cluster can have reached after its last backup. */
+/**
+ * Larger than the number of revisions that the old cluster could have created after its last
+ * backup.
+ */
 const REVISION_MARGIN = 1_000_000_000;
 
 export const run = defineRun((session) => {
@@ -61,7 +64,7 @@ export const run = defineRun((session) => {
   });
 });
 
-/** Returns null if the amount follows from the archive. */
+/** Returns the amount of the revision bump, or null if it should be derived from the archive. */
 function readBump(flags: FlagSet): number | null {
   const amount = flags.int("bump-revision");
   if (amount > BigInt(Number.MAX_SAFE_INTEGER))

@@ -6,7 +6,7 @@ import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 
 /** etcd's default `--max-txn-ops`. */
 const TXN_OPERATIONS = 128;
-/** Leaves room for the encoding below etcd's default request limit of 1.5 MiB. */
+/** Leaves room for encoding overhead within etcd's default request limit of 1.5 MiB. */
 const TXN_BYTES = 1 << 20;
 
 /** Reads a page of the past state. */
@@ -27,7 +27,7 @@ export interface Step {
   readonly action: Action;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Of the key in the running cluster, or 0 if it does not exist. */
+  /** The key's mod revision in the running cluster, or 0 if the key does not exist. */
   readonly modRevision: number;
 }
 
@@ -73,7 +73,7 @@ function actionFor(
   return overwrites ? "revert" : "changed";
 }
 
-/** Writes the steps. Returns those whose key changed after it was compared. */
+/** Writes the steps. Returns the steps whose key changed after it was compared. */
 export async function writeSteps(client: Client, steps: readonly Step[]): Promise<Step[]> {
   if (steps.length === 0) return [];
   const bytes = steps.reduce((sum, { key, value }) => sum + 2 * key.length + value.length, 0);

@@ -1,4 +1,4 @@
-/** What `kvorum service`, `kvorum node` and `kvorum agent` share. */
+/** Code shared by `kvorum service`, `kvorum node` and `kvorum agent`. */
 
 import { type CatalogLayout, DEFAULT_LAYOUT, isCatalogError, layoutProblem } from "@kvorum/catalog";
 import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-line";
@@ -34,7 +34,10 @@ export async function openCatalog(session: Session): Promise<Catalog> {
   return { etcd, layout, writer: new CatalogWriter(etcd, layout.prefix) };
 }
 
-/** Returns the layout that the cluster's checkers publish. A non-empty `prefix` overrides theirs. */
+/**
+ * Returns the layout that the cluster's checkers publish. A non-empty `prefix` overrides the
+ * published prefix.
+ */
 export async function findLayout(etcd: Etcd, prefix: string): Promise<CatalogLayout> {
   const found = (await readCheckers(etcd))?.[0] ?? DEFAULT_LAYOUT;
   const layout = {

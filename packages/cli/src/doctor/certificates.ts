@@ -32,7 +32,10 @@ function describe(
   };
 }
 
-/** The client certificate, and the CA that expires last: a bundle may keep old ones during a rotation. */
+/**
+ * Returns the client certificate and the CA certificate that expires last. A CA bundle may still
+ * contain old certificates during a rotation.
+ */
 export function localCertificates({ cert, ca }: TlsOptions): CertificateEvidence[] {
   const read = (role: "client" | "CA", pem: Uint8Array | undefined) =>
     pemCertificates(pem ?? "").map((der) => describe(role, new X509Certificate(der)));
@@ -41,8 +44,9 @@ export function localCertificates({ cert, ca }: TlsOptions): CertificateEvidence
 }
 
 /**
- * Returns the certificate that an `https` URL presents, or nothing if the handshake fails. It is not
- * verified, because an invalid one is of most interest. No request is sent.
+ * Returns the certificate that an `https` URL presents, or nothing if the handshake fails. The
+ * certificate is not verified, because invalid certificates are the most important to report. No
+ * request is sent.
  */
 export async function presentedCertificate(
   role: "server" | "peer",

@@ -1,4 +1,7 @@
-/** Provokes the causes that need several members. The numbers are those in docs/diagnosis.md. */
+/**
+ * Reproduces the problems that involve several members. The test numbers refer to the causes in
+ * docs/diagnosis.md.
+ */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

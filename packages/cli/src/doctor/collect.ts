@@ -37,7 +37,8 @@ export async function collect(
   const targets = [...given, ...(await Promise.all(urls.map(open)))];
   const live = targets.filter(({ reading }) => reading.values !== null);
 
-  // The readings so far were taken at different times, so the window starts with new ones.
+  // The earlier readings were taken at different times, so take new readings at the start of the
+  // window.
   const startedMs = performance.now();
   const before = new Map(
     await Promise.all(live.map(async ({ probe }) => [probe, await probe.read()] as const)),
@@ -65,7 +66,7 @@ export async function collect(
         memberList?.filter(
           ({ clientUrls }) => clientUrls.includes(probe.url) || clientUrls.includes(probe.endpoint),
         ) ?? [];
-      // Members that advertise the same URL, such as the default one, identify nothing by it.
+      // A URL that several members advertise, such as the default URL, does not identify a member.
       const advertiser = expected.length === 1 ? expected[0] : undefined;
       const listed = memberList?.find(({ id }) => id === reading.id);
       const peerUrl = flags.bool("cluster") ? ((listed ?? advertiser)?.peerUrls[0] ?? "") : "";
@@ -107,7 +108,10 @@ export async function collect(
   };
 }
 
-/** The list of the cluster that most endpoints belong to, or else the longest. */
+/**
+ * Returns the member list of the cluster that most endpoints belong to. On a tie, returns the
+ * longest list.
+ */
 function commonList(readings: readonly Reading[]): readonly ListedMember[] | null {
   const support = ({ clusterId }: Reading) =>
     readings.filter((other) => other.clusterId === clusterId).length;
@@ -118,7 +122,10 @@ function commonList(readings: readonly Reading[]): readonly ListedMember[] | nul
   );
 }
 
-/** A member's loopback address is another host's if the cluster was reached over the network. */
+/**
+ * If the cluster was reached over the network, a member's loopback address refers to that member's
+ * host and not to this host.
+ */
 function isRemoteLoopback(url: string, given: readonly Target[]): boolean {
   return isLoopback(url) && !given.some(({ probe }) => isLoopback(probe.url));
 }

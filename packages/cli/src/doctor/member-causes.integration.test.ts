@@ -1,4 +1,7 @@
-/** Provokes the causes that one member can have. The numbers are those in docs/diagnosis.md. */
+/**
+ * Reproduces the problems that involve a single member. The test numbers refer to the causes in
+ * docs/diagnosis.md.
+ */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

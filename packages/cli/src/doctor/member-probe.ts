@@ -1,4 +1,7 @@
-/** Reads one endpoint. Each source may fail on its own: /metrics needs no login or quorum, for example. */
+/**
+ * Reads one endpoint. Each data source can fail independently. For example, /metrics works without
+ * a login or a quorum.
+ */
 
 import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import {
@@ -99,7 +102,10 @@ export class MemberProbe {
     }
   }
 
-  /** A login needs a quorum, so a failed call is repeated without credentials, which older releases accept. */
+  /**
+   * A login needs a quorum, so a failed call is retried without credentials. Older releases accept
+   * such a call.
+   */
   async #status() {
     let error: string | null = null;
     for (const etcd of [this.etcd, this.#anonymous]) {
@@ -115,7 +121,7 @@ export class MemberProbe {
     return { status: null, members: null, error };
   }
 
-  /** The member's own list, which needs no quorum. Go learners reject the call. */
+  /** Returns the member's local member list, which needs no quorum. Go learners reject the call. */
   async #members(etcd: Etcd): Promise<ListedMember[] | null> {
     const list = await this.attempt(() => etcd.raw.cluster.memberList({ linearizable: false }));
     return list && listedMembers(list.members);
@@ -127,7 +133,7 @@ export class MemberProbe {
       const { cmdline } = JSON.parse(text ?? "{}");
       return Array.isArray(cmdline) ? readSettings(cmdline.map(String)) : {};
     } catch {
-      // Not etcd's page, so the settings stay unknown.
+      // The page is not from etcd, so the settings stay unknown.
       return {};
     }
   }
@@ -142,7 +148,8 @@ export class MemberProbe {
         connectTimeoutMs: flags.durationMs("dial-timeout"),
         idleTimeoutMs: flags.durationMs("command-timeout"),
       });
-      // The Date header is truncated to a second, and servers may cache it for another.
+      // The Date header is truncated to whole seconds, and servers may cache it for one more
+      // second.
       const dateMs = Date.parse(headers.date ?? "");
       const clockOffsetMs = Number.isNaN(dateMs)
         ? null

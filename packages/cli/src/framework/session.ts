@@ -122,7 +122,10 @@ export class Session {
     return etcd;
   }
 
-  /** Like `etcd()`, but connects on the first call, for commands that outlast an unavailable cluster. */
+  /**
+   * Like `etcd()`, but connects on the first call. For commands that must keep running while the
+   * cluster is unavailable.
+   */
   async lazyEtcd(overrides: Partial<Connection> = {}): Promise<Etcd> {
     const connection = { ...(await this.connection()), ...overrides };
     const timeoutMs = this.flags.durationMs("command-timeout");
@@ -143,7 +146,7 @@ export class Session {
     );
   }
 
-  /** Prints one escaped line to stderr, in any format. */
+  /** Prints one escaped line to stderr, regardless of the output format. */
   note(line: string): void {
     this.progress.end();
     this.terminal.writeError(`${printable(line)}\n`);
@@ -155,7 +158,10 @@ export class Session {
   }
 }
 
-/** The variable may name a format that only etcdctl has; it is then ignored. */
+/**
+ * Returns the output format. The environment variable is ignored if it names a format that only
+ * etcdctl supports.
+ */
 function outputFormat({ flags, terminal }: CommandCall): Format {
   const isExplicit = flags.isChanged("write-out");
   const name = isExplicit ? flags.string("write-out") : terminal.env["ETCDCTL_WRITE_OUT"];

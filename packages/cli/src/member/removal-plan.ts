@@ -1,4 +1,7 @@
-/** Decides whether members can be removed without endangering the quorum, and in which order. Pure. */
+/**
+ * Decides whether members can be removed without endangering the quorum, and in which order.
+ * Performs no I/O.
+ */
 
 import { CommandError, ExitCode } from "@kvorum/command-line";
 

@@ -61,7 +61,8 @@ async function listMembers(session: Session): Promise<readonly Member[]> {
   } catch (error) {
     const isCallFailure = error instanceof ClientError || error instanceof CommandError;
     if (!isCallFailure || !session.flags.bool("ignore-missing")) throw error;
-    // An upgrade that repairs a cluster must not be blocked unless it also stops a running member.
+    // Do not block an upgrade that repairs a cluster, unless the upgrade also stops a running
+    // member.
     const absent = await Promise.all(
       session.args.map((url) => isServerAbsent(url, { timeoutMs: PROBE_TIMEOUT_MS })),
     );

@@ -28,7 +28,7 @@ function reasonsOf({ name, drain, checks }: CatalogNode): string[] {
   return drain?.reason ? [`${name}: drained: ${drain.reason}`, ...failing] : failing;
 }
 
-/** @param action - returns what has happened, such as "drained". */
+/** @param action - returns a description of the result, such as "drained". */
 function nodeCommand(
   action: (catalog: Catalog, node: string, session: Session) => Promise<string>,
 ) {

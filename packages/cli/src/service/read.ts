@@ -116,7 +116,7 @@ function selectDatacenter(session: Session, view: CatalogView): Datacenter {
   throw new CatalogError("NotFound", `the data center ${name} ${problem}`);
 }
 
-/** The keys that describe one service, without those that the user may not read. */
+/** Returns the key prefixes of one service, omitting any that the user is not permitted to read. */
 async function readablePrefixes(session: Session, { etcd, layout }: Catalog, service: string) {
   checkName("the service name", service);
   const datacenter = session.flags.string("datacenter") || layout.datacenter;

@@ -8,7 +8,10 @@ import { type Registration, type ServiceCheck, ServiceRegistry } from "@kvorum/l
 import { defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
 import type { Session } from "../framework/session.ts";
 
-/** Shells report a process that a signal ended as this plus the signal's number. */
+/**
+ * If a signal terminates a process, shells report this value plus the signal number as the exit
+ * code.
+ */
 const SIGNAL_EXIT_BASE = 128;
 
 export const register = defineCatalogRun(
@@ -78,7 +81,10 @@ function checksOf(flags: FlagSet): ServiceCheck[] {
   return checks;
 }
 
-/** Returns the command's exit code. A signal deregisters the instance first, and is then passed on. */
+/**
+ * Returns the command's exit code. On a signal, deregisters the instance and then forwards the
+ * signal to the command.
+ */
 async function runRegistered(
   session: Session,
   registration: Registration,

@@ -17,7 +17,7 @@ import type { Access, Key, KeyRange } from "@kvorum/library";
 import { type Catalog, defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
 import type { Session } from "../framework/session.ts";
 
-/** @param action - returns what has happened, such as "drained". */
+/** @param action - returns a description of the result, such as "drained". */
 function instanceCommand(
   action: (catalog: Catalog, name: InstanceName, session: Session) => Promise<string>,
 ) {

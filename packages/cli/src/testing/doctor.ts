@@ -7,7 +7,7 @@ import type { Diagnosis, Finding } from "@kvorum/diagnosis";
 import { Etcd } from "@kvorum/library";
 import { runKvorum } from "./run-kvorum.ts";
 
-/** A loaded machine responds slowly. */
+/** Long timeouts, because a busy host responds slowly. */
 export const TIMEOUTS = ["--dial-timeout=60s", "--command-timeout=60s"];
 const LIMIT_MS = 90_000;
 
@@ -18,7 +18,7 @@ export async function doctor(endpoints: string, ...flags: string[]) {
   return { exit, ...(JSON.parse(stdout) as Diagnosis) };
 }
 
-/** Repeats doctor until it has the finding, because metrics lag behind their causes. */
+/** Reruns doctor until it reports the finding, because metrics take time to show a problem. */
 export async function expectFinding(
   check: string,
   summary: RegExp,

@@ -1,4 +1,7 @@
-/** Measures the live keys through the v3 API, for members that cannot measure themselves. */
+/**
+ * Measures the space used by live keys through the v3 API, for members that cannot report their own
+ * usage.
+ */
 
 import { bytesToLatin1, concatBytes } from "@kvorum/base";
 import type { Progress } from "@kvorum/command-line";
@@ -7,7 +10,10 @@ import type { Etcd } from "@kvorum/library";
 import { mvccpb } from "@kvorum/proto";
 
 const ZERO = Uint8Array.of(0);
-/** Pages start small, because each value may have 1.5 MiB, and then adapt to this size. */
+/**
+ * The target page size. Pages start small, because each value can be up to 1.5 MiB, and then adapt
+ * to this size.
+ */
 const PAGE_BYTES = 2 * 1024 * 1024;
 const FIRST_PAGE_KEYS = 16;
 const MAX_PAGE_KEYS = 2000;

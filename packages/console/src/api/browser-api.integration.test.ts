@@ -1,4 +1,4 @@
-/** The plain API as other web pages and EventSource clients see it. */
+/** Tests the plain API from other web pages and from EventSource clients. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -134,7 +134,8 @@ describe("the plain API in a browser", { skip: skipWithoutBrowser }, () => {
     ];
     const write = async (): Promise<void> => {
       const target = `${serving.clientUrl}/api/v1/keys/events/counter`;
-      // A write may fail during the election. The stored revisions are the reference.
+      // A write may fail during the election, so the test compares against the revisions that were
+      // actually stored.
       await fetch(target, { method: "PUT" }).then((response) => response.text());
     };
     const writeUntilConnected = async (count: number): Promise<void> => {

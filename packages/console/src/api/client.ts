@@ -8,7 +8,7 @@ import type { Me } from "./types.ts";
 
 /** Relative to the page, so that a reverse proxy may add a path prefix. */
 const API_ROOT = "../api/v1/";
-/** Together these outlast an election. */
+/** The sum of these delays is longer than an election. */
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000];
 
 export interface RequestOptions {
@@ -91,7 +91,10 @@ export function get<Result>(path: string, query: Query = {}, signal?: AbortSigna
   return call<Result>("GET", path, { query, signal });
 }
 
-/** Calls a method of the JSON gateway, such as `cluster/member/list`. Its bytes are base64. */
+/**
+ * Calls a method of the JSON gateway, such as `cluster/member/list`. The gateway encodes byte
+ * fields as base64.
+ */
 export function rpc<Result>(method: string, json: object = {}, signal?: AbortSignal) {
   const isRead = /\/(list|get|status)$/.test(method);
   return call<Result>("POST", `rpc/${method}`, { json, signal, isRead });

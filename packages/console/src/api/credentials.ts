@@ -18,7 +18,7 @@ export function setToken(value: string | null): void {
   waiting = [];
 }
 
-/** Prompts for a sign-in, and resolves once `rejected` has been replaced. */
+/** Prompts for a sign-in, and resolves once the `rejected` token has been replaced. */
 export async function nextToken(rejected: string | null): Promise<void> {
   if (token !== rejected) return;
   needsSignIn.value = true;

@@ -4,7 +4,10 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { sleep } from "./client.ts";
 
 export interface Resource<Data> {
-  /** Undefined until the first load for the current inputs. Kept if a reload fails. */
+  /**
+   * Undefined until the first load for the current inputs completes. The previous data is kept if a
+   * reload fails.
+   */
   readonly data: Data | undefined;
   readonly error: unknown;
   reload(): void;

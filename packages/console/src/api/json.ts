@@ -1,10 +1,16 @@
-/** The plain API's JSON, in which bytes that are not UTF-8 use a field with the suffix `Base64`. */
+/**
+ * JSON helpers for the plain API. Bytes that are not valid UTF-8 are sent in a field with the
+ * suffix `Base64`.
+ */
 
 import { fromBase64, isUtf8, toBase64 } from "../text/bytes.ts";
 
 const BASE64_FIELD = /^(key|value|from|to|prefix|prefixes|name)Base64$/;
 
-/** Parses a response, and folds each `keyBase64`, `valueBase64` and so on into its plain field. */
+/**
+ * Parses a response, and decodes fields such as `keyBase64` and `valueBase64` into the
+ * corresponding plain fields.
+ */
 export function parseJson<Result>(text: string): Result {
   return JSON.parse(text, text.includes('Base64"') ? foldBase64 : undefined);
 }

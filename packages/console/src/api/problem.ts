@@ -49,7 +49,10 @@ export function networkProblem(isRead: boolean): Problem {
   });
 }
 
-/** Also accepts the error page of a reverse proxy. */
+/**
+ * Converts an error response to a Problem. The response may also be the error page of a reverse
+ * proxy.
+ */
 export async function problemOf(response: Response, isRead: boolean): Promise<Problem> {
   const { status, headers } = response;
   if (headers.get("Content-Type") === "application/problem+json") {

@@ -6,7 +6,10 @@ import { call, get } from "./client.ts";
 import { setToken } from "./credentials.ts";
 import type { Me } from "./types.ts";
 
-/** Null until the first response. Pages are rendered only after that, and use `me()`. */
+/**
+ * Null until the first response arrives. Pages are rendered only after that, so they can use `me()`
+ * instead.
+ */
 export const session = signal<Me | null>(null);
 
 /** A component that calls this is rendered again when the user's permissions change. */
@@ -32,7 +35,7 @@ export async function signIn(user: string, password: string): Promise<void> {
   await refreshSession();
 }
 
-/** Reloading discards the token, and everything that was read with it. */
+/** Signs out by reloading the page, which discards the token and all data that was read with it. */
 export const signOut = (): void => location.reload();
 
 /** These checks only hide controls. The member enforces the permissions. */

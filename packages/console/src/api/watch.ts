@@ -1,4 +1,4 @@
-/** Follows GET /watch. It uses fetch, because EventSource cannot send a token. */
+/** Streams events from GET /watch. Uses fetch, because EventSource cannot send a token. */
 
 import { createParser, type EventSourceMessage } from "eventsource-parser";
 import type { Query } from "../text/bytes.ts";
@@ -62,7 +62,10 @@ interface EventData {
   readonly entries: Entry[];
 }
 
-/** Handles one connection. The parts of an unfinished revision or snapshot are dropped with it. */
+/**
+ * Creates the event handler for one connection. If the connection closes, any incomplete revision
+ * or snapshot is discarded.
+ */
 function eventHandler(handlers: WatchHandlers, position: { id: string }) {
   let parts: Change[][] = [];
   let snapshot: Entry[][] | null = null;

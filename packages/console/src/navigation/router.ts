@@ -22,7 +22,10 @@ export function navigate(url: string, { replace = false } = {}): void {
   readLocation();
 }
 
-/** Changes parameters of the current page without a history entry. Undefined removes one. */
+/**
+ * Changes parameters of the current page without adding a history entry. A value of undefined
+ * removes the parameter.
+ */
 export function setParams(params: Query): void {
   const current = route.peek();
   navigate(href(current.page, { ...current.params, ...params }), { replace: true });

@@ -93,7 +93,8 @@ function Palette({ onClose }: { onClose(): void }) {
   };
   const choose = (item: Item) => {
     onClose();
-    // The closing dialog restores the focus, which must happen before the command moves it.
+    // Defer the command. The dialog restores the focus when it closes, and that must happen before
+    // the command moves the focus.
     setTimeout(item.run);
   };
   const onKeyDown = (event: KeyboardEvent) => {

@@ -8,7 +8,8 @@ import { ErrorState } from "../ui/states.tsx";
 import { Brand } from "./sidebar.tsx";
 
 export function SignIn() {
-  // Pending requests are retried after the sign-in, so an expired session must keep its user.
+  // Pending requests are retried after the sign-in, so the same user must sign in again after a
+  // session expires.
   const expiredUser = session.value?.user ?? null;
   const [user, setUser] = useState(expiredUser ?? "");
   const [password, setPassword] = useState("");

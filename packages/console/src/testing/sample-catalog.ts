@@ -3,7 +3,10 @@
 import { setTimeout } from "node:timers/promises";
 import type { ConsoleCluster } from "./console-cluster.ts";
 
-/** No target is allowed, and the checks are heartbeats, so the members dial nothing. */
+/**
+ * These flags allow no probe targets, and all checks are heartbeats, so the members open no
+ * connections to targets.
+ */
 export const CATALOG_FLAGS = ["--enable-catalog", "--datacenter=eu-west"];
 
 // biome-ignore format: one line per instance

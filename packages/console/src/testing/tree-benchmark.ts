@@ -2,7 +2,7 @@
 
 import { launchBrowser, openTab } from "./browser.ts";
 
-/** Three rows per frame is a fast flick of the wheel. */
+/** Three rows per frame, which simulates fast scrolling with a mouse wheel. */
 const SCROLL_PIXELS_PER_FRAME = 90;
 
 export interface TreeTimes {
@@ -28,7 +28,7 @@ export async function measureTree(
 ): Promise<TreeTimes> {
   const browser = await launchBrowser();
   try {
-    // This document shares no file with the console, and starts the renderer process.
+    // Start the renderer process with a URL that loads none of the console's files.
     const { page } = await openTab(browser, `${clientUrl}/version`, {});
     const devTools = await page.context().newCDPSession(page);
     await devTools.send("Performance.enable", { timeDomain: "threadTicks" });

@@ -43,7 +43,10 @@ export const toBase64 = (text: string): string => btoa(toLatin1(toBytes(text)));
 /** @throws DOMException if the input is not base64. */
 export const fromBase64 = (base64: string): string => fromBytes(fromLatin1(atob(base64)));
 
-/** Orders keys as the server does. JavaScript's `<` compares UTF-16 code units, which differs. */
+/**
+ * Compares keys in the server's byte order. JavaScript's `<` compares UTF-16 code units, which can
+ * give a different order.
+ */
 export function compareKeys(a: string, b: string): number {
   if (/[\ud800-\udfff]/.test(a + b)) [a, b] = [toLatin1(toBytes(a)), toLatin1(toBytes(b))];
   return Number(a > b) - Number(a < b);

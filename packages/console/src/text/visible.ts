@@ -29,7 +29,10 @@ export function splitVisible(text: string, isMultiline = false): TextPart[] {
   });
 }
 
-/** For places that take only a string, such as a title or an ARIA label. */
+/**
+ * Returns the text with hidden characters escaped, for contexts that accept only a string, such as
+ * a title or an ARIA label.
+ */
 export function visible(text: string): string {
   return splitVisible(text)
     .map((part) => part.text)

@@ -99,7 +99,7 @@ export function FormDialog(props: FormDialogProps) {
 const dialogs = signal<readonly { id: number; content: ComponentChildren }[]>([]);
 let nextId = 0;
 
-/** Shows the dialog that `render` returns until it calls `close`. */
+/** Shows the dialog that `render` returns. The dialog stays open until `close` is called. */
 export function openDialog(render: (close: () => void) => ComponentChildren): void {
   const id = nextId++;
   const close = () => {

@@ -1,4 +1,7 @@
-/** Display settings in localStorage. If the browser blocks storage, they last until a reload. */
+/**
+ * Stores display settings in localStorage. If the browser blocks storage, the settings last only
+ * until the page is reloaded.
+ */
 
 export function readPreference(name: string): string | null {
   try {

@@ -1,4 +1,4 @@
-/** Hands data to the user through the clipboard or a file. */
+/** Copies data to the clipboard or downloads it as a file. */
 
 import { toast, toastError } from "./toast.tsx";
 

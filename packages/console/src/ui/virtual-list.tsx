@@ -1,7 +1,10 @@
 import type { ComponentChildren, HTMLAttributes } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-/** Rows rendered beyond each edge. The window also moves by this many rows at a time. */
+/**
+ * The number of extra rows rendered above and below the viewport. The rendered range also moves in
+ * steps of this many rows.
+ */
 const OVERSCAN = 8;
 
 export interface VirtualListProps<Row> {

@@ -1,4 +1,4 @@
-/** What a collector has observed. It is plain JSON, and only `writes` contains keys. */
+/** The observations of a collector, as plain JSON. Only the `writes` field contains etcd keys. */
 
 /** Numbers by name; see metrics.ts. A missing name means that the member did not report it. */
 export type Values = { readonly [name: string]: number | undefined };
@@ -42,7 +42,10 @@ export interface MemberEvidence {
   /** Why the member was not contacted. */
   readonly skipped: string | null;
   readonly members: readonly ListedMember[] | null;
-  /** The bounds of the member's clock minus the collector's. */
+  /**
+   * Bounds on the offset of the member's clock from the collector's clock. Positive if the member
+   * is ahead.
+   */
   readonly clockOffsetMs: readonly [min: number, max: number] | null;
   readonly certificates: readonly CertificateEvidence[];
   readonly hash: { revision: number; compactRevision: number; hash: number } | null;
@@ -80,7 +83,7 @@ export interface Evidence {
   readonly tolerance: number;
   readonly memoryLimitBytes: number | null;
   readonly members: readonly MemberEvidence[];
-  /** Null if no member returned them. */
+  /** The member list and the alarms are null if no member returned them. */
   readonly memberList: readonly ListedMember[] | null;
   readonly alarms: readonly { memberId: string; alarm: string }[] | null;
   /** A string is the reason why writes could not be sampled. */
@@ -127,7 +130,10 @@ export function listedMembers(
   }));
 }
 
-/** Whether a URL or `host:port` names the host of whichever process uses it. */
+/**
+ * Whether a URL or `host:port` is a local address, which refers to a different host depending on
+ * where it is used.
+ */
 export function isLoopback(url: string): boolean {
   return /^(unixs?:|(\w+:\/\/)?(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])(:|\/|$))/i.test(url);
 }

@@ -85,8 +85,9 @@ const NUMERIC_FLAGS = [
 ];
 
 /**
- * Reads what Kvorum reports as `kvorum_setting` from the command line of a Go member. A flag that is
- * absent stays unknown, because it may be set in the environment or a file.
+ * Reads a Go member's settings from its command line. Kvorum reports the same settings as
+ * `kvorum_setting`. If a flag is absent, its setting stays unknown, because it may be set in the
+ * environment or in a file.
  */
 export function readSettings(commandLine: readonly string[]): Values {
   const values: Record<string, number> = {};

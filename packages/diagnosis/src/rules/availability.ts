@@ -137,7 +137,7 @@ function checkCertificate(
       cause: "Outside that period, new TLS connections fail.",
     });
   }
-  // Peers that do not verify each other work with such certificates.
+  // Such a certificate is not a problem if the peers do not verify each other.
   if (!isCutOff || role !== "peer" || (uncoveredHost === null && missingUsages.length === 0))
     return;
   report.find({

@@ -32,7 +32,7 @@ export const backups: Rule = {
         commands: [`kvorum backup status --endpoints=${shellWord(member.endpoint)}`],
       });
     }
-    // Only the member that writes to a shared destination verifies it.
+    // A shared destination is verified only by the member that writes to it.
     const verified = Math.max(...members.map(({ after }) => after["backupVerifiedSeconds"] ?? 0));
     const started = Math.min(...members.map(({ after }) => after["startSeconds"] ?? 0));
     const age = evidence.nowMs / 1000 - (verified || started);

@@ -12,9 +12,15 @@ import {
 } from "./rule.ts";
 import { clusterCommand, nameOf, percent, shellWord, timeText } from "./text.ts";
 
-/** Fewer slow samples are an outlier, and fewer samples in the window are no evidence. */
+/**
+ * The minimum number of samples for a finding. Fewer slow samples are treated as outliers, and a
+ * window with fewer samples is not used.
+ */
 const MIN_SAMPLES = 3;
-/** The first syncs of a member create files, so a few of them do not describe its disk. */
+/**
+ * A member's first syncs create files, so a small number of samples is not representative of the
+ * disk.
+ */
 const MIN_DISK_SAMPLES_SINCE_START = 30;
 const DEFAULT_HEARTBEAT_MS = 100;
 
@@ -35,8 +41,9 @@ function bucketsOf(values: Values, name: string, base: Values = {}): [number, nu
 }
 
 /**
- * The 99th percentile in the window or, if that has too few samples, since the member started. It is
- * interpolated as in Prometheus, but never decided by fewer than MIN_SAMPLES samples.
+ * Returns the 99th percentile in the window. If the window has too few samples, uses all samples
+ * since the member started. The result is interpolated as in Prometheus, but is never determined by
+ * fewer than MIN_SAMPLES samples.
  */
 function percentile(member: Reached, name: string, minSinceStart = MIN_SAMPLES): Percentile | null {
   const recent = isContinuous(member) ? bucketsOf(member.after, name, member.before!) : [];

@@ -99,7 +99,8 @@ export const watchers: Rule = {
   title: "Watchers and file descriptors",
   run(evidence, report) {
     eachMember(evidence, report, ["watchers", "slowWatchers"], (member, values) => {
-      // A watcher that starts in the past is briefly slow, so both readings must have one.
+      // A watcher that starts at a past revision is briefly slow, so both readings must show a slow
+      // watcher.
       if (values.slowWatchers > 0 && (member.before?.["slowWatchers"] ?? 0) > 0) {
         report.find({
           severity: "warning",

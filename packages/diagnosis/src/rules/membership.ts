@@ -1,4 +1,6 @@
-/** Rules about whether the members belong together and agree. */
+/**
+ * Rules that check that the members belong to the same cluster and are consistent with each other.
+ */
 
 import { formatSize } from "@kvorum/base";
 import {

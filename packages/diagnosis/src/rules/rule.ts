@@ -16,7 +16,10 @@ export interface Finding {
 
 export interface Report {
   find(finding: Omit<Finding, "check">): void;
-  /** Records that the rule had evidence to examine. Without it, the result is "not checked". */
+  /**
+   * Records that the rule had evidence to examine. If this is never called, the result is "not
+   * checked".
+   */
   examined(): void;
   /** Records something that could not be checked. */
   skip(reason: string): void;
@@ -63,7 +66,10 @@ export function isContinuous({ before, after }: MemberEvidence): boolean {
   return first !== undefined && second !== undefined && Math.abs(second - first) <= 1;
 }
 
-/** The increase during the window, or 0 if it is unknown. A labeled counter is absent until it is used. */
+/**
+ * Returns a counter's increase during the window, or 0 if it is unknown. A labeled counter is
+ * absent until it is first incremented.
+ */
 export function increase(member: MemberEvidence, name: string): number {
   if (!isContinuous(member)) return 0;
   return (member.after![name] ?? 0) - (member.before![name] ?? 0);

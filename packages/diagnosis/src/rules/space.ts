@@ -7,7 +7,7 @@ import { clusterCommand, etcdctl, nameOf, percent, shellWord, timeText } from ".
 
 const MIB = 1024 * 1024;
 const HOUR_SECONDS = 3600;
-/** A member needs this much to create its next WAL segments. */
+/** The free disk space that a member needs to create its next WAL segments. */
 const MIN_FREE_BYTES = 128 * MIB;
 /** Below this share of the quota, growth and history are harmless. */
 const NOTABLE_QUOTA_SHARE = 0.25;
@@ -19,7 +19,7 @@ function compactCommand(evidence: Evidence): string[] {
     0,
     ...reached(evidence).map(({ after }) => after["compactRevision"] ?? 0),
   );
-  // With few revisions, they are large, and all of them must go.
+  // If there are only a few revisions, they must be large, so compact all of them.
   const target = revision - compacted > 10 * KEPT_REVISIONS ? revision - KEPT_REVISIONS : revision;
   return target > compacted ? [clusterCommand(evidence, `compaction ${target}`)] : [];
 }
@@ -103,7 +103,7 @@ export const compaction: Rule = {
   id: "compaction",
   title: "Compaction",
   run(evidence, report) {
-    // All members have the same history, and any one of them may compact it.
+    // All members have the same history, so automatic compaction on any one member is enough.
     const isAutomatic = reached(evidence).some(
       ({ after }) => after["setting:auto-compaction"] === 1,
     );
@@ -150,7 +150,8 @@ export const runawayWriter: Rule = {
     }
     report.examined();
     const { key, prefix } = sample;
-    // A sample that reached its size limit is shorter than the window, but a burst is not a rate.
+    // A sample that reached its size limit is shorter than the window. Use at least one second, so
+    // that a burst is not mistaken for a sustained rate.
     const seconds = Math.max(sample.seconds, 1);
     const quotas = reached(evidence).map(({ after }) => after["quotaBytes"] ?? 0);
     const quota = Math.min(...quotas.filter((bytes) => bytes > 0));

@@ -19,7 +19,7 @@ export function names(members: readonly { readonly name: string }[]): string {
   return members.map(({ name }) => name).join(", ");
 }
 
-/** Such as "3.4.23 on m1; 3.7.1 on m2, m3". */
+/** Formats groups of members, for example "3.4.23 on m1; 3.7.1 on m2, m3". */
 export function groupsText(groups: ReadonlyMap<string, readonly MemberEvidence[]>): string {
   return [...groups].map(([value, members]) => `${value} on ${names(members)}`).join("; ");
 }
@@ -28,7 +28,10 @@ export function nameOf({ memberList }: Evidence, id: string): string {
   return memberList?.find((member) => member.id === id)?.name || id;
 }
 
-/** Quotes a word for a POSIX shell, so that a key or a name cannot add to a suggested command. */
+/**
+ * Quotes an argument for a POSIX shell, so that a key or a name cannot inject anything into a
+ * suggested command.
+ */
 export function shellWord(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,6 +1,12 @@
-/** Sums the space that keys use by prefix. Its memory use depends on `top`, not on the number of keys. */
+/**
+ * Sums the space used by keys, grouped by prefix. Memory use depends on `top`, not on the number of
+ * keys.
+ */
 
-/** The admin call with which a member measures itself. It takes `depth` and `top`, and returns a `Usage`. */
+/**
+ * The admin call that makes a member measure its space usage. It takes `depth` and `top`, and
+ * returns a `Usage`.
+ */
 export const USAGE_CALL = "/kvorum.Diagnosis/Usage";
 export const USAGE_LIMITS = { depth: 32, top: 1000 } as const;
 
@@ -32,7 +38,10 @@ export interface Usage {
   readonly mostWrittenKeys: readonly KeyUsage[];
 }
 
-/** Returns the key up to its `depth`th slash, or its last one. A leading slash does not count. */
+/**
+ * Returns the key up to its `depth`th slash, or up to its last slash if it has fewer. A leading
+ * slash does not count.
+ */
 export function prefixOf(key: string, depth: number): string {
   let end = key.startsWith("/") ? 1 : 0;
   for (let level = 0; level < depth; level++) {
@@ -46,7 +55,10 @@ export function prefixOf(key: string, depth: number): string {
 export class UsageTally {
   readonly #depth: number;
   readonly #total = { keys: 0, liveBytes: 0, historyBytes: 0 };
-  /** The prefixes of the last key. Keys arrive in order, so all others are complete. */
+  /**
+   * The prefixes of the most recent key. Keys arrive in order, so the totals of all other prefixes
+   * are final.
+   */
   #open: PrefixUsage[] = [];
   #prefixCount = 0;
   readonly #prefixes: Top<PrefixUsage>;

@@ -10,7 +10,7 @@ import { defaultCas, HttpClient, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
 const TIMEOUT_MS = 5000;
-/** The backoff doubles from two seconds up to this power of two. */
+/** The backoff starts at two seconds and doubles up to 2^MAX_BACKOFF_EXPONENT seconds. */
 const MAX_BACKOFF_EXPONENT = 8;
 
 export interface HttpResponse {
@@ -18,11 +18,13 @@ export interface HttpResponse {
   readonly text: string;
   /** X-Etcd-Index; 0 if absent. */
   readonly index: number;
-  /** An earlier attempt failed, and may still have been applied. */
+  /**
+   * Whether the request was retried. An earlier attempt that failed may still have been applied.
+   */
   readonly isRepeated: boolean;
 }
 
-/** Splits the user name and password off a URL, so that it can be logged. */
+/** Separates the user name and password from a URL, so that the URL can be logged. */
 export function withoutCredentials(text: string): {
   readonly url: string;
   /** The value of an `Authorization` header; null if the URL has no credentials. */

@@ -1,8 +1,8 @@
 /**
  * DNS discovery. Queries the domain's SRV records for `_etcd-server-ssl._tcp`, then
- * `_etcd-server._tcp`, adding `-<suffix>` to the service name if one is configured. Records contain
- * addresses but no member names, so the local member gets its configured name and the others are
- * numbered until they publish theirs.
+ * `_etcd-server._tcp`, adding `-<suffix>` to the service name if a suffix is configured. The
+ * records contain addresses but no member names. The local member therefore uses its configured
+ * name, and the other members are numbered until they publish their names.
  */
 
 import type { ResolveSrv, SrvRecord } from "@kvorum/client";
@@ -88,8 +88,9 @@ export async function membersByDns(
 }
 
 /**
- * Finds the local member's record: one that matches a peer URL literally, or else one that resolves
- * to the same address. Only the fallback requires the host names to be resolvable already.
+ * Finds the local member's record. Prefers a record that matches a peer URL literally, and falls
+ * back to a record that resolves to the same address. Only the fallback requires that the host
+ * names already resolve.
  */
 async function ownRecord(
   records: readonly SrvRecord[],

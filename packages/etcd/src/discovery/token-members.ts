@@ -78,7 +78,8 @@ export async function membersByToken(
 interface InitialMembers {
   readonly sizeCount: number;
   /**
-   * In registration order. Has more than `sizeCount` entries if some members registered too late.
+   * The registered members, in registration order. Has more than `sizeCount` entries if some
+   * members registered too late.
    */
   readonly registered: readonly { readonly key: string; readonly urls: string }[];
   readonly revision: number;

@@ -1,7 +1,7 @@
 /**
- * Tests discovery through a URL that a member serves. A surplus member becomes a proxy, whose
- * clients are unaffected when a member dies. An explicitly configured proxy finds its members
- * through the same URL.
+ * Tests discovery through a URL that a member serves. A member that registers after the cluster is
+ * full becomes a proxy, and the proxy's clients are unaffected when a member dies. An explicitly
+ * configured proxy finds the members through the same URL.
  */
 
 import assert from "node:assert/strict";

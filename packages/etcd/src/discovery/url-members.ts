@@ -92,7 +92,7 @@ class UrlDiscovery {
   constructor(config: Config, log: Logger) {
     const { url, httpProxy } = config.discovery;
     this.#log = log;
-    // Go etcd members also derive their IDs from the URL.
+    // Use the URL as the token, because Go etcd members also derive their IDs from the URL.
     this.#token = url;
     const { url: service, authorization } = withoutCredentials(url);
     this.#url = apiUrl(service);

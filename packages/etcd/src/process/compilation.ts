@@ -6,7 +6,10 @@ import { setFlagsFromString } from "node:v8";
 import type { Worker } from "node:worker_threads";
 
 interface Thresholds {
-  /** Delay after the member is ready. Until then V8 uses its default thresholds. */
+  /**
+   * How long after the member is ready the flags are applied. Until then, V8 uses its default
+   * thresholds.
+   */
   readonly afterMs: number;
   /** V8 reports unknown flags on stderr, so each version has its own list. */
   readonly flags: readonly string[];
@@ -38,12 +41,12 @@ export function thresholdsOf(v8Version: string): Thresholds {
 }
 
 /**
- * Lowers V8's optimisation thresholds. A member runs the same few code paths throughout, so V8 does
- * not need to profile them for long.
+ * Lowers V8's optimisation thresholds. A member always runs the same few code paths, so V8 does not
+ * need to profile them for long.
  *
  * With non-default flags, V8 rejects the code cache of Node's built-in modules, which doubles the
- * cost of starting a thread. The defaults are therefore restored from a worker's creation until its
- * first message.
+ * cost of starting a thread. The default flags are therefore restored while a worker is starting,
+ * that is, until it sends its first message.
  */
 export function optimiseEarly(): void {
   const { afterMs, flags, defaults } = thresholdsOf(process.versions.v8);

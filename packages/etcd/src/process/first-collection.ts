@@ -6,12 +6,15 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** A larger heap has already had its first collections, and another would be slow. */
+/**
+ * Above this heap size, V8 has already run its first collections, and an explicit collection would
+ * be slow.
+ */
 const MAX_HEAP_BYTES = 32 << 20;
 
 /**
- * Collects the garbage from startup. Otherwise the surviving objects are copied twice and marked
- * once as soon as the first requests fill the young generation; one explicit collection takes a
+ * Collects the garbage from startup. Without this, V8 would copy the surviving objects twice and
+ * mark them once when the first requests fill the young generation. One explicit collection takes a
  * third of that time. Returns false if no collection ran.
  */
 export function collectStartGarbage(): boolean {

@@ -1,9 +1,10 @@
 /**
- * Sizes the V8 heap for the container's memory limit. By default V8 uses half of the limit and at most
- * 4 GiB, and the young generation that bin/etcd requests is too large for a small container.
+ * Sizes the V8 heap for the container's memory limit. By default V8 uses half of the limit, up to 4
+ * GiB. In addition, the young generation that bin/etcd requests is too large for a small container.
  *
- * V8 fixes these sizes at startup, so the process executes itself again with the right flags. It keeps
- * its process ID. Without a memory limit or a small explicit heap, nothing is executed.
+ * V8 cannot change these sizes after startup, so the process re-executes itself with the right
+ * flags and keeps its process ID. It does so only if there is a memory limit or a small, explicitly
+ * configured heap.
  */
 
 import { readFileSync } from "node:fs";
@@ -13,10 +14,16 @@ import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server";
 import { cgroupMemoryLimit } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;
-/** The rest is for the runtime, the young generation, the key index, buffers and the page cache. */
+/**
+ * The old generation's share of the memory limit. The rest is for the runtime, the young
+ * generation, the key index, buffers and the page cache.
+ */
 const OLD_GENERATION_SHARE = 5 / 8;
 const MIN_OLD_MIB = 48;
-/** Keeps young garbage small compared with the thresholds of the server's HeapBudget. */
+/**
+ * The ratio of old generation size to semi-space size. It keeps the garbage in the young generation
+ * small compared with the thresholds of the server's HeapBudget.
+ */
 const OLD_PER_SEMI_SPACE = 16;
 /** The semi-space sizes that bin/etcd requests. */
 const MIN_SEMI_MIB = 8;
@@ -29,7 +36,10 @@ export interface HeapFlags {
   readonly young: readonly string[];
 }
 
-/** The flags that are missing from `options` for a memory limit, which may be Infinity. */
+/**
+ * Returns the heap flags that the memory limit requires and that `options` lacks. `limitBytes` may
+ * be Infinity.
+ */
 export function missingHeapFlags(limitBytes: number, options: readonly string[]): HeapFlags {
   const isSized = options.some((text) => /^"?--max[-_](old[-_]space|heap)[-_]size/.test(text));
   const fittingMib =
@@ -53,8 +63,9 @@ export function missingHeapFlags(limitBytes: number, options: readonly string[])
 }
 
 /**
- * Does not return if the heap needs other sizes. If the process cannot be replaced, it continues with
- * V8's defaults, which admission control protects just as well. Call this before any other work.
+ * Re-executes the process if the heap needs different sizes, in which case this function does not
+ * return. If the process cannot be replaced, it continues with V8's defaults, and admission control
+ * still protects the heap. Call this before any other work.
  */
 export function sizeHeap(): void {
   // Without /proc, `execPath` is only the name under which Node.js was started.

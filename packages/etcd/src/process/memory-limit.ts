@@ -17,7 +17,8 @@ export function cgroupMemoryLimit(read: (path: string) => string | null): number
     const isV2 = controllers === "";
     if (group === undefined || !(isV2 || controllers.split(",").includes("memory"))) continue;
     const files = isV2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
-    // A container may see the host's path for a cgroup that is mounted at the root.
+    // Inside a container, the cgroup may be mounted at the root even though its path is still
+    // reported as on the host.
     for (let path = posix.normalize(group); ; path = posix.dirname(path)) {
       for (const file of files) {
         const value = Number(read(posix.join(isV2 ? V2_ROOT : V1_ROOT, path, file)));

@@ -20,8 +20,8 @@ export interface Ranking {
 
 /**
  * On Linux, priority is per thread and is inherited by new threads. V8's background threads already
- * exist and keep their priority. They compile hot code, and at the member's priority they would
- * take CPU time from it.
+ * exist and keep their original priority. This is intended: they compile hot code, and with a
+ * raised priority they would take CPU time from the member.
  */
 const systemPriorities: Ranking = {
   current: () => getPriority(),
@@ -30,10 +30,10 @@ const systemPriorities: Ranking = {
 };
 
 /**
- * If Linux groups processes by session (sched(7), "autogroup"), niceness applies only within a
- * session, and each session gets an equal share. A service has its own session, which gets the
- * member's niceness. A process started from a shell shares the shell's session, which is left
- * unchanged.
+ * Sets the niceness of this process's session. If Linux groups processes by session (sched(7),
+ * "autogroup"), a process's niceness applies only within its session, and each session gets an
+ * equal CPU share. A service has a dedicated session, which is given the member's niceness. A
+ * process started from a shell shares the shell's session, which is left unchanged.
  */
 function setSessionPriority(niceness: number): void {
   if (process.platform !== "linux") return;
@@ -56,9 +56,9 @@ export function sessionOf(stat: string): number {
 }
 
 /**
- * Sets the process priority. Call it before starting more threads, which inherit the priority. The
- * default value does not override a priority set by the parent, such as nice(1) or a systemd unit.
- * If the OS denies a change, the failure is only logged.
+ * Sets the process priority. Call this before starting more threads, because they inherit the
+ * priority. The default niceness does not override a priority set by the parent, such as nice(1) or
+ * a systemd unit. If the OS denies a change, the failure is only logged.
  */
 export function applyNiceness(
   niceness: number,

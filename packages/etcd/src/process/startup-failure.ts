@@ -19,14 +19,17 @@ export function describeStartupFailure(thrown: unknown): StartupFailure {
   return { message: "failed to start etcd", error };
 }
 
-/** As in Go's net package. */
+/** Error descriptions, worded as in Go's net package. */
 const reasons: { readonly [code: string]: string } = {
   EADDRINUSE: "address already in use",
   EADDRNOTAVAIL: "cannot assign requested address",
   EACCES: "permission denied",
 };
 
-/** `listen tcp 127.0.0.1:2379: bind: address already in use`; null for any other error. */
+/**
+ * Formats a listen error as Go does, for example `listen tcp 127.0.0.1:2379: bind: address already
+ * in use`. Returns null for any other error.
+ */
 export function listenErrorText(error: unknown): string | null {
   if (!(error instanceof Error)) return null;
   const { code, syscall, address, port } = error as Error & {

@@ -1,7 +1,8 @@
 /**
- * On a busy host, a member that wakes up waits for another process's time slice to finish, several
- * times per request. Since Linux 6.12, a thread with a shorter slice is scheduled first, without
- * getting a larger CPU share. See docs/decisions/0010-early-optimisation.md.
+ * Shortens the member's scheduler time slice. On a busy host, a member that wakes up must wait for
+ * another process's time slice to finish, and this happens several times per request. Since Linux
+ * 6.12, a thread with a shorter slice is scheduled first, without getting a larger CPU share. See
+ * docs/decisions/0010-early-optimisation.md.
  */
 
 import { readFileSync } from "node:fs";
@@ -14,7 +15,7 @@ import type { Logger } from "@kvorum/telemetry";
 /** Half of the kernel's default on two CPUs, and enough for a single request. */
 const SLICE_NS = 700_000;
 const CHECK_INTERVAL_MS = 2000;
-/** Less run-queue wait time than this between two checks is negligible. */
+/** If the run-queue wait between two checks is below this value, it is ignored. */
 const NOTABLE_WAIT_NS = 50_000_000;
 
 export interface SchedulerPorts {
@@ -40,8 +41,9 @@ const systemPorts: SchedulerPorts = {
 };
 
 /**
- * Requests shorter time slices once the main thread has waited for a CPU longer than it has run.
- * This is deferred because the binding to the C library takes over 10 ms to load.
+ * Requests shorter time slices once the main thread has spent more time waiting for a CPU than
+ * running. The request is deferred until then because the binding to the C library takes over 10 ms
+ * to load.
  */
 export function shortenSlicesWhenBusy(
   log: Pick<Logger, "info">,

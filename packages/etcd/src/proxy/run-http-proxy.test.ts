@@ -47,8 +47,8 @@ test("a proxy whose certificate names a user omits it when forwarding gRPC and l
   const peerUrl = await listen(peer);
 
   /**
-   * Returns the echo through a proxy whose certificate has this common name, and the proxy's
-   * warnings.
+   * Sends a request through a proxy whose certificate has this common name. Returns the echoed
+   * response and the proxy's warnings.
    */
   const echoThrough = async (commonName: string): Promise<readonly [string, string]> => {
     const name = `proxy-${commonName}`;

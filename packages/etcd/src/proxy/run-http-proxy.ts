@@ -13,7 +13,8 @@ export function startProxy(config: ServerConfig, log: Logger): Promise<RunningPr
   return startHttpProxy({
     log,
     dataDir: resolve(config.dataDir),
-    // The mode is "off" if the data directory or the discovery fallback selected the proxy.
+    // The configured mode is still "off" if the proxy was selected by the data directory or by the
+    // discovery fallback.
     settings: { ...config.proxy, mode: config.proxy.mode === "readonly" ? "readonly" : "on" },
     tlsPaths: tlsPaths(config),
     initialPeerUrls: () => initialPeerUrls(config, log),
@@ -23,7 +24,7 @@ export function startProxy(config: ServerConfig, log: Logger): Promise<RunningPr
   });
 }
 
-/** The client files if they include a certificate, otherwise the peer files. */
+/** Returns the client TLS files if they include a certificate, and otherwise the peer TLS files. */
 function tlsPaths({ clientTls, peerTls }: ServerConfig): TlsPaths {
   const side = clientTls.certFile === "" ? peerTls : clientTls;
   return {

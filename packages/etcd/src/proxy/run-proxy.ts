@@ -36,8 +36,8 @@ export async function runProxy(
 const STOP_LIMIT_MS = 2000;
 
 /**
- * On SIGTERM or SIGINT, runs `work` and then re-raises the signal. PID 1 in a container cannot be
- * killed that way, so it exits with code 0.
+ * On SIGTERM or SIGINT, runs `work` and then re-raises the signal. If the process is PID 1 in a
+ * container, re-raising has no effect, so it exits with code 0 instead.
  */
 function endBySignal(work: () => Promise<void>): void {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {

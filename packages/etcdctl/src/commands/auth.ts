@@ -5,7 +5,10 @@ import { withClient } from "../session.ts";
 
 const ROOT = "root";
 
-/** `auth enable`: first grants the root role to the root user if only that is missing. */
+/**
+ * `auth enable`: if the only obstacle is that the root user lacks the root role, grants that role
+ * first.
+ */
 export async function enable(call: CommandCall): Promise<number> {
   noArguments(call, "enable");
   return await withClient(call, async (session, client, options) => {

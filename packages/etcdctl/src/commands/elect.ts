@@ -7,7 +7,7 @@ import { getRendering } from "../render/kv.ts";
 import type { Session } from "../session.ts";
 
 const TTL_SECONDS = 60;
-/** Timeout for resigning. If it is exceeded, leadership is released when the lease expires. */
+/** Timeout for resigning. If resigning times out, leadership is released when the lease expires. */
 const RELEASE_LIMIT_MS = 5000;
 
 /** `elect <name> [proposal]` */

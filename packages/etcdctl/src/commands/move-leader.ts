@@ -5,8 +5,8 @@ import { etcdserverpb as pb } from "@kvorum/proto";
 import { withSession } from "../session.ts";
 
 /**
- * `move-leader <memberID>`: queries the endpoints to find the leader and sends it the transfer
- * request.
+ * `move-leader <memberID>`: queries the endpoints to find the leader, and sends the transfer
+ * request to the leader.
  */
 export async function run(call: CommandCall): Promise<number> {
   const { args, terminal } = call;

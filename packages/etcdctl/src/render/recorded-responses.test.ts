@@ -1,6 +1,6 @@
 /**
- * Decodes a command's recorded protobuf output and checks that it renders as recorded in the other
- * formats.
+ * Decodes a command's recorded protobuf output, renders it in the other formats, and compares the
+ * results with the recordings.
  */
 
 import assert from "node:assert/strict";

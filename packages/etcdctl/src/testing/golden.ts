@@ -55,8 +55,8 @@ export interface GoldenOutcome {
 }
 
 /**
- * Time limit for a recorded `timeout` command whose output is known, sized for a busy host. The
- * command is killed as soon as it has printed that output.
+ * Time limit for a recorded `timeout` command whose output is known. The limit is generous to allow
+ * for a busy host, but the command is killed as soon as it has printed that output.
  */
 const OUTPUT_LIMIT_SECONDS = 40;
 /** Run time for commands that print nothing or whose output is ignored. */
@@ -280,9 +280,9 @@ function normaliseLogLine(line: string): string {
 }
 
 /**
- * Returns the arguments after `etcdctl` if the command uses no shell syntax. Returns null
- * otherwise, and also for commands that refer to files, because their paths are relative to the
- * working directory.
+ * Returns the arguments after `etcdctl`, or null if the command needs a shell. A command needs a
+ * shell if it uses shell syntax or if it refers to files, whose paths are relative to the working
+ * directory.
  */
 function plainWords(command: string): readonly string[] | null {
   if (!command.startsWith("etcdctl") || command.startsWith("etcdctl snapshot")) return null;

@@ -12,7 +12,10 @@ export interface HttpRequest {
   readonly query?: string;
   readonly body?: string;
   readonly contentType?: string;
-  /** Never retried on another member, because a failed request may still have been applied. */
+  /**
+   * If true, the request is never retried on another member, because a failed request may still
+   * have been applied.
+   */
   readonly isOnce?: boolean;
 }
 
@@ -96,7 +99,10 @@ export class HttpClient {
     this.#transport = new Transport({ tls: this.#options.tls, pool: {} });
   }
 
-  /** @throws ClusterError, DeadlineError, or for `isOnce` the plain error of the first member. */
+  /**
+   * @throws ClusterError or DeadlineError. If `isOnce` is set, throws the first member's error
+   *   instead of a ClusterError.
+   */
   async send(request: HttpRequest): Promise<HttpResponse> {
     const { endpoints } = this.#options;
     const errors: string[] = [];
@@ -124,7 +130,10 @@ export class HttpClient {
     throw new ClusterError(errors);
   }
 
-  /** Sends to one member. Rejects with an Error that says why it could not be reached. */
+  /**
+   * Sends the request to one member. Rejects with an Error that explains why the member could not
+   * be reached.
+   */
   async sendTo(endpoint: string, request: HttpRequest): Promise<HttpResponse> {
     const { credentials, deadlineMs, now, debug, headerTimeoutMs } = this.#options;
     const url = urlOf(endpoint, request);

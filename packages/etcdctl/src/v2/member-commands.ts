@@ -203,8 +203,8 @@ async function send(
 }
 
 /**
- * @param reported - statuses for which the server's message is shown. Otherwise the status code is
- *   shown.
+ * @param reported - the HTTP statuses for which the server's message is shown. For any other
+ *   status, the status code is shown.
  */
 export function refusal(response: HttpResponse, reported: readonly number[]): Failure {
   if (reported.includes(response.status)) {

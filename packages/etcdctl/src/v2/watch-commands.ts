@@ -85,9 +85,9 @@ async function* events({ session, options, globals }: Call, key: string) {
 }
 
 /**
- * Runs `run` until it finishes or the user interrupts it, which is a normal exit. The handler stays
- * installed until the process exits, because the signal may arrive twice: once for the process and
- * once for its group.
+ * Runs `run` until it finishes or the user interrupts it. An interrupt counts as a normal exit. The
+ * signal handler stays installed until the process exits, because the signal may arrive twice: once
+ * for the process and once for its group.
  */
 async function untilInterrupted(
   { session }: Call,

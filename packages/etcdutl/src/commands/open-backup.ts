@@ -8,8 +8,9 @@ import { foreseen } from "./expected-errors.ts";
 import { type LockedFile, openToRead } from "./open-file.ts";
 
 /**
- * Verifies the SHA-256 of a saved snapshot first, unless --skip-hash-check is set. etcd does not,
- * but a backup that passes inspection must also be restorable.
+ * Opens a backup or database file. For a saved snapshot, first verifies the SHA-256 unless
+ * --skip-hash-check is set. etcd skips this check, but a backup that passes inspection must also be
+ * restorable.
  * @param options - see `openToRead`
  */
 export async function openBackup(

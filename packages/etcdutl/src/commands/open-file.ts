@@ -12,8 +12,9 @@ import { writeLog } from "../log-line.ts";
 import { foreseen } from "./expected-errors.ts";
 
 /**
- * The file that the command's argument names. Runbooks for Go etcd pass `member/snap/db`, which a
- * Kvorum member does not have; its store is used instead.
+ * Returns the path of the database that the command's argument refers to. Runbooks for Go etcd pass
+ * `member/snap/db`, which a Kvorum member does not have. In that case, returns the path of the
+ * Kvorum store.
  */
 export function databaseArgument({ args, terminal }: CommandCall): string {
   const path = args[0]!;
@@ -44,7 +45,7 @@ export interface LockedFile {
 }
 
 /**
- * Opens the file for reading, after waiting until no Go member is writing to it.
+ * Waits until no Go member is writing to the file, and then opens it for reading.
  * @param options.exitCode - used if the file is not a database or the lock times out.
  */
 export async function openToRead(

@@ -1,4 +1,7 @@
-/** The flags that say what a restore creates. `kvorum backup restore` has the same ones. */
+/**
+ * The flags that describe the data directory that a restore creates. `kvorum backup restore` has
+ * the same flags.
+ */
 
 import type { FlagSet } from "@kvorum/command-line";
 import { NodeFileSystem } from "@kvorum/storage";

@@ -84,7 +84,8 @@ function openLmdb(
   ports: { readonly fileSystem: FileSystem; readonly timers: Timers },
 ): DatabaseFile {
   const backend = LmdbBackend.openToRead({ path, ...ports });
-  // Even a read-only open creates the lock file if it is missing, as in a copy of a store.
+  // Even a read-only open creates the lock file if it is missing, which is the case for a copied
+  // store.
   ownerOf(path)(`${path}-lock`);
   const view = backend.openView();
   const scan: DatabaseFile["scan"] = (bucket, visit) =>

@@ -1,7 +1,8 @@
 /**
- * The lock that a Go member holds on its database. It uses `flock`, unlike the locks that Kvorum
- * takes on other files. Node has no API for it, so the system's `flock` command locks an inherited
- * descriptor. The lock belongs to the open file description and lasts until we close it.
+ * Acquires the lock that a Go member holds on its database. Unlike the locks that Kvorum takes on
+ * other files, this lock uses `flock`. Node has no API for `flock`, so the system's `flock` command
+ * is run on an inherited descriptor. The lock belongs to the open file description and lasts until
+ * this process closes the descriptor.
  *
  * If the command is missing, nothing is locked and the operator must ensure that no member is
  * running.
@@ -20,13 +21,13 @@ const NANOSECONDS_PER_MS = 1_000_000n;
 const HEAD_BYTES = 1 << 17;
 
 export interface FileLock {
-  /** Whether the path still refers to the locked file. A running member can replace its file. */
+  /** Whether the path still refers to the locked file. A running member can replace the file. */
   isCurrent(): boolean;
   /**
-   * Call after the locked file has been permanently replaced. A member started in the meantime is
-   * waiting for the lock on the deleted file and would lose anything it wrote there. Invalidating
-   * the file makes that member exit, and it opens the new file on restart. A file that has another
-   * hard link is left intact.
+   * Invalidates the old file. Call this after the locked file has been permanently replaced. A
+   * member that started during the operation is waiting for the lock on the deleted file, and would
+   * lose anything it wrote there. Invalidating the file makes that member exit, and the member
+   * opens the new file when it restarts. A file that has another hard link is left intact.
    */
   invalidateReplaced(): void;
   release(): void;

@@ -1,6 +1,6 @@
 /**
- * Root may maintain the data of a member that runs as another user, and that user could not open
- * files created by root. New files therefore get the same owner as the database.
+ * Gives new files the same owner as the database. An operator may run maintenance as root while the
+ * member runs as another user, who could not open files owned by root.
  */
 
 import { chownSync, existsSync, statSync } from "node:fs";

@@ -245,8 +245,9 @@ function isLogLocked(fileSystem: FileSystem, directory: string): boolean {
 }
 
 /**
- * A member whose log directory was not specified can be running despite the lock: its online `defrag`
- * releases the lock for an instant and then replaces the file.
+ * Checks that the locked file has not been replaced. If the member's WAL directory was not
+ * specified, the member may be running even though the lock was acquired. This is possible because
+ * an online `defrag` briefly releases the lock and then replaces the file.
  */
 function requireCurrent(lock: FileLock, path: string): void {
   if (!lock.isCurrent()) throw lockedError(path);

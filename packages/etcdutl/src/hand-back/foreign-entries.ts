@@ -10,7 +10,7 @@ import { HandBackError } from "./hand-back-error.ts";
 import type { Release } from "./release.ts";
 
 /**
- * Applies all entries up to and including the last one that the release cannot apply itself.
+ * Applies all entries up to and including the last entry that the target release cannot apply.
  * @throws HandBackError if that entry is not known to be committed.
  */
 export function applyForeign(task: {

@@ -72,7 +72,7 @@ const BUILDING_SUFFIX = ".hand-back.tmp";
 /** Affects only replayed grants. Existing leases keep their stored TTL. */
 const MIN_LEASE_TTL_SECONDS = 2;
 const NO_QUOTA = -1;
-/** The peer URL until the member is given another, as with --force-new-cluster. */
+/** The member's peer URL until it is assigned a new one. --force-new-cluster uses the same URL. */
 const ALONE_PEER_URL = "http://localhost:2380";
 
 /**
@@ -192,7 +192,8 @@ async function writeState(
     const confState = store.confState ?? { voters: [], learners: [] };
     await flush(backend);
     if (!release.storesTerm) {
-      // After another upgrade, a later release would mistake these stale values for current ones.
+      // If the member is upgraded again, the newer release would mistake these stale values for
+      // current values.
       backend.delete("meta", utf8ToBytes("term"));
       backend.delete("meta", utf8ToBytes("confState"));
       await flush(backend);
@@ -282,7 +283,8 @@ function writeLog(
     };
     const commit = Math.max(promised.commit, marker.index);
     if (marker.index > 0) {
-      // Order matters: at startup, a snapshot above the commit index read so far is ignored.
+      // The order matters. At startup, a member ignores a snapshot record whose index is above the
+      // commit index that it has read so far.
       const term = Math.max(promised.term, marker.term);
       wal.append({ entries: [], hardState: { ...promised, term, commit: marker.index } });
       wal.saveSnapshot({ ...marker, confState: raftConfState(state.confState) });

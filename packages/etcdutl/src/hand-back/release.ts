@@ -143,7 +143,10 @@ export class Release {
     }
   }
 
-  /** 3.4 would hash the empty password. */
+  /**
+   * Rejects an entry that has only a hashed password, because etcd 3.4 would ignore the hash and
+   * store a hash of the empty password.
+   */
   #passwordRefusal(password: string, hashedPassword: string): string | null {
     if (this.minor >= 5 || hashedPassword === "" || password !== "") return null;
     return "it carries a hashed password";

@@ -63,7 +63,8 @@ export function lockSource(options: {
       memberId,
       metadata: log.records.metadata,
       copyStore: (to) => {
-        // Verify the original, so that an error names it and not the temporary copy.
+        // Verify the original file, so that an error message names the original and not the
+        // temporary copy.
         checkLmdbFile(fileSystem, store, "records");
         return copyFile(fileSystem, { from: store, to });
       },

@@ -78,7 +78,8 @@ export function checkLog(entries: readonly raftpb.Entry[], targetMinor: number):
   let needed = targetMinor;
   for (const entry of entries) {
     if (target.refusal(entry) === null) continue;
-    // An entry that no later release can apply either is not considered newer.
+    // If later releases cannot apply the entry either, it is not treated as an entry from a newer
+    // release.
     for (let minor = targetMinor + 1; minor <= NEWEST_SCHEMA.minor; minor++) {
       if (Release.parse(`3.${minor}`)!.refusal(entry) !== null) continue;
       needed = Math.max(needed, minor);

@@ -48,8 +48,9 @@ import { RestoreError } from "./restore-error.ts";
 
 export interface RestoreSource extends Pick<DatabaseFile, "view" | "sizeBytes"> {
   /**
-   * The v2 store, which a snapshot file lacks. Its JSON in the `.snap` file cannot hold values that
-   * are not UTF-8, so the database is then written in Kvorum's format, unless a release is given.
+   * The v2 store, which a snapshot file lacks. The JSON in the `.snap` file cannot hold v2 values
+   * that are not UTF-8. If this field is set, the database is therefore written in Kvorum's format,
+   * unless a target release is given.
    */
   readonly keyspace?: KeyspaceImage;
 }

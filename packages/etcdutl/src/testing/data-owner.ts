@@ -171,8 +171,8 @@ export class DataOwner {
     await this.ask("Auth/UserAdd", { name: `user-${round}`, password: `secret-${round}` });
     await this.ask("Auth/UserGrantRole", { user: `user-${round}`, role: `role-${round}` });
     await this.put(`last-${round}`, "of the keys");
-    // A 3.4 database does not advance its consistent index for these entries, so they come after
-    // it.
+    // A 3.4 database does not advance its consistent index for these entries, so their indexes are
+    // above the consistent index.
     await this.ask("Lease/LeaseGrant", { ID: lease + 500n, TTL: 4000 });
     await this.ask("Lease/LeaseGrant", { ID: lease + 600n, TTL: 4000 });
     await this.ask("Lease/LeaseRevoke", { ID: lease + 600n });
@@ -192,8 +192,8 @@ export class DataOwner {
   }
 
   /**
-   * Disarms the alarm, which blocks writes, and removes the learner, since only one is allowed.
-   * Call it before the next `fill`.
+   * Disarms the alarm, which blocks writes. Also removes the learner, because only one learner is
+   * allowed. Call this before the next `fill`.
    */
   async clear(): Promise<void> {
     await this.disarm(this.member.id);
@@ -203,8 +203,8 @@ export class DataOwner {
   }
 
   /**
-   * Like `restartAs`, for when authentication is enabled and the harness's readiness check would
-   * need a token.
+   * Like `restartAs`, but for a member with authentication enabled. The harness's readiness check
+   * would need a token in that case.
    */
   async restartGuarded(
     command: ServerCommand,

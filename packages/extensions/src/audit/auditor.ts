@@ -23,7 +23,7 @@ export class Auditor {
     this.#options = options;
   }
 
-  /** Whether strict mode rejects audited requests. */
+  /** Whether strict mode is currently rejecting audited requests. */
   get isUnavailable(): boolean {
     const { strictBytes, writer } = this.#options;
     return strictBytes !== null && (writer.isFailing || writer.pendingBytes >= strictBytes);

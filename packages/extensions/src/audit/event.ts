@@ -1,6 +1,6 @@
 /**
- * An audited request. It has no field that could hold a value, a password or a token, so none can
- * reach the log.
+ * An audited request. It has no field that could hold a value, a password or a token, so these can
+ * never be written to the log.
  */
 
 import type { Principal } from "@kvorum/server/extension";
@@ -9,7 +9,7 @@ import type { ByteText } from "@kvorum/store";
 export const VERBS = ["read", "write", "watch", "lease", "auth", "admin"] as const;
 export type Verb = (typeof VERBS)[number];
 
-/** The keys that a request or an operation names. Keys are byte strings. */
+/** The key or key range that a request or an operation accesses. Keys are byte strings. */
 export interface KeyAccess {
   key: ByteText | null;
   /** As in the v3 API: empty for one key, and "\0" for all keys starting at `key`. */
@@ -17,7 +17,10 @@ export interface KeyAccess {
   lease: bigint;
   /** The HMAC of the value, in hexadecimal, or empty. */
   digest: string;
-  /** The keys that were deleted or found, the renewals of a stream, or -1. */
+  /**
+   * The number of keys that were deleted or found, or the number of renewals on a stream. -1 if not
+   * applicable.
+   */
   count: number;
 }
 
@@ -38,9 +41,9 @@ export class AuditEvent implements KeyAccess {
   readonly api: string;
   readonly method: string;
   verb: Verb;
-  /** Reads, keep-alives and probes, which the default policy omits. */
+  /** True for reads, keep-alives and probes, which the default policy omits. */
   isRoutine: boolean;
-  /** Null while it is undecided. */
+  /** Null until the caller has been identified. */
   principal: Principal | null = null;
   /** The name in credentials that were rejected. */
   claimedUser = "";
@@ -64,7 +67,7 @@ export class AuditEvent implements KeyAccess {
   error = "";
   /** Authentication or authorization failed. */
   isDenied = false;
-  /** For a failed request that had an effect, or may have one. */
+  /** Set if a failed request took effect ("applied") or may have taken effect ("unknown"). */
   outcome: "" | "applied" | "unknown" = "";
   revision = 0;
   index = 0;

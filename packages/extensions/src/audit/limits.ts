@@ -1,21 +1,30 @@
 /** Limits of the audit log. */
 
-/** Unwritten records. Above it, `drop` mode discards records and `strict` mode rejects requests. */
+/**
+ * The limit on the size of unwritten records. Above this limit, `drop` mode discards records and
+ * `strict` mode rejects requests.
+ */
 export const BUFFER_BYTES = 16 * 1024 * 1024;
-/** In `strict` mode, the requests that were already admitted may fill the buffer by this factor. */
+/**
+ * In `strict` mode, records of requests that were already admitted may grow the buffer to this
+ * multiple of BUFFER_BYTES.
+ */
 export const STRICT_BUFFER_FACTOR = 2;
 /** How long a record waits to be written. A crash loses the records of this interval. */
 export const FLUSH_INTERVAL_MS = 100;
 /** How often the policy file is checked for changes. */
 export const POLICY_POLL_MS = 1000;
 
-/** A longer key or name is cut, and its record has `truncated: true`. */
+/** A key or name that is longer than this is truncated, and its record has `truncated: true`. */
 export const MAX_KEY_BYTES = 4096;
-/** A longer User-Agent is cut. */
+/** A User-Agent that is longer than this is truncated. */
 export const MAX_AGENT_CHARS = 256;
-/** Operations listed for one transaction. The default `--max-txn-ops` admits fewer, even if nested. */
+/**
+ * The maximum number of operations listed for one transaction. With the default `--max-txn-ops`,
+ * even a nested transaction has fewer.
+ */
 export const MAX_OPERATIONS = 16_384;
-/** A shorter HMAC key prevents startup. */
+/** The member fails to start if the HMAC key is shorter than this. */
 export const MIN_HMAC_KEY_BYTES = 16;
 
 /** How much of the log one search request reads before it returns a cursor. */

@@ -65,7 +65,7 @@ test("a stalled reader of stdout blocks neither requests nor shutdown", async (t
   t.after(() => child.kill("SIGKILL"));
   const etcd = new Etcd({ endpoints: client, ...TIMEOUTS });
   t.after(() => etcd.close());
-  // Each batch is more than the pipe and the unread stream hold.
+  // Each batch exceeds the combined capacity of the pipe and the unread stream's buffer.
   for (let batch = 0; batch < 3; batch++) {
     await Promise.all(
       Array.from({ length: 150 }, (_, i) => etcd.put(`${i}`.padEnd(4000, "k"), "")),

@@ -34,7 +34,10 @@ const IDLE: ArchiverStatus = {
 
 export class Backups {
   readonly link: ArchiverLink;
-  /** The newest that is known, from this member or from the writer. 0 if there is none. */
+  /**
+   * The time of the newest full backup known to this member or reported by the writer. 0 if there
+   * is none.
+   */
   lastFullMs = 0;
   lastVerifiedMs = 0;
   readonly #host: ExtensionHost<Flags>;
@@ -43,7 +46,10 @@ export class Backups {
   readonly #takeoverMs: number;
   readonly #retention: { firstIndex: number; readonly maxBytes: number };
   #status = IDLE;
-  /** Why the last call to the archiver failed. It cannot report this itself if it is not running. */
+  /**
+   * Why the last call to the archiver failed. The archiver cannot report the error itself if it is
+   * not running.
+   */
   #syncError: string | null = null;
   #isWriter: boolean;
   /** When this member last made progress as the writer. */
@@ -57,7 +63,8 @@ export class Backups {
     this.#endpoint =
       settings.location.kind === "s3" ? endpointOrigin(settings.s3, process.env) : "";
     this.#takeoverMs = Math.max(MIN_TAKEOVER_MS, TAKEOVER_INTERVALS * settings.segmentIntervalMs);
-    // Members that write to a directory may not share it, so each writes chains of its own.
+    // A destination directory might not be shared between members, so each member writes its own
+    // chains.
     this.#isWriter = settings.location.kind === "directory";
     this.#retention = { firstIndex: 0, maxBytes: parseSize(host.flags["backup-max-backlog"])! };
     host.retainLog(this.#retention);
@@ -158,7 +165,7 @@ export class Backups {
     };
   }
 
-  /** Not awaited, because the archiver may be waiting for the destination. */
+  /** The release call is not awaited, because the archiver may be waiting for the destination. */
   #release(): void {
     this.#syncError = null;
     this.link
@@ -208,7 +215,10 @@ export class Backups {
     return { members };
   }
 
-  /** Works on a standby too, which then writes alongside the writer. */
+  /**
+   * Takes a full backup now. This also works on a standby, which then writes concurrently with the
+   * writer.
+   */
   async backUpNow(): Promise<NewFull> {
     if (this.#isBackingUp) throw new Error("a requested backup is already in progress");
     this.#isBackingUp = true;

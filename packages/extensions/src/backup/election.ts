@@ -7,9 +7,12 @@ export interface Candidate {
   readonly id: bigint;
   readonly isLeader: boolean;
   readonly isWriter: boolean;
-  /** It is in contact with the leader and, if it is a writer, has not been failing for long. */
+  /**
+   * Whether the member is in contact with the leader. A writer is also unhealthy if it has been
+   * failing for a long time.
+   */
   readonly isHealthy: boolean;
-  /** It has written to the destination, or resumed a chain there. */
+  /** Whether the member has written to the destination or resumed a chain there. */
   readonly hasChain: boolean;
 }
 

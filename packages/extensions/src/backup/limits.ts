@@ -2,11 +2,14 @@
 
 /** The resolution of a restore by time. */
 export const MARK_INTERVAL_MS = 100;
-/** Above this many unarchived time marks, every second one is dropped. */
+/** If there are more unarchived time marks than this, every other mark is dropped. */
 export const MAX_MARKS = 100_000;
 /** Another member takes over after the writer has been failing or absent for this many intervals. */
 export const TAKEOVER_INTERVALS = 3;
-/** A lower bound on that time, so that a short interval does not turn a hiccup into a takeover. */
+/**
+ * The minimum takeover delay, so that a brief failure does not cause a takeover when the interval
+ * is short.
+ */
 export const MIN_TAKEOVER_MS = 3000;
 /** How often the members check for a writer while there is none. */
 export const VACANCY_POLL_MS = 1000;

@@ -1,4 +1,7 @@
-/** Records when the member reached which index and revision, because log entries carry no time. */
+/**
+ * Records the time at which the member reached each index and revision, because log entries have no
+ * timestamps.
+ */
 
 import type { Mark } from "@kvorum/backup/control";
 import { MAX_MARKS } from "./limits.ts";
@@ -8,7 +11,9 @@ export class TimeMarks {
   #marks: Mark[] = [];
   #archivedIndex = 0;
 
-  /** Returns the mark for this index, which is an older one if the index has not changed. */
+  /**
+   * Adds a mark and returns it. If the index has not changed, returns the existing mark instead.
+   */
   add(mark: Mark): Mark {
     const newest = this.#marks.at(-1);
     if (newest?.index === mark.index) return newest;

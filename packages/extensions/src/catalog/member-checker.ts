@@ -24,18 +24,24 @@ import { AllowList } from "./probing/allow-list.ts";
 import { writeHealth } from "./probing/health-writer.ts";
 import { probeNetwork } from "./probing/network-probe.ts";
 
-/** How long the instances of a crashed member go unchecked, apart from any election. */
+/**
+ * How long the instances assigned to a crashed member remain unchecked, excluding the time for a
+ * leader election.
+ */
 const CHECKER_TTL_SECONDS = 5;
 const RESIGNATION_MS = 60_000;
 /** A quorum round trip that takes longer is treated as a partition. */
 const QUORUM_TIMEOUT_MS = 1000;
-/** Bounds the handover at shutdown. Without it, the lease expires. */
+/**
+ * Timeout for the handover at shutdown. If the handover does not complete, the lease expires
+ * instead.
+ */
 const RELEASE_TIMEOUT_MS = 500;
 const LEADER_POLL_MS = 250;
 /** Failed writes are retried every second, but logged only this often. */
 const WARNING_INTERVAL_MS = 30_000;
 
-/** One period as a checker, which lasts as long as its lease. */
+/** One period during which this member is a checker. The period lasts as long as its lease. */
 interface Term {
   readonly etcd: Etcd;
   readonly lease: Lease;
@@ -155,7 +161,10 @@ export class MemberChecker {
     return result;
   }
 
-  /** The ports that this member listens on and that any member advertises, cached for a second. */
+  /**
+   * Returns the ports that this member listens on, plus the ports that any member advertises. The
+   * result is cached for a second.
+   */
   #ports(): ReadonlySet<number> {
     const { clock, config, replica } = this.#host;
     const atMs = clock.monotonicMs();
@@ -215,17 +224,21 @@ export class MemberChecker {
     this.#host.log.warn(message, { error: (error as Error).message });
   }
 
-  /** The condition on a successor's key ensures that one checker remains if all resign concurrently. */
+  /**
+   * The resignation is conditional on a successor's key, so that one checker remains if all
+   * checkers resign concurrently.
+   */
   async #resign({ etcd, end }: Term): Promise<boolean> {
     for (const [id, { key, revision, value }] of [...this.#view.checkers]) {
       if (id === this.#id || !value.canProbe) continue;
-      // Set first, because the view may show the deletion, and end the term, before the response arrives.
+      // Set the flag before the request, because the view may observe the deletion and end the term
+      // before the response arrives.
       this.#hasResigned = true;
       try {
         const handOver = { if: [{ key, revision }], do: [{ delete: checkerKey(this.#id) }] };
         this.#hasResigned = (await etcd.transaction(handOver)).succeeded;
       } catch (error) {
-        // A member that cannot write this must not unlist anything either.
+        // A member that cannot commit the handover must not unlist any instance either.
         if (!end.signal.aborted) this.#warn("failed to hand over the health checks", error);
       }
       if (!this.#hasResigned) continue;

@@ -7,8 +7,9 @@ import { type LayoutFlags, layoutOf } from "./flags.ts";
 const TOPIC = "catalog/follower";
 
 /**
- * Returns the member's only copy of the catalog, and starts it for the first extension that needs it.
- * Call it from `start`. The view loads without a quorum, and keeps its state while there is none.
+ * Returns the member's single shared copy of the catalog, and starts it on first use. Call this
+ * function from an extension's `start`. The view loads without a quorum and keeps its state while
+ * the quorum is lost.
  */
 export function sharedCatalog(
   host: Omit<ExtensionHost, "flags" | "isSet"> & Pick<ExtensionHost<LayoutFlags>, "flags">,

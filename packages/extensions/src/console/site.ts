@@ -6,7 +6,7 @@ import { extname } from "node:path";
 import { gunzipSync } from "node:zlib";
 import type { HttpExchange } from "@kvorum/server/extension";
 
-/** dist/console, as seen from a bundle or from this package's own build output. */
+/** The dist/console directory, relative to either a bundle or this package's build output. */
 const FOLDER = new URL(
   import.meta.url.endsWith(".cjs") ? "./console/" : "../../../../dist/console/",
   import.meta.url,
@@ -18,7 +18,7 @@ const CONTENT_TYPES: { readonly [extension: string]: string } = {
   ".svg": "image/svg+xml",
 };
 
-/** The nonce admits the style element that CodeMirror creates. */
+/** The nonce allows the style element that CodeMirror creates. */
 const policy = (nonce: string): string =>
   [
     "default-src 'none'",
@@ -39,7 +39,7 @@ interface Asset {
 
 export class Site {
   readonly #page: string;
-  /** Requests only select from this map, so no path reaches the file system. */
+  /** Assets are served only from this map, so a request path never reaches the file system. */
   readonly #assets: ReadonlyMap<string, Asset>;
 
   private constructor(page: string, assets: ReadonlyMap<string, Asset>) {

@@ -81,7 +81,7 @@ test("Traefik routes only to healthy instances", { skip: skipWithout("traefik") 
       assert.equal([...seen].sort().join(), expected);
     });
   await routesTo("a,b");
-  // It still serves requests, so only its check can take it out of rotation.
+  // The backend still serves requests, so only its health check can take it out of rotation.
   b.isHealthy = false;
   await routesTo("a");
   b.isHealthy = true;

@@ -11,7 +11,10 @@ export function httpError(status: number, message: string): Problem {
 export const unsupported = (feature: string): Problem =>
   httpError(400, `${feature} is not supported by Kvorum's Consul API`);
 
-/** A missing checker is a 500, because Spring Cloud Consul 5 ignores a 4xx response to a registration. */
+/**
+ * NoChecker maps to status 500, because Spring Cloud Consul 5 ignores a 4xx response to a
+ * registration.
+ */
 const catalogStatuses = { Invalid: 400, NotFound: 404, Conflict: 409, NoChecker: 500 } as const;
 
 /** Returns null for an unexpected error. */

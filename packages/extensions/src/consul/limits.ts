@@ -1,16 +1,19 @@
 /** Limits of the Consul API. docs/consul.md lists the ones that users can reach. */
 
-/** The `wait` of a blocking query that names none, and the longest one. Both are Consul's. */
+/** The default and maximum `wait` of a blocking query. Both values match Consul's. */
 export const DEFAULT_WAIT_MS = 5 * 60_000;
 export const MAX_WAIT_MS = 10 * 60_000;
 /** Up to this fraction is added to `wait`, so that clients that started together drift apart. */
 export const WAIT_JITTER = 1 / 16;
-/** Concurrent blocking queries. Further ones fail with status 429. */
+/** Maximum number of concurrent blocking queries. Further queries fail with status 429. */
 export const MAX_BLOCKING_QUERIES = 16_384;
 
-/** Attempts of a registration that conflicts with concurrent changes to the same instance. */
+/**
+ * Maximum number of attempts for a registration that conflicts with concurrent changes to the same
+ * instance.
+ */
 export const MAX_WRITE_ATTEMPTS = 16;
-/** The body of an agent request. */
+/** Maximum body size of an agent request. */
 export const MAX_AGENT_BODY_BYTES = 512 << 10;
 
 /** The keys and values of one `recurse` or `keys` response, before JSON and base64 encoding. */
@@ -18,9 +21,15 @@ export const MAX_KV_LIST_BYTES = 16 << 20;
 /** Added for each key, for its metadata. */
 export const KV_ENTRY_OVERHEAD_BYTES = 16;
 
-/** Unsent response bytes of all clients. Above it, the client that holds the most is disconnected. */
+/**
+ * Limit on unsent response bytes across all clients. If it is exceeded, the client with the most
+ * unsent bytes is disconnected.
+ */
 export const MAX_UNSENT_BYTES = 128 << 20;
 
-/** Catalog results that are cached with their index. Above either limit, the least recently used is evicted. */
+/**
+ * Limits on the cache of catalog results and their indexes. If either limit is exceeded, the least
+ * recently used result is evicted.
+ */
 export const MAX_CACHED_RESULTS = 8192;
 export const MAX_CACHED_RESULT_BYTES = 64 << 20;

@@ -9,7 +9,10 @@ import { collectEvidence, statusSection } from "./member-evidence.ts";
 import { scanUsage } from "./usage-scan.ts";
 
 const DEFAULT_WINDOW_MS = 5000;
-/** Each scan reads the whole store, so further requests are rejected. */
+/**
+ * Maximum number of concurrent scans. Further requests are rejected, because each scan reads the
+ * whole store.
+ */
 const MAX_SCANS = 2;
 
 const oneOf = (...values: string[]) => ({ type: "string", enum: values });

@@ -12,7 +12,7 @@ export interface UsageOptions {
   readonly top: number;
 }
 
-/** Writes continue during the scan, so the result is not that of a single revision. */
+/** Writes continue during the scan, so the result does not correspond to a single revision. */
 export function scanUsage(host: Host, options: UsageOptions): Promise<Usage> {
   return host.runSliced(scan(host, options));
 }

@@ -10,7 +10,8 @@ export function clientFilter(networks: readonly Network[]): (address: string) =>
   for (const { address, prefixLength } of networks) {
     list.addSubnet(address, prefixLength, familyOf(address));
   }
-  // A check allocates a native object, which is expensive compared to the rest of a query.
+  // Cache the results, because each check allocates a native object, which is expensive compared to
+  // the rest of a query.
   const results = new Map<string, boolean>();
   return (address) => {
     let isAllowed = results.get(address);

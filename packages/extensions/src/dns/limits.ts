@@ -8,9 +8,12 @@ export const MAX_UDP_BYTES = 1232;
 export const MAX_TCP_BYTES = 65_535;
 /** A larger query is rejected with FORMERR before it is parsed. */
 export const MAX_QUERY_BYTES = 4096;
-/** Records in a query, besides the question: an SOA for IXFR, an OPT and a signature. */
+/**
+ * Maximum number of records in a query, excluding the question. This allows an SOA for IXFR, an OPT
+ * and a signature.
+ */
 export const MAX_QUERY_RECORDS = 3;
-/** CNAME records that one response follows. */
+/** Maximum number of CNAME records that are followed for one response. */
 export const MAX_CNAME_HOPS = 8;
 
 /** UDP responses are dropped while this many bytes are waiting for the kernel. */
@@ -27,7 +30,13 @@ export const MAX_TCP_CONNECTIONS_PER_CLIENT = 128;
 /** Attempts to find a port that is free for both UDP and TCP, if the URL has port 0. */
 export const PORT_ATTEMPTS = 10;
 
-/** Client addresses whose result against --dns-allow is cached. A full cache is cleared. */
+/**
+ * Maximum number of client addresses whose --dns-allow result is cached. The cache is cleared when
+ * it is full.
+ */
 export const MAX_CACHED_CLIENTS = 16_384;
-/** The keys below one SkyDNS name that a response draws from. No message can hold more records. */
+/**
+ * Maximum number of keys under one SkyDNS name that are used for a response. No message can hold
+ * more records.
+ */
 export const MAX_SKYDNS_ENTRIES = 4096;

@@ -108,8 +108,9 @@ export class Responder {
   }
 
   /**
-   * Shuffles while it writes, so that the cost depends on the size of the response rather than of
-   * the set. Additional records come last, so they are the first to be dropped.
+   * Shuffles the records while writing them, so that the cost depends on the response size and not
+   * on the size of the record set. Additional records come last, so they are the first to be
+   * dropped.
    */
   #writeShuffled(records: DnsRecord[], owner: number, writer: ResponseWriter): void {
     let glue: Map<string, { readonly owner: number; readonly record: DnsRecord }> | undefined;

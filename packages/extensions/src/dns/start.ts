@@ -80,7 +80,10 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   }
 }
 
-/** The addresses of the name server. A wildcard listener has none, so the advertised ones are used. */
+/**
+ * Returns the addresses of the name server. A wildcard listener has no specific address, so the
+ * advertised addresses are used instead.
+ */
 function serverAddresses({ addresses }: DnsSettings, config: ServerConfig): string[] {
   const specific = (hosts: readonly string[]): string[] => [
     ...new Set(hosts.filter((host) => isIP(host) !== 0 && !/^[0.:]+$/.test(host))),

@@ -23,7 +23,7 @@ export class Admission {
   readonly #joiner: Joiner;
   /** Cleared once the cluster has responded. */
   #mayBootstrap: boolean;
-  /** The member to replace, and the start of the unbroken period in which it has not responded. */
+  /** The member to replace, and the time since which it has been continuously unresponsive. */
   #silence: { readonly id: bigint; readonly sinceMs: number } | null = null;
   #hasFoundReplaced = false;
 
@@ -55,7 +55,9 @@ export class Admission {
     }
   }
 
-  /** Returns null if it changed the membership, which must then be read again. */
+  /**
+   * Returns null after changing the membership, in which case the member list must be read again.
+   */
   async #step(): Promise<FoundCluster | null> {
     const { log } = this.#host;
     if (this.#mayBootstrap && (await isClusterAbsent(this.#host))) {
@@ -90,7 +92,8 @@ export class Admission {
       const { header, members } = await this.#api.call(cluster.memberList, { linearizable });
       return { clusterId: header?.clusterId ?? 0n, members };
     };
-    // A voter that an operator has added may be the one that the cluster needs for its quorum.
+    // The cluster may have no quorum until this member starts, if an operator has added it as a
+    // voter.
     const local = await list(false).catch(async (error: unknown) => {
       if (error instanceof TransientError) await this.#rejectPeerUrls();
       throw error;
@@ -99,7 +102,11 @@ export class Admission {
     return step.action === "start" && !step.member.isLearner ? local : await list(true);
   }
 
-  /** `--initial-cluster` takes peer URLs, so they are an easy mistake in `--join`. @throws JoinError */
+  /**
+   * Rejects peer URLs in `--join`. They are an easy mistake, because `--initial-cluster` takes peer
+   * URLs.
+   * @throws JoinError
+   */
   async #rejectPeerUrls(): Promise<void> {
     const { flags, peers } = this.#host;
     const views = await Promise.all(
@@ -123,7 +130,8 @@ export class Admission {
     const probedMs = clock.monotonicMs();
     const failures = await this.#probe(membership);
     if (!failures.has(target)) throw runningError(target);
-    // Unless a majority responds, the silence may be a fault of this host's network or certificates.
+    // Unless a majority responds, the member may only appear unresponsive because of this host's
+    // network or certificates.
     requireMajority(membership, failures);
     const sinceMs = silence?.sinceMs ?? probedMs;
     this.#silence = { id: target.ID, sinceMs };
@@ -153,7 +161,8 @@ export class Admission {
     const { name, peerUrls, replaces } = this.#joiner;
     const failures = await this.#probe(membership);
     requireMajority(membership, failures);
-    // The member may have been removed before a restart. But if another one is dead, assume a typo.
+    // The member to replace may have been removed before a restart. If a different member is dead,
+    // however, assume that the name is a typo.
     const dead = [...failures.keys()].filter(hasStarted);
     if (replaces !== "" && replaces !== name && !this.#hasFoundReplaced && dead.length > 0) {
       throw new JoinError(

@@ -66,8 +66,8 @@ export class ClusterApi implements Disposable {
   }
 
   /**
-   * Tries each URL once, until one succeeds. A request may be applied more than once, so it must be
-   * one that the cluster rejects the second time.
+   * Tries each URL once, until a call succeeds. The request may reach the cluster more than once,
+   * so use only requests whose duplicates the cluster rejects.
    *
    * @param preferredUrls - tried before the `--join` URLs.
    * @throws JoinError, or TransientError with the failure of each URL.
@@ -97,7 +97,10 @@ export class ClusterApi implements Disposable {
     this.#connections.clear();
   }
 
-  /** Connects explicitly, because a client waits for its deadline if the connection is refused. */
+  /**
+   * Connects explicitly, because the client would otherwise wait until its deadline if the
+   * connection is refused.
+   */
   async #clientOf(url: string): Promise<Client> {
     const known = this.#connections.get(url);
     if (known?.channel.isOpen === true) return known.client;

@@ -9,12 +9,15 @@ export class JoinError extends Error {
   override readonly name = "JoinError";
 }
 
-/** A condition that is expected to pass, such as an unreachable cluster. The step is retried. */
+/** A temporary condition, such as an unreachable cluster. The step is retried. */
 export class TransientError extends Error {
   override readonly name = "TransientError";
 }
 
-/** Returns a function that logs a reason for waiting when it changes, and otherwise periodically. */
+/**
+ * Returns a function that logs the reason for waiting. A new reason is logged immediately, and an
+ * unchanged reason periodically.
+ */
 export function waitLogger(log: Logger, clock: Clock, message: string): (reason: string) => void {
   let last: { readonly reason: string; readonly atMs: number } | null = null;
   return (reason) => {

@@ -7,9 +7,14 @@ export const LOG_INTERVAL_MS = 10_000;
 
 /** The timeout for connecting to a client URL, and for probing a peer URL. */
 export const DIAL_TIMEOUT_MS = 3000;
-/** The timeout for a call. It exceeds a member's default request timeout, whose error says more. */
+/**
+ * The timeout for a call. It is longer than a member's default request timeout, because the
+ * member's error is more specific.
+ */
 export const CALL_TIMEOUT_MS = 10_000;
 
-/** A learner keeps up while it applies each committed entry within this time. */
+/**
+ * A learner is considered caught up as long as it applies each committed entry within this time.
+ */
 export const MAX_LAG_MS = 1000;
 export const LAG_CHECK_INTERVAL_MS = 200;

@@ -1,6 +1,6 @@
 /**
- * Chooses the next step of a join from the cluster's member list. Pure. The list is the only state,
- * so a process that was killed at any step continues from there.
+ * Chooses the next step of a join from the cluster's member list. Pure. The member list is the only
+ * state, so a process that is killed at any step resumes at that step.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -18,7 +18,7 @@ export interface Joiner {
 export type JoinStep =
   | { readonly action: "remove"; readonly member: Member }
   | { readonly action: "add" }
-  /** The cluster has a record for the joiner, under which no process has started. */
+  /** The cluster already lists the joiner as a member, but that member has never started. */
   | { readonly action: "start"; readonly member: Member };
 
 /** @throws JoinError */
@@ -82,7 +82,10 @@ function checkName(others: readonly Member[], { name }: Joiner): void {
   );
 }
 
-/** The default peer URL is localhost, at which members on other hosts would reach themselves. */
+/**
+ * The default peer URL uses localhost. Members on other hosts would connect to themselves at that
+ * URL.
+ */
 function checkReachable(others: readonly Member[], { peerUrls }: Joiner): void {
   const isRemote = (member: Member) => !member.peerURLs.some(isLocalUrl);
   if (!peerUrls.every(isLocalUrl) || !others.some(isRemote)) return;

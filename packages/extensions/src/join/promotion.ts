@@ -1,6 +1,7 @@
 /**
- * Promotes the local learner once it keeps up. etcd accepts a learner that has 90 % of the leader's
- * log, which may be a million entries behind. As a voter it would then delay commits.
+ * Promotes the local learner once it has caught up. etcd allows promotion once a learner has 90 %
+ * of the leader's log, but such a learner may still be a million entries behind and would delay
+ * commits as a voter.
  */
 
 import { cluster, pause } from "@kvorum/client";
@@ -48,8 +49,9 @@ export async function promote(host: Host, api: Pick<ClusterApi, "call">): Promis
 }
 
 /**
- * With authentication, followers of older releases cannot forward a promotion. The credentials are
- * never sent to the leader with less protection than the `--join` URLs have.
+ * Returns the leader's URLs if authentication is enabled, because followers on older releases
+ * cannot forward a promotion in that case. Credentials are never sent to a leader URL that is less
+ * secure than the `--join` URLs.
  */
 function leaderUrls({ flags, replica }: Host): readonly string[] {
   if (!replica.isAuthEnabled) return [];

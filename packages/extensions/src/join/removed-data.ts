@@ -1,4 +1,7 @@
-/** `--join-after-removal`: keeps the data of a removed member out of the way of the next start. */
+/**
+ * `--join-after-removal`: moves the data of a removed member aside, so that the next startup does
+ * not use it.
+ */
 
 import { renameSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";

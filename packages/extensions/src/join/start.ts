@@ -19,7 +19,8 @@ export async function findCluster(host: FirstStartHost<Flags>): Promise<FoundClu
   await checkPortsAreFree(host);
   const removedMs = config.inMemory ? null : removalTimeMs(config.dataDir);
   if (removedMs !== null) {
-    // When a cluster is scaled down, its supervisor may restart the process before it stops it.
+    // During a scale-down, the supervisor may restart the removed member's process before stopping
+    // it permanently.
     const requiredMs = flags["join-replace-after"];
     const delayMs = Math.min(requiredMs, removedMs + requiredMs - clock.wallMs());
     if (delayMs > 0) {

@@ -27,7 +27,7 @@ export class LocalChannel implements Channel {
     });
   }
 
-  /** Always increases, so that the client never suspects the local member of being frozen. */
+  /** Increases on every read, so that the client never detects the local member as unresponsive. */
   get receivedCount(): number {
     return ++this.#receivedCount;
   }

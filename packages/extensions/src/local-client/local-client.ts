@@ -22,7 +22,10 @@ export function localClient(host: Host, caller: Identity | Credentials): Etcd {
     : createClient(host, { identity: caller }, null);
 }
 
-/** Like `localClient`, for the sender of an HTTP request, whose address and headers interceptors see. */
+/**
+ * Like `localClient`, but acts as the sender of an HTTP request. Interceptors see the sender's
+ * address and headers.
+ */
 export function clientOfCaller(host: Host, caller: LocalCaller): Etcd {
   return createClient(host, caller, null);
 }

@@ -15,7 +15,10 @@ export type DenialListener = (denial: Denial) => void;
 
 export const DENIALS_TOPIC = "audit/denials";
 
-/** Has no effect if the audit log is off. A denial by a call to the member is already logged. */
+/**
+ * Reports a denial to the audit log, if it is enabled. Denials that come from a call to the member
+ * are already logged.
+ */
 export function reportDenial(host: Pick<ExtensionHost, "provided">, denial: Denial): void {
   for (const listener of host.provided(DENIALS_TOPIC) as DenialListener[]) listener(denial);
 }

@@ -17,7 +17,10 @@ export interface ApiFeature {
 
 const TOPIC = "plain-api/feature";
 
-/** Call it from the extension's `start`. It has no effect if the plain API is off. */
+/**
+ * Adds a feature to the plain API. Call this from the extension's `start`. It has no effect if the
+ * plain API is disabled.
+ */
 export function addApiFeature(host: Pick<ExtensionHost, "provide">, feature: ApiFeature): void {
   host.provide(TOPIC, feature);
 }

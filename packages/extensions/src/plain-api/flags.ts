@@ -10,7 +10,10 @@ export const flags = {
 
 export type Flags = typeof flags;
 
-/** Replacing etcd must not expose a new route to the network, so only local listeners default to on. */
+/**
+ * The API is enabled by default only for local listeners, because replacing etcd with Kvorum must
+ * not expose a new route to the network.
+ */
 export function isPlainApiEnabled({ config, flags, isSet }: ExtensionSettings<Flags>): boolean {
   if (isSet("enable-plain-api")) return flags["enable-plain-api"];
   const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls];

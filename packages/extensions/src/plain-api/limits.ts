@@ -5,28 +5,36 @@ export const API_PREFIX = "/api/v1";
 /** Items in a page of a range or a history. */
 export const DEFAULT_PAGE_ITEMS = 100;
 export const MAX_PAGE_ITEMS = 10_000;
-/** A page ends once it has reached this size, so it always has at least one item. */
+/** A page is cut off only after it reaches this size, so it always has at least one item. */
 export const MAX_PAGE_BYTES = 4 << 20;
-/** Pages that are built concurrently. Further requests wait, which bounds memory. */
+/**
+ * Maximum number of pages that are built concurrently. Further requests wait, which bounds memory.
+ */
 export const MAX_CONCURRENT_PAGES = 16;
 
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
 /** JSON escapes and base64 make a body larger than the request that it encodes. */
 export const JSON_BODY_FACTOR = 2;
-/** Nested transactions in a request. */
+/** Maximum nesting depth of transactions in a request. */
 export const MAX_TRANSACTION_DEPTH = 16;
-/** Entity tags in a conditional header. */
+/** Maximum number of entity tags in a conditional header. */
 export const MAX_ENTITY_TAGS = 16;
 
 /** Responses of at least this size count against MAX_UNSENT_BYTES until the client has read them. */
 export const TRACKED_RESPONSE_BYTES = 16 << 10;
-/** Unsent response bytes of all clients. Above it, the client that holds the most is disconnected. */
+/**
+ * Limit on unsent response bytes across all clients. If it is exceeded, the client with the most
+ * unsent bytes is disconnected.
+ */
 export const MAX_UNSENT_BYTES = 256 << 20;
 /** A client that reads nothing of a pending response for this long is disconnected. */
 export const OUTPUT_STALL_MS = 60_000;
 
-/** The copies of a watch message that exist until it is sent: protobuf, JSON and the joined events. */
+/**
+ * The number of copies of a watch message held in memory until it is sent: protobuf, JSON and the
+ * joined events.
+ */
 export const FEED_COPIES = 3;
 /** Prefixes in one watch. */
 export const MAX_WATCH_PREFIXES = 16;
@@ -34,7 +42,10 @@ export const MAX_WATCH_PREFIXES = 16;
 export const MAX_EVENT_BYTES = 1 << 20;
 /** An idle stream sends a progress event this often, so that proxies keep it open. */
 export const PROGRESS_INTERVAL_MS = 15_000;
-/** A long poll that has timed out repeats its progress request this often until the watcher has caught up. */
+/**
+ * After a long poll times out, its progress request is retried at this interval until the watcher
+ * has caught up.
+ */
 export const PROGRESS_RETRY_MS = 50;
 /** The reconnection delay that a stream suggests to its client. */
 export const RECONNECT_DELAY_MS = 1000;
@@ -42,17 +53,23 @@ export const RECONNECT_DELAY_MS = 1000;
 export const PERMISSION_CHECK_INTERVAL_MS = 1000;
 /** The longest `wait` of a long poll or a lock. */
 export const MAX_WAIT_MS = 10 * 60_000;
-/** The largest revision that a long poll can return. A stream has no such limit. */
+/** The maximum size of one revision's changes in a long poll. A stream has no such limit. */
 export const MAX_POLLED_REVISION_BYTES = 64 << 20;
 
-/** Attempts of a call that fails because users or roles changed while it was in flight. */
+/**
+ * Maximum number of attempts for a call that fails because users or roles changed while it was in
+ * flight.
+ */
 export const AUTH_CHANGE_ATTEMPTS = 3;
 /** The lease TTL of a lock without `ttl` or `lease`. */
 export const DEFAULT_LOCK_TTL_MS = 30_000;
 /** Delay before a waiting lock request retries a read that failed during an election. */
 export const LOCK_RETRY_DELAY_MS = 100;
 
-/** Requests that are waiting for other members. Further requests wait, which bounds the connections. */
+/**
+ * Maximum number of concurrent requests that call other members. Further requests are queued, which
+ * bounds the number of connections.
+ */
 export const MAX_CONCURRENT_REMOTE_REQUESTS = 8;
 /** Calls forwarded by `/rpc?member=`. They have separate slots, so that they cannot block `/cluster`. */
 export const MAX_CONCURRENT_FORWARDED_CALLS = 8;
@@ -62,7 +79,10 @@ export const FORWARDED_CALL_TIMEOUT_MS = 30 * 60_000;
 export const REMOTE_STATUS_TIMEOUT_MS = 2000;
 /** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */
 export const MAX_LEASE_PAGE_ITEMS = 100;
-/** Keys that are listed for each lease, and waiters for each queue, in such a page. */
+/**
+ * In a page of lease details or lock queues, the maximum number of keys per lease or waiters per
+ * queue.
+ */
 export const MAX_SAMPLE_ITEMS = 20;
-/** Longer values of waiters are omitted from such a page. */
+/** Waiter values longer than this are omitted from a page of lock queues. */
 export const MAX_SAMPLE_VALUE_BYTES = 1024;

@@ -128,7 +128,10 @@ const codesByText = new Map(
   Object.entries(errorTable).map(([code, { text }]) => [text as string, code as ErrorCode]),
 );
 
-/** Converts the status of a failed gRPC call. A read never has an effect, whatever its error. */
+/**
+ * Converts the status of a failed gRPC call to a Problem. A failed read never has an effect,
+ * regardless of the error.
+ */
 export function problemOfCall(status: number, message: string, kind: "read" | "write"): Problem {
   const code = codesByText.get(message);
   const known = code ?? fallbackCodes[status];

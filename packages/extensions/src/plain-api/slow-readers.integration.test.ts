@@ -12,7 +12,7 @@ import { OUTPUT_STALL_MS, PROGRESS_INTERVAL_MS } from "./limits.ts";
 import { start } from "./start.ts";
 
 const VALUE = "x".repeat(1 << 20);
-/** In total, far more than the kernel buffers for one connection. */
+/** Together, these keys hold far more data than the kernel can buffer for one connection. */
 const KEYS = 24;
 
 /** Starts a member with a small budget. Its long timers run only when the test calls `elapse`. */

@@ -13,6 +13,7 @@ export function start(host: ExtensionHost<Flags>, maxUnsentBytes = MAX_UNSENT_BY
     dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly, maxUnsentBytes });
     return dispatcher.handle(exchange, query);
   };
-  // Raw, because cleaning `/keys//a` would name another key, and etcd's CORS default is unsafe.
+  // Raw, because normalizing a path such as `/keys//a` would change the key, and because etcd's
+  // CORS default is unsafe.
   host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true, reject: rejectEarly });
 }

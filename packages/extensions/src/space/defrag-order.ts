@@ -1,9 +1,9 @@
 /**
- * Decides whether the local member may defragment now, from the status of all members. Pure.
+ * Decides whether the local member may defragment now, based on the status of all members. Pure.
  *
- * A member publishes `queued`, and waits until no member ahead of it is queued. It then publishes
- * `defragment` and checks again before it starts. Of two members that do so concurrently, at least
- * one sees the other and returns to the queue.
+ * A member publishes `queued` and waits until no member ahead of it is queued. It then publishes
+ * `defragment` and checks again before it starts. If two members do this concurrently, at least one
+ * of them sees the other and returns to the queue.
  */
 
 import type { MemberReport, PublishedStatus } from "@kvorum/server/extension";

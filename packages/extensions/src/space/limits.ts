@@ -9,7 +9,10 @@ export const QUEUE_POLL_INTERVAL_MS = 250;
 /** The delay after a failed action, and between checks of an unhealthy cluster. */
 export const RETRY_INTERVAL_MS = 2000;
 
-/** A file is defragmented if both this share of it and `MIN_FREE_BYTES` are free. */
+/**
+ * A file is defragmented if its free space is at least this fraction of its size and at least
+ * `MIN_FREE_BYTES`.
+ */
 export const FREE_SHARE = 0.5;
 export const MIN_FREE_BYTES: number = 100 << 20;
 /** A file above `SAFE_QUOTA_SHARE` is defragmented if this share of it is free. */
@@ -23,7 +26,10 @@ export const FAILED_DEFRAG_INTERVAL_MS = 60_000;
 export const RECOVERY_QUOTA_SHARE = 0.9;
 /** Recovery aims for a file below this share of the quota, and only then disarms the alarm. */
 export const SAFE_QUOTA_SHARE = 0.8;
-/** Recovery does not defragment to gain less than this share of the quota, which could repeat forever. */
+/**
+ * Recovery skips a defragmentation that would free less than this fraction of the quota, because it
+ * could otherwise repeat forever.
+ */
 export const MIN_GAIN_QUOTA_SHARE = 0.01;
 
 /** The sliding window of --auto-space-max-disarms. */
@@ -31,7 +37,9 @@ export const DISARM_WINDOW_MS: number = HOUR_MS;
 
 /** The leader waits this long before it defragments, so that followers can announce their need first. */
 export const LEADER_DELAY_MS: number = 2 * QUEUE_POLL_INTERVAL_MS;
-/** A voter whose applied index is further behind the commit index is unhealthy. */
+/**
+ * A voter is unhealthy if its applied index lags the commit index by more than this many entries.
+ */
 export const MAX_LAG_ENTRIES = 5000;
 
 /** The revision is sampled this many times per --auto-space-min-history. */

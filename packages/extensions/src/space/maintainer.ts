@@ -199,7 +199,10 @@ export class Maintainer {
     return succeeded;
   }
 
-  /** Has no timeout: the member bounds proposals itself, and a large file takes long to defragment. */
+  /**
+   * The call has no timeout, because the member applies its own timeout to proposals and
+   * defragmenting a large file takes a long time.
+   */
   async #call<Request>(method: Method<Request, unknown>, request: Init<Request>): Promise<void> {
     await this.#host.openCall(method.path, { identity: "system" }).unary(method.encode(request));
   }

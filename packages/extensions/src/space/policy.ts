@@ -29,13 +29,13 @@ export interface SpaceState {
   readonly compactRevision: number;
   /** The newest revision that may be compacted without violating the minimum history. */
   readonly compactableRevision: number;
-  /** Whether the sizes do not reflect the last compaction yet. */
+  /** Whether the last compaction is still in progress, in which case the sizes are stale. */
   readonly isCompacting: boolean;
   /** The members whose NOSPACE alarm is active. */
   readonly noSpaceIds: readonly bigint[];
   readonly isCorrupt: boolean;
   readonly lastDefrag: { readonly atMs: number; readonly hasFailed: boolean } | null;
-  /** When this member recently disarmed its alarm. */
+  /** The times at which this member recently disarmed its alarm. */
   readonly disarmTimesMs: readonly number[];
   readonly maxDisarms: number;
 }

@@ -35,7 +35,8 @@ export async function startAuditedMember(
 
   /** Returns the records of the requests since the last call, without the fields that vary. */
   const records = async (): Promise<AuditRecord[]> => {
-    // Denials are logged under any policy, and this one needs no account.
+    // The marker is a denied request, because denials are logged under any policy and this denial
+    // needs no account.
     const marker = `/api/v1/marker-${++markers}`;
     await fetch(`${member.url}${marker}`, {
       method: "PUT",

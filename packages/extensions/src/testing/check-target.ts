@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 export interface CheckTarget {
   readonly address: string;
   readonly port: number;
-  /** The status of the responses. With 0, requests get no response. */
+  /** The status code of the responses. If it is 0, the server does not respond. */
   status: number;
   /** The Location header of the responses. */
   location: string;

@@ -43,7 +43,10 @@ function entryOf({ key, value, modRevision, createRevision, version, lease }: Ke
   return { ...field("key", key), ...field("value", value), ...numbers, lease: hex(lease) };
 }
 
-/** A request in both encodings, and the plain result that a gRPC response stands for. */
+/**
+ * A request in both encodings, and a function that converts the gRPC response to the expected plain
+ * API result.
+ */
 interface Pair<Response> {
   readonly json: object;
   readonly grpc: object;
@@ -312,7 +315,10 @@ export class MirroredOperations {
     return this.#random.pick([0n, ...this.#leases.slice(-3)]);
   }
 
-  /** 0 for the current revision. Otherwise it may also be compacted or in the future. */
+  /**
+   * Returns 0 for the current revision, or a random revision that may be compacted or in the
+   * future.
+   */
   #pastRevision(): number {
     return this.#random.chance(1, 2) ? 0 : Math.max(1, this.#revision + 2 - this.#random.below(30));
   }

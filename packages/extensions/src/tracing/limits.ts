@@ -1,8 +1,8 @@
 /** Tracing limits, each with its unit, rationale and behavior when reached. */
 
 /**
- * Maximum finished spans queued for the collector. Beyond it, the oldest batch is dropped and
- * counted.
+ * Maximum number of finished spans queued for the collector. If the limit is exceeded, the oldest
+ * batch is dropped and the drop is counted.
  */
 export const MAX_QUEUED_SPANS = 2048;
 
@@ -13,8 +13,8 @@ export const BATCH_SPANS = 512;
 export const BATCH_INTERVAL_MS = 5000;
 
 /**
- * Timeout for connecting to the collector and for its response, in milliseconds. The batch is then
- * retried.
+ * Timeout for connecting to the collector and for its response, in milliseconds. After a timeout,
+ * the batch is retried.
  */
 export const EXPORT_TIMEOUT_MS = 10_000;
 

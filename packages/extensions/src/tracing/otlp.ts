@@ -1,7 +1,7 @@
 /**
  * OpenTelemetry protocol (OTLP) encoding for the request and response of
  * `opentelemetry.proto.collector.trace.v1.TraceService/Export`. Numbers in comments are field
- * numbers. None used here exceeds 15, so every tag is one byte.
+ * numbers. All field numbers used here are at most 15, so every tag is one byte.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -31,7 +31,10 @@ export function encodeExportRequest(
   return bytes(1, message(bytes(1, resource), bytes(2, scopeSpans))); // resource_spans
 }
 
-/** Decodes how many spans of an accepted request the collector rejected, and why. */
+/**
+ * Decodes the response to an accepted request. Returns the number of spans that the collector
+ * rejected, and the reason.
+ */
 export function decodeExportResponse(response: Uint8Array): { rejected: number; reason: string } {
   const result = { rejected: 0, reason: "" };
   const reader = new Reader(response);

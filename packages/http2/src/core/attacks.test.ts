@@ -633,7 +633,8 @@ test("missing SETTINGS close the connection after ten seconds", () => {
 });
 
 test("sequential requests leak no per-stream state", () => {
-  // Far fewer than a million requests suffice: a per-stream leak would show at any count.
+  // A per-stream leak would be visible at any request count, so the test does not need a million
+  // requests.
   const harness = peer().send(windowUpdate(0, 1 << 30));
   const rounds = 20_000;
   const body = frame(DATA, END_STREAM, 1, message(ascii("x")));

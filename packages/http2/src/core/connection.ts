@@ -52,8 +52,8 @@ export interface ConnectionHost {
    */
   outputReady(isResponse: boolean): void;
   /**
-   * The input budget for this event-loop iteration is used up; call `resume` in a later one. Called
-   * only once until then.
+   * The input budget for this event-loop iteration is used up. The owner must call `resume` in a
+   * later iteration. This callback does not fire again until `resume` has been called.
    */
   resumeSoon(): void;
   /** `wantsRead` may have changed. */
@@ -105,7 +105,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   #controlReplies = 0;
   #wasReading = true;
 
-  /** `role` is not called before `receive`. */
+  /** The connection does not call into `role` before the first call to `receive`. */
   constructor(options: ConnectionOptions, role: ConnectionRole) {
     const { limits, counters, pool, nowMs } = options;
     this.#host = options.host;
@@ -272,7 +272,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     if (extra > 0) this.writer.windowUpdate(0, extra);
   }
 
-  /** Takes the pending output. The caller owns the array until it returns it to the pool. */
+  /** Takes the pending output. The caller owns the array and must return it to the pool. */
   takeOutput(): { bytes: Uint8Array; length: number } {
     return this.writer.take();
   }
@@ -313,8 +313,8 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   }
 
   /**
-   * Counts a reply to a control frame. Too many unread replies first pause reading, then close the
-   * connection.
+   * Counts a reply to a control frame. As unread replies accumulate, the connection first pauses
+   * reading and then closes.
    */
   controlReply(): void {
     this.#controlReplies++;

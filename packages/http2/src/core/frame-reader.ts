@@ -29,7 +29,8 @@ export interface FrameSink {
   onBadPreface(): void;
   onFrameTooLarge(length: number): void;
   /**
-   * The budget for this event-loop iteration is used up. `resume` must be called in a later one.
+   * The budget for this event-loop iteration is used up. `resume` must be called in a later
+   * iteration.
    */
   onTurnEnded(): void;
 }

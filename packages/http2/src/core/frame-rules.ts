@@ -385,7 +385,7 @@ export class FrameRules implements FrameSink {
       return;
     }
     this.#counters.streamsReset++;
-    // The peer may send nothing more on this stream, so it need not linger.
+    // The peer cannot send more frames on this stream, so the stream does not need to linger.
     stream.remoteClosed = true;
     this.#host.closeStream(stream);
     stream.onAborted(readUint32(buffer, start), null);
@@ -423,7 +423,8 @@ export class FrameRules implements FrameSink {
     this.hasPeerSettings = true;
     this.#host.controlReply();
     this.#writer.header(0, FRAME_SETTINGS, FLAG_ACK, 0);
-    // Send only after the ACK. Until the peer receives it, it checks DATA against its old settings.
+    // Send queued data only after the ACK, because the peer validates DATA against its old settings
+    // until it receives the ACK.
     this.#sending.pumpSendable();
     if (!isFirst && length === 0) this.#host.glitch();
     if (!this.#host.isEnded) this.#role.onSettings();

@@ -54,7 +54,7 @@ export class FrameWriter {
     return this.output.length + this.inFlightBytes;
   }
 
-  /** Takes the pending output. The caller owns the array until it returns it to the pool. */
+  /** Takes the pending output. The caller owns the array and must return it to the pool. */
   take(): { bytes: Uint8Array; length: number } {
     const length = this.output.length;
     this.#isAnnounced = this.#isResponseAnnounced = false;

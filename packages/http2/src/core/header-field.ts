@@ -57,7 +57,7 @@ export class HeaderField {
   readonly nameId: number;
   /** Name length plus value length plus 32. */
   readonly sizeBytes: number;
-  /** False when RFC 9113 section 8.2.1 calls the field malformed. */
+  /** False if the field is malformed according to RFC 9113 section 8.2.1. */
   readonly isWellFormed: boolean;
 
   constructor(name: string, value: string, sharedName: HeaderField | null) {
@@ -96,7 +96,9 @@ function isValidName(name: string, nameId: number): boolean {
   return true;
 }
 
-/** No NUL, CR or LF anywhere, no space or tab at either end. */
+/**
+ * Returns false if the value contains NUL, CR or LF, or if it starts or ends with a space or tab.
+ */
 function isValidValue(value: string): boolean {
   const length = value.length;
   if (length === 0) return true;

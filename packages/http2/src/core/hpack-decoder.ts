@@ -108,7 +108,8 @@ export class HpackDecoder {
     const length = end - start;
     let slot = -1;
     if (length <= MAX_CACHED_BLOCK_BYTES && length > 0) {
-      // A few sampled bytes distinguish one client's blocks. A collision costs one decode.
+      // Hash a few sampled bytes, which is enough to distinguish one client's blocks. A collision
+      // only costs one extra decode.
       slot =
         (length +
           buffer[end - 1]! * 5 +
@@ -262,7 +263,10 @@ export class HpackDecoder {
     return bytesToLatin1(target, 0, written);
   }
 
-  /** RFC 7541 section 4.4: evict until it fits; an entry larger than the table empties it. */
+  /**
+   * Evicts entries until the new entry fits. An entry larger than the table empties the table (RFC
+   * 7541 section 4.4).
+   */
   #insert(field: HeaderField): void {
     this.#tableVersion++;
     this.#evict(this.#tableLimit - field.sizeBytes);

@@ -31,7 +31,10 @@ const STATE_MASK = 0xffff;
 
 /** transitions[state * 16 + nibble]. */
 const transitions = new Uint32Array(256 * 16);
-/** 1 where a string may end: at most seven bits of padding, all of them ones. */
+/**
+ * For each state, 1 if a string may end in that state. Valid padding is at most seven bits, all set
+ * to 1.
+ */
 const mayEnd = new Uint8Array(256);
 
 /** Builds both tables. Called on first use to keep startup fast. */
@@ -81,9 +84,9 @@ function buildMachine(): void {
 }
 
 /**
- * Decodes `source[start, end)` into `target` from its beginning and returns the number of bytes
- * written. Returns -1 for a string that contains EOS or ends in bad padding, and -2 when `target`
- * is too small. A string of n bytes never decodes to more than n * 8 / 5.
+ * Decodes `source[start, end)` to the start of `target` and returns the number of bytes written.
+ * Returns -1 if the string contains EOS or has invalid padding, and -2 if `target` is too small. A
+ * string of n bytes decodes to at most n * 8 / 5 bytes.
  */
 export function decodeHuffman(
   source: Uint8Array,

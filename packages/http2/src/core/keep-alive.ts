@@ -28,8 +28,8 @@ export class KeepAlive {
   }
 
   /**
-   * Returns the action that is due. A "ping" result is recorded as sent and is only returned if
-   * `mayPing` is true.
+   * Returns the action that is due. Returns "ping" only if `mayPing` is true, and then records the
+   * ping as sent.
    */
   check(nowMs: number, mayPing: boolean): "nothing" | "ping" | "give up" {
     const { keepaliveIntervalMs, keepaliveTimeoutMs } = this.#limits;

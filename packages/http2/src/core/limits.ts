@@ -21,15 +21,15 @@ export interface Http2Limits {
    */
   readonly settingsTimeoutMs: number;
   /**
-   * Maximum connections without a complete preface and SETTINGS, in total and per address. Above
-   * the limit, each new connection evicts the slowest one, provided that it is at least a second
-   * old.
+   * Maximum number of connections without a complete preface and SETTINGS, in total and per
+   * address. Above the limit, each new connection evicts the slowest of these connections, provided
+   * that the evicted connection is at least a second old.
    */
   readonly maxUnfinishedHandshakes: number;
   readonly maxUnfinishedHandshakesPerAddress: number;
   /**
-   * Maximum open connections (flag: the file descriptor limit minus 150). Further ones are closed
-   * immediately.
+   * Maximum number of open connections. The server sets it to the file descriptor limit minus 150.
+   * Further connections are closed immediately.
    */
   readonly maxConnections: number;
 
@@ -38,13 +38,13 @@ export interface Http2Limits {
    */
   readonly maxConcurrentStreams: number;
   /**
-   * Maximum running unary and server-streaming handlers per connection. Further requests are
-   * queued, as they also are while responses fill half of the connection's memory.
+   * Maximum number of running unary and server-streaming handlers per connection. Further requests
+   * are queued. Requests are also queued while responses use half of the connection's memory.
    */
   readonly maxRunningHandlers: number;
   /**
-   * A handler still running at this request age is assumed to be blocked (on a lock, for example)
-   * and no longer counts as running.
+   * If a handler is still running when its request reaches this age, it is assumed to be blocked,
+   * for example on a lock. It then no longer counts as running.
    */
   readonly runningHandlerMs: number;
   /** Maximum requests queued for a handler. Further ones are rejected and count as glitches. */
@@ -60,9 +60,9 @@ export interface Http2Limits {
    */
   readonly maxFrameBytes: number;
   /**
-   * Maximum size (including 32 bytes per field) and field count of a decoded header list. Exceeding
-   * either yields a 431 response. Exceeding twice either closes the connection with
-   * ENHANCE_YOUR_CALM.
+   * Maximum size and field count of a decoded header list. The size includes 32 bytes per field. A
+   * list that exceeds either limit gets a 431 response. A list that exceeds twice either limit
+   * closes the connection with ENHANCE_YOUR_CALM.
    */
   readonly maxHeaderListBytes: number;
   readonly maxHeaderFields: number;
@@ -88,8 +88,8 @@ export interface Http2Limits {
    */
   readonly expiryBurst: number;
   /**
-   * The connection is closed if more than half of this many streams are reset within
-   * `prematureResetMs` of opening.
+   * Out of every `prematureResetStreams` streams, at most half may be reset within
+   * `prematureResetMs` of opening. Otherwise the connection is closed.
    */
   readonly prematureResetStreams: number;
   readonly prematureResetMs: number;
@@ -114,7 +114,8 @@ export interface Http2Limits {
   readonly pingWithoutStreamsPermitted: boolean;
   readonly maxPingStrikes: number;
   /**
-   * Token bucket size for pings that a lenient interval lets through. Refills at one per second.
+   * Token bucket size for pings on a connection without traffic. It bounds their rate even if the
+   * minimum ping interval is very short. The bucket refills at one token per second.
    */
   readonly pingBurst: number;
   /**
@@ -135,20 +136,24 @@ export interface Http2Limits {
   readonly maxEmptyDataFrames: number;
 
   /**
-   * Numbers of unsent replies to control frames at which reading pauses and the connection closes.
+   * Thresholds for the number of unsent replies to control frames. Reading pauses at the first
+   * threshold, and the connection closes at the second.
    */
   readonly controlRepliesPause: number;
   readonly controlRepliesClose: number;
-  /** Backpressure threshold for unsent output: `send` returns false and reading pauses. */
+  /**
+   * Backpressure threshold for unsent output. When it is reached, `send` returns false and reading
+   * pauses.
+   */
   readonly maxQueuedOutputBytes: number;
   /** The connection is closed if pending output makes no progress for this long. */
   readonly outputStallTimeoutMs: number;
 
   /**
-   * Receive windows of a stream and of the connection. For a larger message, the window is extended
-   * to cover the remainder once its length is known and memory is available (see
-   * receive-window.ts). A small window therefore costs such a message one round trip and lets many
-   * of them share a connection.
+   * Receive window sizes of a stream and of the connection. If a message is larger than the window,
+   * the window is extended to cover the whole message once its length is known and memory is
+   * available (see receive-window.ts). A small window therefore costs each large message one round
+   * trip, but lets many large messages share a connection.
    */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
@@ -174,12 +179,15 @@ export interface Http2Limits {
    */
   readonly maxConnectionMemoryBytes: number;
   /**
-   * Memory limit across all connections. Above it, streams are rejected, then the largest
-   * connection is closed.
+   * Memory limit across all connections. If it is exceeded, new streams are rejected, and then the
+   * connection that uses the most memory is closed.
    */
   readonly maxTotalMemoryBytes: number;
 
-  /** Stream ID at which the connection drains (GOAWAY), so that a new one is opened. */
+  /**
+   * Stream ID at which the connection is drained with GOAWAY, so that the client opens a new
+   * connection.
+   */
   readonly maxStreamId: number;
   /**
    * Idle time before we send a ping (flag), and time to wait for a response before closing (flag).

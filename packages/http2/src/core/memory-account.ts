@@ -3,10 +3,10 @@
  * charges them here and releases them later. When the connection closes, all remaining charges are
  * released, and nothing may be charged afterwards.
  *
- * Flow control counts its own bytes (receive-window.ts, send-flow.ts) and reports only the changes.
- * This class counts the remainder: incomplete or not yet parsed input, large header lists retained
- * by open streams, and output that the socket was slow to accept. Output that is written
- * immediately is never charged.
+ * Flow control (receive-window.ts, send-flow.ts) counts its own bytes and reports only the changes.
+ * This class counts all other bytes: incomplete or unparsed input, large header lists retained by
+ * open streams, and output that the socket was slow to accept. Output that is written immediately
+ * is never charged.
  */
 
 import { assert } from "@kvorum/base";

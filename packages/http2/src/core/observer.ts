@@ -81,7 +81,8 @@ export interface SlowCall {
   readonly address: string;
   readonly durationMs: number;
   /**
-   * The request's length. `request` holds its retained prefix, or null if no handler received it.
+   * `requestBytes` is the request's length. `request` is the retained prefix of the request, or
+   * null if no handler received the request.
    */
   readonly requestBytes: number;
   readonly request: Uint8Array | null;
@@ -90,7 +91,9 @@ export interface SlowCall {
   readonly responseBytes: number;
 }
 
-/** Totals over all connections of one server or channel; read-only for others. */
+/**
+ * Totals over all connections of one server or channel. Other code must treat them as read-only.
+ */
 export class Http2Counters {
   connectionsOpened = 0;
   connectionsClosed = 0;

@@ -9,11 +9,11 @@ import { EMPTY_BYTES } from "@kvorum/base";
 import { copyBytes, uninitialized } from "./byte-copy.ts";
 
 /**
- * Size classes, from 4 KiB in steps of about 4x. The second holds a whole frame. Arrays over 1 MiB
- * are not pooled.
+ * Size classes, starting at 4 KiB and growing by about 4x. The second class holds a whole frame.
+ * Arrays over 1 MiB are not pooled.
  */
 const CLASS_BYTES: readonly number[] = [4_096, 17_408, 65_536, 262_144, 1_048_576];
-/** How many arrays of each class the pool keeps: 4 MiB in all classes but the last. */
+/** How many arrays of each size class the pool keeps. This amounts to about 4 MiB per class. */
 const CLASS_KEPT: readonly number[] = [1024, 256, 64, 16, 4];
 
 export class BufferPool {

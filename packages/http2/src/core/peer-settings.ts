@@ -31,7 +31,7 @@ const MAX_SENT_FRAME_BYTES = 65_536;
 const MAX_FRAME_SIZE_SETTING = 0xff_ffff;
 
 export class PeerSettings {
-  /** Until SETTINGS say otherwise RFC 9113 sets no limit. */
+  /** The peer's stream limit. RFC 9113 specifies no limit until SETTINGS set one. */
   maxConcurrentStreams: number = Number.POSITIVE_INFINITY;
   readonly #isServer: boolean;
   readonly #writer: FrameWriter;

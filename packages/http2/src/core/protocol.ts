@@ -60,15 +60,15 @@ export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 /** Both the largest window and the largest stream identifier: 2^31 - 1. */
 export const MAX_INT31 = 0x7fff_ffff;
 
-/** Every window starts here until SETTINGS or WINDOW_UPDATE change it. */
+/** The initial size of every window, until SETTINGS or WINDOW_UPDATE changes it. */
 export const DEFAULT_WINDOW_BYTES = 65_535;
 
-/** The smallest, and before SETTINGS the only, frame size that a peer must accept. */
+/** The initial maximum frame size, which every peer must accept. SETTINGS can only raise it. */
 export const DEFAULT_MAX_FRAME_BYTES = 16_384;
 
 const PREFACE_TEXT = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** What a client sends before its first frame. */
+/** The connection preface, which a client sends before its first frame. */
 export const CLIENT_PREFACE: Uint8Array = Uint8Array.from(PREFACE_TEXT, (char) =>
   char.charCodeAt(0),
 );

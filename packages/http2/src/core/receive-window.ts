@@ -4,12 +4,12 @@
  *
  * - Every stream starts with the same small window. It is replenished in half-window steps as data
  *   is consumed, so small messages do not each cost a WINDOW_UPDATE.
- * - Once the length of a larger message is known, it is granted window for its whole remainder (a
- *   "promise"), provided that all promises fit in a quarter of the connection's memory or no other
- *   is outstanding. Other messages wait in FIFO order, so any number of large messages on one
- *   connection complete in turn.
- * - The connection window shrinks as memory fills. If the initial windows of incomplete messages
- *   alone fill it, the newest ones are failed so that the others can proceed.
+ * - Once the length of a larger message is known, its stream is granted enough window for the rest
+ *   of the message. This grant is called a "promise". A promise is made only if all promises fit in
+ *   a quarter of the connection's memory, or if no other promise is outstanding. Other messages
+ *   wait in FIFO order, so any number of large messages on one connection eventually complete.
+ * - The connection window shrinks as memory fills. If incomplete messages fill the memory using
+ *   only their initial windows, the newest messages are failed so that the others can proceed.
  */
 
 import { assert } from "@kvorum/base";
@@ -25,7 +25,7 @@ export interface WindowUpdateSink {
   inboundFull(): void;
 }
 
-/** Keeps promises well below the maximum window size of 2^31-1. */
+/** Keeps each promised window grant well below the maximum window size of 2^31-1. */
 const MAX_PROMISE_BYTES = 2 ** 30;
 
 export class ReceiveWindow {
@@ -42,7 +42,8 @@ export class ReceiveWindow {
   /** Streams whose large message is waiting for window, oldest first, with the bytes they need. */
   readonly #waiting = new Map<Http2Stream, number>();
   /**
-   * Streams that received a promise and still hold their message. At least one is always allowed.
+   * Streams that were promised window for a large message and still hold that message. At least one
+   * such stream is always allowed.
    */
   readonly #favored = new Set<Http2Stream>();
   #isShedding = false;
@@ -172,7 +173,7 @@ export class ReceiveWindow {
     }
   }
 
-  /** Fails the newest streams that hold memory until some is free again. */
+  /** Fails the newest streams that hold memory until enough memory is free again. */
   #shed(): void {
     this.#isShedding = true;
     this.#sink.inboundFull();

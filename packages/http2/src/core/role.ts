@@ -18,8 +18,8 @@ export interface ConnectionRole {
   /** A complete header block for a stream that is not open. */
   onNewStream(streamId: number, list: HeaderList, endStream: boolean): void;
   /**
-   * The peer reset `stream`, which has already been notified. Null means that both sides had
-   * already closed it.
+   * Called when the peer resets a stream, after the stream itself has been notified. `stream` is
+   * null if both sides had already closed it.
    */
   onReset(stream: Http2Stream | null): void;
   /** A stream was removed from the stream table. */

@@ -358,8 +358,8 @@ export class SendFlow {
   }
 
   /**
-   * Returns false if the stream is over the output limit, in which case its `onRoom` is called
-   * later.
+   * Returns false if the stream is over the output limit. The stream's `onRoom` is then called once
+   * capacity is available.
    */
   hasCapacity(stream: Http2Stream): boolean {
     const waiting = stream.outbox === null ? 0 : stream.outbox.length;

@@ -14,8 +14,8 @@ export class StreamTable {
   /** Streams opened over the connection's lifetime, including rejected ones. */
   openedCount = 0;
   /**
-   * Whether to tolerate late frames for evicted streams. A client's calls may time out by the
-   * thousand, which is not the peer's fault.
+   * Whether to tolerate late frames for evicted streams. Thousands of a client's calls may time out
+   * together, and the resulting late frames are not the peer's fault.
    */
   isForgiving = false;
   readonly #lingering = new Set<number>();
@@ -57,7 +57,7 @@ export class StreamTable {
 
   /**
    * Handles the peer's reset of a closed stream. Returns false if the peer should have known that
-   * it was closed.
+   * the stream was closed.
    */
   endLingering(id: number): boolean {
     return this.#lingering.delete(id);

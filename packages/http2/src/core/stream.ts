@@ -7,8 +7,8 @@ import type { HeaderList } from "./hpack-decoder.ts";
 import type { Outbox } from "./outbox.ts";
 
 /**
- * When `requestStallTimeoutMs` applies to a peer that sends nothing on its open half. During
- * shutdown, a server keeps waiting only for message streams.
+ * Specifies when `requestStallTimeoutMs` applies to a peer that has not closed its side of the
+ * stream but sends nothing. During shutdown, a server keeps waiting only for message streams.
  */
 export type StallRule = "always" | "mid_message" | "never";
 
@@ -26,16 +26,16 @@ export abstract class Http2Stream {
   /** True while a message is partially received. */
   isMidMessage = false;
   /**
-   * True if the partial message's length is known. The stream is then granted window only for its
-   * remainder.
+   * True if the length of the partially received message is known. The stream is then granted only
+   * enough window for the rest of that message.
    */
   isCollecting = false;
   /** True if the reader is paused. The window is not replenished. */
   isPaused = false;
 
   /**
-   * Send window minus the peer's initial window, so that changing the initial window needs no
-   * update here.
+   * The stream's send window minus the peer's initial window. It is stored as a delta so that it
+   * need not be updated when the initial window changes.
    */
   sendDelta = 0;
   /** Bytes of the receive window that are used and not yet replenished. */
@@ -70,12 +70,16 @@ export abstract class Http2Stream {
   /** Receives a DATA payload without padding. The view is valid only during the call. */
   abstract onData(buffer: Uint8Array, start: number, end: number, endStream: boolean): void;
   /**
-   * The stream was aborted and has already been removed from the table. `reason` is null if the
-   * peer reset it. Otherwise the connection closed, or we reset the stream because of a peer error.
+   * Called after the stream has been aborted and removed from the table. `reason` is null if the
+   * peer reset the stream. Otherwise, either the connection closed or we reset the stream because
+   * of a peer error.
    */
   abstract onAborted(code: number, reason: string | null): void;
   /** Backpressure has cleared, and the stream may send again. */
   abstract onRoom(): void;
-  /** Fails a call whose incoming half is incomplete, because of memory pressure or a timeout. */
+  /**
+   * Fails a call that has not been fully received. `shortOf` indicates whether the cause is memory
+   * pressure or a timeout.
+   */
   abstract giveUp(shortOf: "memory" | "time"): void;
 }

@@ -12,7 +12,7 @@ export class TokenBucket {
     this.#refilledMs = options.nowMs;
   }
 
-  /** Takes one token; false when there is none. */
+  /** Takes one token. Returns false if the bucket is empty. */
   take(nowMs: number): boolean {
     if (this.#tokens < 1) {
       const refilled = this.#tokens + (nowMs - this.#refilledMs) * this.#perMs;

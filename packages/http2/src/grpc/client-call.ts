@@ -17,7 +17,7 @@ import { nonGrpcFailure, parseResponseHead, type ResponseHead } from "./response
 import { GrpcStatus, quoted } from "./status.ts";
 
 export interface CallListener {
-  /** One message; the view is valid only during the call. */
+  /** Receives one message. The view is valid only during this callback. */
   onMessage(message: Uint8Array): void;
   /**
    * Reports completion, with null for status OK. Called exactly once, even if the call never
@@ -121,7 +121,8 @@ export class ClientCall extends Http2Stream implements MessageSink {
     if (!this.isOpen || this.#isHalfClosed) return false;
     if (!this.#isSendable(message)) return false;
     if (!this.isOpened) {
-      // Queue one message until the stream opens. `opened` then requests the next.
+      // Queue one message until the stream opens. `opened` then notifies the sender that it may
+      // continue.
       (this.#early ??= []).push(message.slice());
       return false;
     }

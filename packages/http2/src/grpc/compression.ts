@@ -5,7 +5,7 @@
 export interface Gzip {
   /**
    * Returns the decompressed bytes, or null if they would exceed `maxBytes`. Never allocates more
-   * than that. Throws if the input is not gzip.
+   * than `maxBytes`. Throws if the input is not gzip.
    */
   inflate(bytes: Uint8Array, maxBytes: number): Uint8Array | null;
   deflate(bytes: Uint8Array): Uint8Array;

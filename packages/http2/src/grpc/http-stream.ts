@@ -55,7 +55,8 @@ export interface HttpCall {
   /** Starts a streamed response. Follow with any number of `write` calls, then `end`. */
   writeHead(status: number, headers: Metadata): void;
   /**
-   * Copies `bytes` before returning. Returns false if over the output limit; wait for `onDrain`.
+   * Writes `bytes`, copying them before returning. Returns false if the output limit is exceeded,
+   * in which case the caller should wait for `onDrain`.
    */
   write(bytes: Uint8Array): boolean;
   onDrain(callback: () => void): void;
@@ -71,8 +72,8 @@ export type HttpHandler = (call: HttpCall) => void;
 
 /**
  * A body with a content-length up to this size is received in full before the handler is called,
- * because curl 7 loses a response that arrives while it is still sending. Well below the stream
- * window, so that the whole body can arrive.
+ * because curl 7 loses a response that arrives while it is still sending. The size is well below
+ * the stream window, so that the whole body can arrive.
  */
 const AWAITED_BODY_BYTES = 32 << 10;
 
@@ -87,8 +88,8 @@ export class HttpStream extends Http2Stream implements HttpCall {
   #reader: HttpBodyReader | null = null;
   #isDelivering = false;
   /**
-   * Whether the handler has been called. Separate from `isHandedOn`: behind a proxy, many clients
-   * share a connection, and an error in one request must not abort the others.
+   * Whether the handler has been called. `isHandedOn` is not used for this, because an error in one
+   * request must not abort the other requests. Behind a proxy, many clients share one connection.
    */
   #isHandled = false;
   #isEndTold = false;
@@ -99,7 +100,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   isOpen = true;
 
   constructor(server: CallServer, id: number, head: RequestHead, handler: HttpHandler | null) {
-    // Once called, the handler is responsible for timing out the rest of the body.
+    // Once the handler has been called, it is responsible for the timeout on the rest of the body.
     const isAwaited = handler === null || isSmall(head.contentLength);
     super(id, isAwaited ? "always" : "never", server.http.nowTick);
     this.#server = server;

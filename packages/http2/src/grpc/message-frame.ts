@@ -1,11 +1,11 @@
 /**
- * gRPC messages on a stream, in both directions. Each one has a prefix:
+ * Framing of gRPC messages on a stream, in both directions. Each message has a prefix:
  *
- * | offset | width | field                         |
- * |--------|-------|-------------------------------|
- * | 0      | 1     | 1 when compressed, else 0     |
- * | 1      | 4     | message length, big-endian    |
- * | 5      | ...   | message                       |
+ *   | offset | width | field                         |
+ *   |--------|-------|-------------------------------|
+ *   | 0      | 1     | 1 when compressed, else 0     |
+ *   | 1      | 4     | message length, big-endian    |
+ *   | 5      | ...   | message                       |
  */
 
 import { uninitialized } from "../core/byte-copy.ts";
@@ -145,8 +145,8 @@ export class MessageReader {
     const need = this.#assembled + part;
     const old = this.#assembly;
     if (old === null || need > old.length) {
-      // Allocate no more than the peer's window allows, but all of that if it was promised for this
-      // message.
+      // Never allocate more than the peer can send within its window. If the window was promised
+      // for this message, allocate that full amount now.
       const reachable = need + this.#http.credit.availableFor(this.#stream);
       const doubled = Math.max(need, 2 * (old?.length ?? 0), FIRST_ASSEMBLY_BYTES);
       const wanted = this.#stream.promisedBytes > 0 ? reachable : Math.min(doubled, reachable);

@@ -51,7 +51,7 @@ export class RequestHead {
   route: Route | null = null;
   /** Set if the request is rejected without running a handler. */
   earlyResponse: EarlyResponse | null = null;
-  /** Set when the request is malformed: a stream error of type PROTOCOL_ERROR. */
+  /** Set if the request is malformed, which is a stream error of type PROTOCOL_ERROR. */
   malformed: string | null = null;
 
   /** Returns the first value of the header `name`. */

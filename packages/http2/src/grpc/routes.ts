@@ -8,7 +8,10 @@ import { GRPC_STATUS_COUNT, GrpcStatus, quoted } from "./status.ts";
 
 /** Call properties available to every handler. */
 export interface CallContext {
-  /** The routed `/package.Service/Method`. Base authorization on this path only. */
+  /**
+   * The `/package.Service/Method` path that the call was routed by. Authorization must use only
+   * this path.
+   */
   readonly path: string;
   /** Returns the first value of a metadata key. `name` must be lowercase. */
   metadata(name: string): string | undefined;
@@ -16,10 +19,10 @@ export interface CallContext {
   readonly deadlineMs: number | null;
   readonly peer: Peer;
   /**
-   * Registers the single cancellation callback. It runs at most once, if the client resets the
-   * call, the deadline expires or the connection closes before the response. Work on the call must
-   * then stop. A handler that does not register one must always respond, or its slot stays occupied
-   * for some time.
+   * Registers the cancellation callback; a call has only one. The callback runs at most once, if
+   * the client resets the call, the deadline expires or the connection closes before the response
+   * is sent. The handler must then stop working on the call. A handler that registers no callback
+   * must always respond, or its slot stays occupied for some time.
    */
   onCancel(callback: (reason: CancelReason) => void): void;
   /** False after a response, cancellation or close. Responding then has no effect. */
@@ -31,8 +34,8 @@ export type CancelReason = "canceled" | "deadline" | "closed";
 export interface Peer {
   readonly address: string;
   /**
-   * Common name of the verified client certificate: "" if it has none, null if there is no
-   * certificate.
+   * The common name of the verified client certificate. It is "" if the certificate has no common
+   * name, and null if there is no certificate.
    */
   readonly tlsCommonName: string | null;
 }
@@ -73,8 +76,8 @@ export interface StreamCall extends CallContext {
   onMessage(callback: (message: Uint8Array) => void): void;
   onHalfClose(callback: () => void): void;
   /**
-   * Sends a message, copying it before returning. Returns false if over the output limit; wait for
-   * `onDrain`.
+   * Sends a message, copying it before returning. Returns false if the output limit is exceeded, in
+   * which case the caller should wait for `onDrain`.
    */
   send(message: Uint8Array): boolean;
   sendJoined(head: Uint8Array, body: Uint8Array): boolean;
@@ -82,7 +85,7 @@ export interface StreamCall extends CallContext {
   onDrain(callback: () => void): void;
   /** Bytes queued because of the peer's flow control. */
   readonly bufferedBytes: number;
-  /** Stops delivering messages and replenishing the flow-control window. */
+  /** Pauses both message delivery and the replenishment of the flow-control window. */
   pauseReading(): void;
   resumeReading(): void;
   /** Finishes the call with status OK after all queued messages. */

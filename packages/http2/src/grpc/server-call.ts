@@ -3,8 +3,8 @@
  * handler receives this object as its call. Instances are never reused, so a late response to a
  * canceled call cannot reach another client.
  *
- * A handler's slot is released when it responds or is notified of cancellation through `onCancel`.
- * Otherwise the slot is held for `canceledHandlerHoldMs`.
+ * A handler's slot is released when the handler responds or is notified of cancellation through
+ * `onCancel`. Otherwise, a canceled call holds its slot for `canceledHandlerHoldMs`.
  */
 
 import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
@@ -87,7 +87,8 @@ export class ServerCall
     this.#http = server.http;
     this.head = head;
     this.route = route;
-    // An unread response holds its handler's resources. A watch holds none: it catches up later.
+    // An unread response ties up its handler's resources. An unread watch does not, because it can
+    // catch up later.
     this.resetsWhenUnread = !route.isBidi;
   }
 
@@ -110,8 +111,8 @@ export class ServerCall
   }
 
   /**
-   * True for a bidirectional call that has started responding. A reset is then the client's only
-   * way to finish it.
+   * True for a bidirectional call that has started responding. The client can then finish the call
+   * only by resetting the stream.
    */
   get endsByReset(): boolean {
     return this.route.isBidi && this.#headersSent;
@@ -294,7 +295,8 @@ export class ServerCall
     } catch (error) {
       this.#onHandlerError(error);
     }
-    // The view becomes invalid on return, but the call may last much longer.
+    // Copy the request, because the view becomes invalid when this method returns and the call may
+    // last much longer.
     if (isNoted && this.isOpen) this.#noted = request.slice(0, MAX_NOTED_REQUEST_BYTES);
   }
 
@@ -422,7 +424,8 @@ export class ServerCall
     this.#countSent(messageBytes);
     this.#sendHeaders();
     this.#awaitedBytes = messageBytes;
-    // Never compressed, because the length must be known now.
+    // The message is never compressed, because its length must be sent before its parts are
+    // available.
     this.#http.sending.raw(this, messagePrefix(false, messageBytes));
   }
 

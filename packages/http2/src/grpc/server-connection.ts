@@ -179,7 +179,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
     if (id !== this.#highestId + 2) this.#contiguousFrom = id;
     this.#highestId = id;
     if (id <= this.#lastAcceptedId) return true;
-    // The request crossed our GOAWAY in flight, so the client knows that it was not processed.
+    // The client sent this request before it received our GOAWAY, which tells it that the request
+    // was not processed.
     if (!endStream) http.streams.linger(id);
     return false;
   }
@@ -228,7 +229,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
 
   onReset(stream: Http2Stream | null): void {
     if (stream === null) {
-      // Allow one reset per stream to cross its response in flight, as happens when calls time out.
+      // Tolerate one late reset per stream. A client may reset a stream while the response is in
+      // flight, for example on a timeout.
       if (++this.#lateResets > this.http.streams.openedCount) this.http.glitch();
       return;
     }
@@ -308,8 +310,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /**
-   * Releases the slots of blocked calls, which could otherwise hold up the very call that they are
-   * waiting for.
+   * Releases the slots of blocked calls. Otherwise they could prevent the call that they are
+   * waiting for from running.
    */
   #releaseLongCalls(): void {
     const { limits, nowTick, streams } = this.http;

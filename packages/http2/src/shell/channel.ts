@@ -40,7 +40,7 @@ export interface ChannelOptions {
   readonly authority?: string;
   /** Time allowed until the server's first SETTINGS. Defaults to 5000; 0 disables the timeout. */
   readonly connectTimeoutMs?: number;
-  /** Ping after this long without a received byte; default never. */
+  /** Sends a ping if no data has been received for this long. By default, no pings are sent. */
   readonly keepaliveIntervalMs?: number;
   /** The connection is closed if a ping gets no response within this time. Defaults to 20,000. */
   readonly keepaliveTimeoutMs?: number;
@@ -65,8 +65,8 @@ export interface ChannelEnd {
 }
 
 /**
- * Client overrides of the default limits. A client trusts the server with its memory and pings only
- * if configured to.
+ * Client overrides of the default limits. A client trusts the server not to exhaust its memory, and
+ * sends pings only if configured to.
  */
 const CHANNEL_LIMITS: Partial<Http2Limits> = {
   maxReceiveMessageBytes: 0x7fff_ffff,
@@ -439,8 +439,8 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
   }
 
   /**
-   * Sends a message, copying it before returning. Returns false if over the output limit or
-   * finished; see `onDrain`.
+   * Sends a message, copying it before returning. Returns false if the output limit is exceeded or
+   * the call has finished. See `onDrain`.
    */
   send(message: Uint8Array): boolean {
     return this.#call.send(message);

@@ -1,8 +1,8 @@
 /**
- * Decides when the output of connections is written. Responses are written before the current event-loop
- * iteration ends. So are stream messages, unless too many connections have output, as after an event with
- * thousands of watchers. The remaining connections are then written in later iterations, together with
- * any output that they have gained by then.
+ * Decides when the output of connections is written. Responses are written before the current
+ * event-loop iteration ends. Stream messages are too, unless too many connections have output, for
+ * example after an event with thousands of watchers. In that case, the remaining connections are
+ * flushed in later iterations, together with any output that they have accumulated by then.
  */
 
 import { type Scheduler, WorkQueue } from "@kvorum/base";

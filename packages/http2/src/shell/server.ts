@@ -226,8 +226,8 @@ const HANDSHAKE_GRACE_MS = 1_000;
 
 /**
  * Tracks connections between accept and the client's first SETTINGS. A burst of legitimate clients
- * may open thousands concurrently, so only those past a grace period are subject to the limits. The
- * slowest one is evicted for the new one.
+ * may open thousands of connections concurrently, so the limits apply only to handshakes that are
+ * past a grace period. At the limit, a new connection evicts the slowest handshake.
  */
 class UnfinishedHandshakes {
   readonly #sinceMs = new Map<SocketLink, number>();

@@ -17,8 +17,9 @@ import { ErrorCode } from "../core/protocol.ts";
 import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
 
 /**
- * After writing this much without waiting, a connection continues as a task of the scheduler. Otherwise
- * a peer that reads as fast as we write would hold the event loop for the whole of a large response.
+ * After writing this many bytes without blocking, a connection yields and resumes as a scheduler
+ * task. Otherwise, if the peer read as fast as we write, a large response would block the event
+ * loop until it was fully sent.
  */
 const LONG_WRITE_BYTES = 64 << 10;
 

@@ -43,7 +43,10 @@ export class CatalogFollower {
     return this.#revision;
   }
 
-  /** Follows until `signal` is aborted. Rejects on a permanent error, and can then be called again. */
+  /**
+   * Keeps the view up to date until `signal` is aborted. Rejects on a permanent error, after which
+   * `run` can be called again.
+   */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {

@@ -1,4 +1,4 @@
-/** The writes of an instance's owner and of operators. They need only v3 calls. */
+/** Catalog writes made by instance owners and by operators. They use only v3 API calls. */
 
 import {
   assess,
@@ -44,12 +44,12 @@ interface Current {
   readonly lease: bigint | null;
 }
 
-/** The keys that an instance should have. The listing follows from them. */
+/** The keys that an instance should have. The listing is derived from them. */
 interface Wanted {
   readonly definition: Definition;
   readonly health: Health | null;
   readonly lease: bigint | null;
-  /** The TTL checks whose beats are kept. Default: all. */
+  /** The TTL checks whose heartbeats are kept. Default: all. */
   readonly keptBeats?: ReadonlySet<string>;
 }
 
@@ -65,10 +65,11 @@ export class CatalogWriter {
   }
 
   /**
-   * Creates or replaces a definition; see `parseDefinition()`. A drain is kept, and so is the state of each
-   * unchanged check. Registering the same definition again writes nothing.
+   * Creates or replaces a definition; see `parseDefinition()`. An existing drain and the state of
+   * each unchanged check are preserved. Registering the same definition again writes nothing.
    *
-   * @param options.ifRevision - fails with `Conflict` unless the stored definition has this revision.
+   * @param options.ifRevision - fails with `Conflict` unless the stored definition has this
+   *   revision.
    */
   async register(
     name: InstanceName,
@@ -126,7 +127,9 @@ export class CatalogWriter {
     await this.#setDrain(name, null, options);
   }
 
-  /** Checkers and agents unlist the node's instances until `resumeNode()`. */
+  /**
+   * Drains a node. Checkers and agents unlist the node's instances until `resumeNode()` is called.
+   */
   async drainNode(node: string, reason: string, options: CallOptions = {}): Promise<void> {
     const key = nodeDrainKey(checkName("the node name", node));
     await this.#store.put(key, JSON.stringify(this.newDrain(reason)), options);
@@ -145,8 +148,8 @@ export class CatalogWriter {
   }
 
   /**
-   * Reports the state of a TTL check. If the state is unchanged, this only renews the beat's lease, which
-   * writes nothing; the stored reason then stays as it is.
+   * Reports the state of a TTL check. If the state is unchanged, this only renews the heartbeat's
+   * lease. Nothing is written in that case, so the stored reason is not updated.
    *
    * @param checkId - null selects the instance's only TTL check.
    */
@@ -189,7 +192,10 @@ export class CatalogWriter {
     });
   }
 
-  /** Without this test, the instance would silently stay unlisted. */
+  /**
+   * Fails if the instance needs a checker and none is running. The instance would otherwise
+   * silently stay unlisted.
+   */
   async #requireChecker(definition: Definition, options: CallOptions): Promise<void> {
     if (definition.isCheckedByAgent) return;
     const checkers = await readCheckers(this.#store, options);
@@ -221,7 +227,10 @@ export class CatalogWriter {
     };
   }
 
-  /** A caller that may not read the node assumes that it is fine. The checker corrects the listing. */
+  /**
+   * If the caller is not permitted to read the node, the node is assumed to be healthy. The checker
+   * later corrects the listing.
+   */
   async #readNode(node: string, options: CallOptions): Promise<NodeFacts> {
     const reads = { do: [{ get: nodeKey(node) }, { get: nodeDrainKey(node) }] } as const;
     const outcome =
@@ -233,7 +242,10 @@ export class CatalogWriter {
     };
   }
 
-  /** Writes the keys that differ from what `decide` returns, unless another writer was faster. */
+  /**
+   * Writes the keys that differ from the result of `decide`, unless another writer has changed them
+   * first.
+   */
   async #update(
     name: InstanceName,
     options: CallOptions,

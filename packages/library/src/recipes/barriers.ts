@@ -34,8 +34,8 @@ export class Barrier {
   }
 
   /**
-   * Resolves when the current holder lifts the barrier, even if another one raises it again right away. Resolves
-   * immediately if the barrier is not held.
+   * Resolves when the current holder lifts the barrier, even if another holder immediately raises
+   * it again. Resolves immediately if the barrier is not held.
    */
   async wait(options: WaitOptions = {}): Promise<void> {
     checkOptions("Barrier.wait()", options, callSchema);
@@ -56,8 +56,8 @@ const rendezvousSchema: Schema = {
 };
 
 /**
- * A double barrier: no participant proceeds until `count` of them have entered, and none finishes leaving until
- * all have left. Use a name for only one meeting at a time.
+ * A double barrier. No participant proceeds until `count` participants have entered, and no
+ * participant finishes leaving until all have left. Use a name for only one rendezvous at a time.
  */
 export class Rendezvous {
   readonly #store: Store<string>;
@@ -71,7 +71,7 @@ export class Rendezvous {
     this.#count = options.count;
   }
 
-  /** Joins the meeting and waits until `count` participants have entered. */
+  /** Joins the rendezvous and waits until `count` participants have entered. */
   enter(options: HoldOptions = {}): Promise<Participation> {
     return withHoldingLease("Rendezvous.enter()", this.#store, options, async (held) => {
       const { lease, signal } = held;
@@ -107,11 +107,14 @@ export class Rendezvous {
 
 /** A participant's membership in a `Rendezvous`. */
 export interface Participation {
-  /** Leaves the meeting and waits until all participants have left. */
+  /** Leaves the rendezvous and waits until all participants have left. */
   leave(options?: WaitOptions): Promise<void>;
 }
 
-/** Wakes all processes that are waiting at that moment. A process that starts waiting later misses the notice. */
+/**
+ * A broadcast that wakes all processes that are waiting when it is sent. A process that starts
+ * waiting later misses the notice.
+ */
 export class Notice {
   readonly #store: Store<string>;
   readonly #key: Key;

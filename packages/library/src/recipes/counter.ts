@@ -12,8 +12,9 @@ const counterSchema: Schema = {
 };
 
 /**
- * A number that many processes can add to. No addition is lost or applied twice. If `add()` rejects with the
- * outcome `"may have happened"`, retrying it can count twice.
+ * A number that many processes can add to. No addition is lost or applied twice. However, if
+ * `add()` rejects with the outcome `"may have happened"` and you retry it, the amount may be added
+ * twice.
  */
 export class Counter {
   readonly #store: Store<number>;

@@ -62,7 +62,10 @@ export class Election {
     });
   }
 
-  /** Returns the current leader's entry, whose `value` it campaigned with, or null if there is no leader. */
+  /**
+   * Returns the current leader's entry, or null if there is no leader. The entry's `value` is the
+   * value that the leader campaigned with.
+   */
   async leader(options: CallOptions = {}): Promise<Entry<string> | null> {
     checkOptions("Election.leader()", options, callSchema);
     const candidates = this.#store.namespace(this.#store.keySpace.strip(this.#name)).namespace("/");
@@ -105,7 +108,10 @@ export class Election {
   }
 }
 
-/** A won election. Call `release()` to resign, and stop leading when `signal` is aborted. */
+/**
+ * The handle of an elected leader. Call `release()` to resign, and stop acting as the leader when
+ * `signal` is aborted.
+ */
 export class Leadership extends LockHandle {
   readonly #store: Store<string>;
   readonly #won: WonElection;

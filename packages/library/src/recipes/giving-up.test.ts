@@ -75,8 +75,8 @@ for (const [name, prepare] of Object.entries(waits)) {
 }
 
 /**
- * The recipes that reject with ContextCanceled when aborted. Applications detect their own
- * cancellation by the error, so each recipe's error must stay stable.
+ * The recipes that reject with ContextCanceled when aborted. Applications use the error to
+ * recognize their own cancellation, so each recipe's error must stay stable.
  */
 const CANCELED_CALLS: ReadonlySet<string> = new Set(["Mutex", "Election"]);
 

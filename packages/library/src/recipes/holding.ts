@@ -18,13 +18,14 @@ import { withinTime } from "./within-time.ts";
 /** Options for acquiring a lock, permit, barrier or leadership. */
 export interface HoldOptions extends WaitOptions {
   /**
-   * How long the lock stays held after this process crashes or loses its connection, in seconds. It does not
-   * limit how long you can hold it. Default 15. Ignored if `lease` is set.
+   * How long the lock stays held after this process crashes or loses its connection, in seconds.
+   * This does not limit how long you can hold the lock. Default 15. Ignored if `lease` is set.
    */
   readonly ttlSeconds?: number;
   /**
-   * An existing lease to use instead of a new one. Releasing the lock does not revoke it. Callers that share a
-   * lease still exclude each other from a `Mutex`, but an `Election` treats them as one candidate.
+   * An existing lease to use instead of granting a new one. Releasing the lock does not revoke this
+   * lease. A `Mutex` still provides mutual exclusion between callers that share a lease, but an
+   * `Election` treats them as one candidate.
    */
   readonly lease?: Lease;
 }
@@ -41,11 +42,17 @@ export type Holding = LockHandle;
 export class LockHandle {
   /** The key that represents the lock, relative to the namespace that it was acquired in. */
   readonly key: Uint8Array;
-  /** A fencing token, which increases with each holder. Other systems should reject one below the highest seen. */
+  /**
+   * A fencing token, which increases with each holder. Other systems should reject a token that is
+   * lower than the highest token they have seen.
+   */
   readonly token: number;
   readonly #release: (options: CallOptions) => Promise<void>;
   readonly #lease: Lease;
-  /** Reading `isAlive` makes the lease check the clock, and its expiry aborts this controller too. */
+  /**
+   * Reading `isAlive` makes the lease check the clock. If the lease has expired, this controller is
+   * aborted too.
+   */
   readonly #end = pollingAbortController(() => this.#lease.isAlive);
   readonly #onLeaseEnd: () => void;
   #state: "held" | "releasing" | "released" = "held";
@@ -115,15 +122,18 @@ export interface HoldingLease {
   readonly lease: Lease;
   /** Aborted when the wait is canceled or the lease is lost. */
   readonly signal: AbortSignal;
-  /** Deletes the recipe's keys. Set it before the first put, because a put that fails may still be applied. */
+  /**
+   * Deletes the recipe's keys. Set this function before the first put, because a put that fails may
+   * still be applied.
+   */
   leave: (options: CallOptions) => Promise<unknown>;
   /**
-   * Deletes the recipe's keys, after a release or a failed wait. A lease that was granted for this acquisition
-   * is revoked, and is no longer renewed even if that fails. For the caller's own lease, `leave` is called.
-   * Can be retried.
+   * Deletes the recipe's keys after a release or a failed wait. If the lease was granted for this
+   * acquisition, it is revoked, and renewal stops even if the revocation fails. If the caller
+   * supplied the lease, `leave` is called instead. Can be retried.
    */
   readonly end: (options: CallOptions) => Promise<void>;
-  /** Removes the listeners behind `signal`. Call it when the wait is over. */
+  /** Removes the listeners that abort `signal`. Call this function when the wait is over. */
   readonly part: () => void;
 }
 
@@ -144,8 +154,9 @@ async function holdingLease(
 }
 
 /**
- * Runs `work` with a lease, and cleans up its lease and keys if it fails. A closed client, and then a lost
- * lease, take precedence over other errors. A canceled wait does not wait for an unresponsive server.
+ * Runs `work` with a lease, and cleans up the lease and its keys if `work` fails. A closed client
+ * is reported in preference to a lost lease, and a lost lease in preference to other errors. If the
+ * wait is canceled, the cleanup does not block on an unresponsive server.
  *
  * @internal
  */
@@ -175,10 +186,12 @@ async function holdUntilAborted<Result>(
     } catch (error) {
       const { reason, aborted } = held.lease.signal;
       await held.end(limit).catch(() => {
-        // The keys expire with the lease, and the caller needs the original error.
+        // Ignore a failed cleanup. The keys expire with the lease, and the caller needs the
+        // original error.
       });
       if (!aborted || options.signal?.aborted) throw error;
-      // Closing the client also loses the lease, but that is not a server-side event.
+      // Closing the client also marks the lease as lost, but nothing happened on the server, so
+      // report the closed client instead.
       throw store.closing.aborted ? clientClosed() : reason;
     } finally {
       held.part();

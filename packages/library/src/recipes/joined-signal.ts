@@ -9,8 +9,9 @@ export interface JoinedSignal {
 }
 
 /**
- * Returns a signal that is aborted when any of `signals` is. AbortSignal.any() leaks on Node.js 20 and 22 for as
- * long as a source lives, and a shutdown signal lives as long as the process.
+ * Returns a signal that is aborted when any of `signals` is aborted. AbortSignal.any() is not used,
+ * because on Node.js 20 and 22 it leaks for the lifetime of a source signal, and a shutdown signal
+ * lives as long as the process.
  */
 export function joinSignals(...signals: readonly AbortSignal[]): JoinedSignal {
   const joined = new AbortController();

@@ -254,7 +254,10 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     this.#settle(Number.POSITIVE_INFINITY);
   }
 
-  /** Reads the range again if its history was compacted, or if an old member's progress is unreliable. */
+  /**
+   * Reads the range again if its history was compacted, or if the member runs an old version whose
+   * progress notifications are unreliable.
+   */
   async #watchFromRevision(signal: AbortSignal): Promise<void> {
     try {
       this.#watch = this.#store.watch(this.#range, { from: this.#revision + 1, signal });

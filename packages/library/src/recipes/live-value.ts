@@ -17,9 +17,10 @@ export class LiveValue<Value = string> {
   readonly #map: LiveMap<Value>;
   readonly #key: string;
   /**
-   * The revision (0 for a missing key) that the application may still rely on: that of its first read, or of
-   * the last value that a finished changes() loop yielded. Later reads do not advance it, because they may
-   * come from unrelated code such as a request handler. Null before the first read.
+   * The revision of the value that the application may still be using, or 0 for a missing key. It
+   * is set by the application's first read, and then to the revision of the last value yielded by a
+   * finished changes() loop. Later reads do not advance it, because they may come from unrelated
+   * code such as a request handler. Null before the first read.
    */
   #seenRevision: number | null = null;
 
@@ -46,14 +47,16 @@ export class LiveValue<Value = string> {
     return this.entry?.value ?? null;
   }
 
-  /** The entry behind `current`, with its revision and lease, or undefined if there is none. */
+  /**
+   * The entry that contains `current`, with its revision and lease, or undefined if there is none.
+   */
   get entry(): Entry<Value> | undefined {
     const entry = this.#map.get(this.#key);
     this.#seenRevision ??= entry?.revision ?? 0;
     return entry;
   }
 
-  /** Why the stored value cannot be decoded, or null if `current` reflects it. */
+  /** The error from decoding the stored value, or null if the stored value is readable. */
   get error(): ValueError | null {
     return this.#map.errors.get(this.#key) ?? null;
   }

@@ -1,7 +1,7 @@
 /**
- * Serializes callers that request the same lock with the same lease. etcd identifies waiters by their lease, so
- * these callers would share one key and hold the lock together. Only one process renews a lease, so a local
- * queue sees all of them.
+ * Serializes callers that request the same lock with the same lease. etcd identifies waiters by
+ * their lease, so these callers would otherwise share one key and all hold the lock at the same
+ * time. A lease is renewed by only one process, so a local queue sees all such callers.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -74,7 +74,10 @@ export class LocalLockQueue {
     }
   }
 
-  /** Returns the release function. If a release fails, the next caller proceeds and retries it. */
+  /**
+   * Returns the release function. If a release fails, the next caller proceeds and retries that
+   * release.
+   */
   releaseOf(held: HoldingLease): (options: CallOptions) => Promise<void> {
     let isOver = false;
     return async (options) => {

@@ -68,7 +68,8 @@ export class Mutex {
       result = await work(lock);
     } catch (error) {
       await lock.release().catch(() => {
-        // The lock expires with its lease, and the caller needs the original error.
+        // Ignore a failed release. The lock expires with its lease, and the caller needs the
+        // original error.
       });
       throw error;
     }

@@ -9,7 +9,10 @@ import {
 import type { AttemptRecord } from "./queue-storage.ts";
 import { misplacedHoldOptions } from "./schemas.ts";
 
-/** Options for `new Queue()`. Workers apply them, so give all workers of a queue the same ones. */
+/**
+ * Options for `new Queue()`. The workers enforce these options, so all workers of a queue should
+ * use the same values.
+ */
 export interface QueueOptions {
   /**
    * The number of deliveries after which a failing item is moved to the dead letters. By default an item is

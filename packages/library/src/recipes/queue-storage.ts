@@ -2,13 +2,14 @@
  * The keys of a queue and the transactions on them. All keys are under `<name>/`:
  *
  * - `items/<id>`: the encoded value. IDs sort by priority, then by push order.
- * - `claims/<id>`: exists while the item is unavailable. It is attached to a worker's lease, or to a lease
- *   that is not renewed and expires when a retry delay is over. Delays therefore use the server's clock.
- * - `attempts/<id>`: an AttemptRecord, from the first claim on.
+ * - `claims/<id>`: exists while the item is unavailable. It is attached either to a worker's lease
+ *   or to an unrenewed lease that expires at the end of a retry delay. Delays therefore use the
+ *   server's clock.
+ * - `attempts/<id>`: an AttemptRecord, created by the first claim.
  * - `dead/<id>` and `dead-attempts/<id>`: the value and record of a dead letter.
  *
- * Release 0.1.0 knows only `items/` and `claims/`, so its workers and producers can share a queue with this
- * one. They respect delays, but do not count attempts.
+ * Release 0.1.0 uses only `items/` and `claims/`, so its workers and producers can share a queue
+ * with this release. Its workers respect delays, but do not count attempts.
  */
 
 import { utf8ToBytes } from "@kvorum/base";
@@ -33,7 +34,10 @@ export interface AttemptRecord {
   readonly error?: string;
 }
 
-/** An unclaimed item, and the conditions that pass as long as that is so and its record is unchanged. */
+/**
+ * An unclaimed item. The `guard` conditions pass as long as the item stays unclaimed and its record
+ * is unchanged.
+ */
 export interface Candidate {
   readonly id: string;
   readonly record: AttemptRecord;
@@ -74,7 +78,9 @@ export class QueueStorage {
     return { id, record: parseRecord(record), guard };
   }
 
-  /** Claims an item and counts the attempt. Returns null if another worker was faster. */
+  /**
+   * Claims an item and counts the attempt. Returns null if another worker claimed the item first.
+   */
   async claim<Value>(
     { id, record, guard }: Candidate,
     lease: Lease,
@@ -118,7 +124,8 @@ export class QueueStorage {
         call,
       );
       if (succeeded) return true;
-      // An earlier ack without a response may have deleted the item, or another worker did.
+      // The item may have been deleted by another worker, or by an earlier ack whose response was
+      // lost.
       return claim.mayBeAcked && results[0] === null && (await this.#wasAckedBy(claim, call));
     } catch (error) {
       claim.mayBeAcked ||= error instanceof ClientError && error.outcome !== "did not happen";
@@ -198,7 +205,8 @@ export class QueueStorage {
       try {
         return (await deletedAt(`claims/${id}`)) === (await deletedAt(`items/${id}`));
       } catch (error) {
-        // The history no longer shows which worker it was, but the item is done either way.
+        // The compacted history no longer shows which worker acked the item, but the item is done
+        // either way.
         if (error instanceof CompactedError) return true;
         throw error;
       }

@@ -1,4 +1,7 @@
-/** A work queue. queue-storage.ts has its keys and transactions, and queue-retries.ts its retry policy. */
+/**
+ * A work queue. See queue-storage.ts for its keys and transactions, and queue-retries.ts for its
+ * retry policy.
+ */
 
 import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { pause } from "@kvorum/client";
@@ -129,9 +132,10 @@ export class Queue<Value = string> {
   }
 
   /**
-   * Yields items as they become available, until `signal` is aborted. The worker keeps each item until it calls
-   * `ack()` or `nack()`, or leaves the loop. The loop survives outages; the worker's items then go to other
-   * workers, and their `signal` is aborted.
+   * Yields items as they become available, until `signal` is aborted. The worker holds each item
+   * until it calls `ack()` or `nack()`, or leaves the loop. The loop continues after an outage, but
+   * the items that the worker held are redelivered to other workers, and each such item's `signal`
+   * is aborted.
    *
    * @param options.ttlSeconds - how long items stay claimed after this process crashes. Default 15.
    */
@@ -154,7 +158,8 @@ export class Queue<Value = string> {
         } catch (error) {
           if (signal?.aborted) return;
           if (!isTransient(error)) throw error;
-          // A claim may have been applied without a response. Revoking the lease frees its item.
+          // A claim may have been applied even though its response was lost. Revoking the lease
+          // frees the claimed item.
           lease.release().catch(() => {
             // The lease is no longer renewed, so it expires.
           });
@@ -209,7 +214,8 @@ export class Queue<Value = string> {
   ): Promise<string> {
     checkOptions(name, options, pushSchema);
     const call = callOptions(options);
-    // This revision is higher than the one in the ID of any push that has already resolved.
+    // This revision is higher than the revision in the ID of every item whose push has already
+    // resolved.
     const { revision } = await this.#items.list({ prefix: "-" }, { ...call, limit: 1 });
     const id = [
       String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0"),
@@ -323,7 +329,7 @@ export class Job<Value> {
   declare readonly value: Value;
   /** The number of times that the item has been delivered, starting at 1. */
   readonly attempts: number;
-  /** The error of the most recent `nack()` that reported one, or null. */
+  /** The most recent error reported with `nack()`, or null if there is none. */
   readonly lastError: string | null;
   readonly #entry: Entry<Value>;
 

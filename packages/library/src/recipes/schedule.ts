@@ -16,8 +16,9 @@ const scheduleSchema: Schema = {
 const runSchema: Schema = { options: { signal: signalRule } };
 
 /**
- * Runs a periodic task on at most one of many processes per interval. It tolerates clock skew smaller than the
- * interval. A run whose process crashes is not repeated; for work that must not be lost, push it to a `Queue`.
+ * Runs a periodic task on at most one of many processes per interval. It tolerates clock skew
+ * smaller than the interval. If a process crashes during a run, the run is not retried. Use a
+ * `Queue` for work that must not be lost.
  */
 export class Schedule {
   readonly #store: Store<number>;
@@ -27,7 +28,8 @@ export class Schedule {
   /**
    * Creates a schedule that is stored under the key `name`.
    *
-   * @param options.everyMs - the interval. Runs are due at its multiples since the Unix epoch.
+   * @param options.everyMs - the interval in milliseconds. Runs are due at multiples of the
+   *   interval since the Unix epoch.
    */
   constructor(store: Store<unknown>, name: Key, options: { readonly everyMs: number }) {
     checkRecipe("Schedule", store, name, options, scheduleSchema);
@@ -59,7 +61,10 @@ export class Schedule {
     }
   }
 
-  /** An abort does not wait for an unresponsive server. A due time that is claimed after it is skipped. */
+  /**
+   * Returns on abort without waiting for an unresponsive server. If the claim succeeds after the
+   * abort, that run is skipped.
+   */
   #takeUntilAborted(due: number, signal: AbortSignal): Promise<"taken" | "gone" | "open"> {
     const { timers } = this.#store.ports;
     const drop = (): Promise<void> => Promise.resolve();
@@ -87,7 +92,8 @@ export class Schedule {
       return isMine ? "taken" : "gone";
     } catch (error) {
       if (!(error instanceof ClientError) || isPermanent(error)) throw error;
-      // A write without a response may have claimed the due time. Skipping it is safer than running twice.
+      // A write whose response was lost may have claimed the due time. Skipping the run is safer
+      // than running it twice.
       return isWritten && error.outcome === "may have happened" ? "gone" : "open";
     }
   }

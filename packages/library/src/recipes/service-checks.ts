@@ -10,9 +10,9 @@ interface ProbeOptions extends CheckOptions {
   readonly intervalMs?: number;
   /** Default 2000. */
   readonly timeoutMs?: number;
-  /** The consecutive failures that unlist the instance. Default 2. */
+  /** The number of consecutive failures after which the instance is unlisted. Default 2. */
   readonly failuresBeforeCritical?: number;
-  /** The consecutive successes that list it again. Default 2. */
+  /** The number of consecutive successes after which the instance is listed again. Default 2. */
   readonly successesBeforePassing?: number;
 }
 
@@ -23,7 +23,10 @@ interface TlsProbeOptions extends ProbeOptions {
   readonly tlsServerName?: string;
 }
 
-/** A health check of a service instance. Members that have `--enable-catalog` run it. */
+/**
+ * A health check of a service instance. It is run by members that were started with
+ * `--enable-catalog`.
+ */
 export type ServiceCheck =
   | (TlsProbeOptions & {
       /** Passes on status 2xx, and warns on 429. */
@@ -52,7 +55,10 @@ export type ServiceCheck =
       readonly tls?: boolean;
     })
   | (CheckOptions & {
-      /** Has the state that the application last reported with `Registration.beat()`. */
+      /**
+       * A check whose state is the one that the application last reported with
+       * `Registration.beat()`.
+       */
       readonly type: "ttl";
       /** The check becomes critical after this long without a heartbeat. */
       readonly ttlSeconds: number;

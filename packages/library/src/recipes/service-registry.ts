@@ -55,8 +55,9 @@ const registerSchema: Schema = {
 };
 
 /**
- * Service discovery. An instance is listed while its process runs, and for at most its TTL after a crash. If its
- * lease is lost, for example in an outage, it registers again automatically.
+ * Service discovery. An instance is listed while its process runs, and for at most its TTL after a
+ * crash. If an instance's lease is lost, for example in an outage, the instance is registered again
+ * automatically.
  */
 export class ServiceRegistry {
   readonly #store: Store<ServiceInstance>;
@@ -79,9 +80,10 @@ export class ServiceRegistry {
    *
    * @param options.ttlSeconds - how long the instance stays listed after a crash. Default 15.
    * @param options.id - the ID of the instance. Default: a random UUID.
-   * @param options.checks - the instance is listed only while none of these is critical. With an empty list,
-   *   the instance has no checks but can be drained.
-   * @param options.node - the host, as `kvorum agent` names it. Its checks and its drain apply to the instance.
+   * @param options.checks - the instance is listed only while none of these checks is critical.
+   *   With an empty list, the instance has no checks but can be drained.
+   * @param options.node - the host's node name, as used by `kvorum agent`. The node's checks and
+   *   drain state also apply to the instance.
    */
   async register(
     service: string,
@@ -141,7 +143,7 @@ function readable(entry: Entry<ServiceInstance>): readonly ServiceInstance[] {
 }
 
 /**
- * What a registration needs if it stores a definition and leaves the listing to a checker.
+ * The state of a registration that stores a definition and lets a checker maintain the listing.
  *
  * @internal
  */
@@ -169,7 +171,10 @@ export class Registration {
   readonly #ttlSeconds: number;
   readonly #catalog: CatalogEntry | null;
   #instance: ServiceInstance;
-  /** Kept here too, so that registering again after an outage does not undo `drain()`. */
+  /**
+   * The drain state is also kept locally, so that registering again after an outage does not undo
+   * `drain()`.
+   */
   #drain: Definition["drain"] = null;
   #lease: Lease | null = null;
   #isClosed = false;
@@ -189,7 +194,10 @@ export class Registration {
     this.#catalog = catalog;
   }
 
-  /** Registers the instance under a new lease, and again whenever that lease is lost. This is automatic. */
+  /**
+   * Registers the instance under a new lease. This method is called again automatically whenever
+   * that lease is lost.
+   */
   async renew(options: CallOptions = {}): Promise<void> {
     const lease = await this.#store.lease(this.#ttlSeconds, options);
     // Set before the put, so that close() also removes a put that is in flight.
@@ -222,7 +230,7 @@ export class Registration {
   }
 
   /**
-   * Sends a heartbeat for a TTL check. A heartbeat that repeats the state writes nothing.
+   * Sends a heartbeat for a TTL check. If the state is unchanged, the heartbeat writes nothing.
    *
    * @param options.check - the ID of the check, if the instance has several TTL checks.
    * @param options.state - default `"passing"`.

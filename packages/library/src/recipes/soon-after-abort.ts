@@ -5,8 +5,9 @@ import { allowManyListeners, canceledError } from "@kvorum/client";
 import { CLEANUP_GRACE_MS } from "../limits.ts";
 
 /**
- * Settles like `work`. Once the signal is aborted, the work has CLEANUP_GRACE_MS to clean up. After that this
- * rejects like a canceled call, and the work continues in the background; a late result is passed to `drop`.
+ * Settles with the outcome of `work`. After the signal is aborted, `work` has CLEANUP_GRACE_MS to
+ * clean up. If it takes longer, the returned promise rejects like a canceled call and `work`
+ * continues in the background. A late result is passed to `drop`.
  */
 export function soonAfterAbort<Result>(
   work: Promise<Result>,

@@ -5,7 +5,10 @@ import { ClientError, deadlineError } from "@kvorum/client";
 import type { WaitOptions } from "../options.ts";
 import { joinSignals } from "./joined-signal.ts";
 
-/** Runs `wait` with a signal that is also aborted after `timeoutMs`; it then rejects like a call that timed out. */
+/**
+ * Runs `wait` with a signal that is also aborted after `timeoutMs`. On timeout, rejects with the
+ * same error as a call that timed out.
+ */
 export async function withinTime<Result>(
   { signal, timeoutMs = null }: WaitOptions,
   timers: Timers,
@@ -19,7 +22,7 @@ export async function withinTime<Result>(
     return await wait({ signal: joined.signal });
   } catch (error) {
     if (!limit.signal.aborted || signal?.aborted) throw error;
-    // If no server was reachable, the canceled call says why.
+    // If no server was reachable, the canceled call's error has the reason in its `cause`.
     const cause = error instanceof ClientError ? error.cause : undefined;
     throw deadlineError({ isSent: true, reason: `timed out after ${timeoutMs} ms`, cause });
   } finally {

@@ -2,11 +2,11 @@
  * Automatic compaction, run by the leader. Configured by the server flags `--auto-compaction-mode`
  * and `--auto-compaction-retention`.
  *
- * "periodic" retains a time window of history. The revision is sampled ten times per interval (the
- * window, but at most an hour), and once per interval the store is compacted at the sample that is
- * one window old. Every member takes samples, so that a new leader can continue immediately. A
- * lagging member samples a lower revision, which only retains more. A failed compaction is retried
- * at the next sample.
+ * "periodic" retains a time window of history. The compaction interval equals the window, capped at
+ * one hour. The revision is sampled ten times per interval. Once per interval, the store is
+ * compacted at the sample that is one window old. Every member takes samples, so that a new leader
+ * can continue immediately. A lagging member samples a lower revision, which only retains more
+ * history. A failed compaction is retried at the next sample.
  *
  * "revision" retains a fixed number of revisions and checks every five minutes.
  */

@@ -123,7 +123,10 @@ export class BackgroundTasks {
     this.#armPurge();
   }
 
-  /** Stops everything except backend commits, which apply still needs until `stopCommits`. */
+  /**
+   * Stops all tasks except backend commits. Applying entries still requires commits, so they run
+   * until `stopCommits` is called.
+   */
   stop(): void {
     this.#purgeTimer?.cancel();
     this.#autoCompaction?.stop();

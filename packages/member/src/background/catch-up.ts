@@ -1,7 +1,7 @@
 /**
  * Drives the watch hub's catch-up for watchers that start at a past revision or whose stream was
- * full. Runs continuously in slices while there is history to read, every RETRY_MS while only full
- * streams remain, and is idle otherwise.
+ * full. While there is history to read, catch-up runs continuously in time slices. If only watchers
+ * with full streams remain, it runs every RETRY_MS. Otherwise it is idle.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";

@@ -33,7 +33,8 @@ export class CompactionJobs {
   }
 
   /**
-   * Call when a compaction is applied, and at startup or after a store replacement to resume one.
+   * Call when a compaction is applied. Also call at startup and after the store is replaced, to
+   * resume an unfinished compaction.
    */
   wake(): void {
     const { store, timers, clock, settings, guarded } = this.#options;

@@ -30,8 +30,8 @@ export class IndexCheckpoints {
   }
 
   /**
-   * Writes a checkpoint and resolves when it finishes. Resolves immediately if one is current or in
-   * progress.
+   * Writes a checkpoint and resolves when it is finished. Resolves immediately if the last
+   * checkpoint is up to date or a checkpoint is already in progress.
    */
   refresh(): Promise<void> {
     const store = this.#store;
@@ -57,8 +57,8 @@ export class IndexCheckpoints {
       },
       (error) => {
         this.#isRunning = false;
-        // Jobs are also aborted with an error on shutdown, which writes its own checkpoint, and
-        // when a snapshot replaces the store.
+        // A RequestError is not a failure. Jobs are aborted with one when a snapshot replaces the
+        // store, and at shutdown, which writes its own checkpoint.
         if (!(error instanceof RequestError)) this.#failed(error);
         ended();
       },

@@ -1,6 +1,6 @@
 /**
- * Deletes the records of large v2 subtrees in the background after the entry that removed them is
- * applied, in slices with a delay between them.
+ * Deletes the records of a large v2 subtree in the background, after the entry that removed the
+ * subtree has been applied. The deletion runs in time slices with a delay between them.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";

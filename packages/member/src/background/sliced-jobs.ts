@@ -1,4 +1,4 @@
-/** Runs generators that yield often as background tasks of the scheduler. */
+/** Runs generators as background tasks of the scheduler. The generators must yield frequently. */
 
 import type { Clock, Scheduler, Task } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";

@@ -1,7 +1,7 @@
 /**
- * Recovery for a single-member cluster after adding a second voter that has never started. Without
- * that voter's vote nothing can be committed, not even its removal. Only a member that has started
- * may proceed alone, and only if the other has not, so the two can never remove each other.
+ * Recovers a single-member cluster after a second voter was added but never started. Without that
+ * voter, nothing can be committed, not even its own removal. A member may proceed alone only if it
+ * has started and the other voter has not, so the two can never remove each other.
  */
 
 import type { RawNode } from "@kvorum/raft";
@@ -34,7 +34,7 @@ export class AbsentVoter {
   /** Whether `id` is the other voter in a two-voter cluster and has never started. */
   is(id: bigint): boolean {
     const { leadership, links, localId, members } = this.#options;
-    // Its removal is already in progress.
+    // The removal of the other voter is already in progress.
     if (leadership.isOnlyVoter) return false;
     const voters = members.list.filter(({ isLearner }) => !isLearner);
     const other = voters.find((member) => member.id === id);

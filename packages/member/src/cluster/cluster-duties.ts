@@ -66,7 +66,8 @@ export class ClusterDuties {
       clientUrls: settings.advertiseClientUrls,
       hasLeader: () => loop.leaderId !== 0n,
       propose: (setter, form, waiter) => {
-        // The size limit is only for clients: a member that cannot publish would never serve.
+        // The size limit applies only to client requests. A member that cannot publish its
+        // attributes would never start serving.
         const maxBytes = Number.POSITIVE_INFINITY;
         proposer.proposeEntry((entryId) => encodeSetter(setter, form, entryId), waiter, maxBytes);
       },

@@ -1,7 +1,8 @@
 /**
- * Reacts to the cluster version: stops the member if its release is older (at startup or later),
- * logs changes, and updates the storage version, which is local and not replicated. The leader
- * decides the cluster version (cluster/version-monitor.ts). docs/spec/apply.md 7.
+ * Tracks the cluster version. Stops the member if its release is older than the cluster version,
+ * whether at startup or later. Also logs version changes and updates the storage version, which is
+ * local and not replicated. The leader decides the cluster version (cluster/version-monitor.ts).
+ * docs/spec/apply.md 7.
  */
 
 import { bytesToUtf8, isNewerVersion, utf8ToBytes } from "@kvorum/base";

@@ -30,7 +30,7 @@ export interface HashPorts {
   readonly log: Logger;
 }
 
-/** A peer's hash, or the error that it returned or that the request failed with. */
+/** A peer's hash, or an error if the peer returned one or the request failed. */
 type PeerResponse =
   | { readonly id: bigint; readonly hash: PeerHash }
   | { readonly id: bigint; readonly hash: null; readonly error: RequestError | PeerRequestError };

@@ -1,11 +1,11 @@
 /**
- * Decides whether v2 API requests may enter the log. A member that cannot apply them would fail
+ * Decides whether v2 API requests may be proposed. A member that cannot apply them would fail
  * permanently on reaching such an entry. This affects Go etcd 3.6 and later, and Kvorum's first
  * release (for example during a rolling upgrade).
  *
  * Each peer is queried once and the result is cached. An unreachable peer does not block requests,
- * because otherwise any member being down would disable the v2 API. While it is queried again, its
- * last known result applies and requests do not wait.
+ * because otherwise any member being down would disable the v2 API. While an unreachable peer is
+ * being queried again, requests use its last known result without waiting.
  */
 
 import { type Clock, compareVersions, type MinorVersion, parseVersion } from "@kvorum/base";
@@ -96,7 +96,8 @@ export class KeyspaceAdmission {
     }
     const nowMs = clock.monotonicMs();
     const untilMs = nowMs + (isReached && appliesV2 ? PEER_KIND_TTL_MS : NEGATIVE_CACHE_TTL_MS);
-    // A reachable member responds quickly and may have changed binary, so wait for its refresh.
+    // If the member was reachable, requests wait for the refresh. Such a member responds quickly,
+    // and it may have restarted with a different binary.
     const usableUntilMs = isReached ? untilMs : nowMs + PEER_KIND_TTL_MS;
     this.#verdicts.set(member.id, { appliesV2, untilMs, usableUntilMs });
   }

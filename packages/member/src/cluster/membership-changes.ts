@@ -110,8 +110,8 @@ export class MembershipChanges implements Membership {
   }
 
   /**
-   * Revalidates a change that was queued after others. Changes that are each safe alone can
-   * together cost the cluster its quorum.
+   * Revalidates a change that was queued behind other changes. Changes that are individually safe
+   * can cause a loss of quorum when combined.
    */
   refusalOf({ type, nodeId }: Pick<raftpb.ConfChange, "type" | "nodeId">): RequestError | null {
     const { ConfChangeAddLearnerNode, ConfChangeAddNode, ConfChangeRemoveNode } =
@@ -137,10 +137,10 @@ export class MembershipChanges implements Membership {
   }
 
   /**
-   * Removes a voter without its vote, once this member leads alone. Raft relies on the removal from
-   * the first step, and after a restart without it the other vote would be needed again. The
-   * removal is therefore always proposed, however slow the disk is and even if the caller has
-   * canceled.
+   * Removes a voter without needing its vote, once this member has become leader without that vote.
+   * Raft assumes the removal as soon as this procedure starts. If the member restarted without the
+   * removal, it would need the other vote again. The removal is therefore always proposed, even if
+   * the disk is slow or the caller has canceled.
    *
    * A Go leader accepts one change at a time and silently drops the others, so the removal is
    * proposed again whenever a different change is applied.

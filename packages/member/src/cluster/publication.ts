@@ -33,8 +33,8 @@ export interface PublicationOptions {
   readonly hasLeader: () => boolean;
   readonly propose: (setter: MembershipSetter, form: SetterForm, waiter: Waiter) => void;
   /**
-   * Proposes without forwarding, since another leader may have decided differently. Returns true
-   * once the entry is in the local log.
+   * Proposes without forwarding, because another leader may have chosen a different cluster
+   * version. Returns true once the entry is in the local log.
    */
   readonly proposeAsLeader: (setter: MembershipSetter, form: SetterForm) => boolean;
   /** Called once the member's attributes are published and it may serve clients. */
@@ -78,7 +78,8 @@ export class Publication {
   }
 
   /**
-   * Proposes the cluster version as the leader once the encoding is chosen, which may take seconds.
+   * Proposes the cluster version as the leader. The entry's encoding is chosen first, which may
+   * take several seconds.
    */
   proposeVersion({ version, isDue, written }: VersionDecision): void {
     const { proposeAsLeader, failed } = this.#options;

@@ -1,5 +1,6 @@
 /**
- * Stops a member that was removed from its cluster: once, and after a delay if peers still need it.
+ * Stops a member that was removed from its cluster. The member is stopped only once, and the
+ * shutdown is delayed if peers still need the member.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -34,9 +35,7 @@ export class SelfRemoval {
     this.#options = options;
   }
 
-  /**
-   * Reports the removal after `delayMs`. Only the first call has an effect, and none after `stop`.
-   */
+  /** Reports the removal after `delayMs`. Has no effect after the first call or after `stop`. */
   leave(delayMs: number): void {
     if (this.#timer !== null || this.#hasStopped) return;
     const { id, timers, logger, removed } = this.#options;

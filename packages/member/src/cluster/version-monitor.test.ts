@@ -204,7 +204,7 @@ test("VersionMonitor makes no new decision while its last one is still unapplied
   requests.answers.delete("http://2");
   await time.advanceSettled(8000);
   assert.deepEqual(proposed, ["3.7.0"]);
-  // In a new term of this leader, the entry has either been applied or lost.
+  // By the time this leader starts a new term, the entry has either been applied or lost.
   monitor.leading();
   await settled();
   assert.deepEqual(proposed, ["3.7.0", "3.0.0"]);

@@ -59,15 +59,17 @@ export class VersionMonitor {
   #downgradeTimer: TimerHandle | null = null;
   #isPolling = false;
   /**
-   * Another poll is needed, for example because this member became leader during the current one.
+   * Whether another poll is needed, for example because this member became leader during the
+   * current poll.
    */
   #isPollDue = false;
-  /** Identifies the latest decision, the only one that may still be written. */
+  /** Identifies the latest decision. Earlier decisions may no longer be written. */
   #decisionsCount = 0;
   #isStopped = false;
   /**
    * The cluster version at the time this leader's last decision was appended to the log. No new
-   * decision is made until that one is applied, because members may report lower versions by then.
+   * decision is made until the appended decision is applied, because members may report lower
+   * versions in the meantime.
    */
   #writtenAt: string | null | undefined = undefined;
 
@@ -235,8 +237,9 @@ function lowestOf(servers: readonly (MinorVersion | null)[]): MinorVersion | nul
 }
 
 /**
- * Returns the fatal log message for a member whose release is below the cluster version and which
- * must therefore stop, otherwise null. Call at startup and after each cluster version change.
+ * If the member's release is older than the cluster version, the member must stop, and this
+ * function returns the fatal log message. Otherwise it returns null. Call at startup and after each
+ * cluster version change.
  */
 export function releaseRefusal(state: {
   readonly ownServer: string;

@@ -38,7 +38,8 @@ export class EntryTimes {
   }
 
   /**
-   * Captures the appends currently in the log's buffer. Call the result when their sync completes.
+   * Captures the appends currently in the log's buffer. Call the returned function when those
+   * appends have been synced.
    */
   syncing(): (nowMs: number) => void {
     const taken = this.#appends.filter(({ syncedMs }) => syncedMs === null);

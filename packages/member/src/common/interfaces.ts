@@ -16,7 +16,7 @@ import type {
 
 /** Receives the result of a proposal. Exactly one of the two methods is called, once. */
 export interface Waiter {
-  /** False once the caller has canceled, so that the request need not be proposed. */
+  /** False once the caller has canceled, in which case the request need not be proposed. */
   readonly isWanted?: boolean;
   settled(outcome: ApplyOutcome): void;
   failed(error: RequestError): void;
@@ -26,9 +26,9 @@ export interface Proposing {
   /** Number of requests waiting for their entries to be applied. */
   readonly pendingCount: number;
   /**
-   * Proposes a request, locally or through the leader; its bytes are copied. The waiter is called
-   * once, possibly synchronously. It receives the outcome after the entry is durable on a majority
-   * and applied.
+   * Proposes a request, locally or through the leader. The request bytes are copied. The waiter is
+   * called once, possibly synchronously. It receives the outcome after the entry is durable on a
+   * majority and applied.
    * @param caller - the identity to authorize when the entry is applied; null while auth is off.
    */
   propose(
@@ -46,7 +46,7 @@ export interface KeyspaceWriting {
   propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted?: () => boolean): void;
 }
 
-/** Receives the outcome of a v2 request, or the error that prevented one. */
+/** Receives either the outcome of a v2 request or the error with which the proposal failed. */
 export type KeyspaceSettled = (
   ...outcome: [error: RequestError, outcome: null] | [error: null, outcome: KeyspaceOutcome]
 ) => void;
@@ -71,11 +71,14 @@ export interface Leading {
   /** This member has no vote. */
   readonly isLearner: boolean;
   /**
-   * False after a process pause. Another member may have become leader, so a response that only the
-   * leader may give needs a read index first.
+   * False after a process pause. Another member may have become leader during the pause, so this
+   * member needs a read index before it serves a leader-only request.
    */
   readonly isTicking: boolean;
-  /** Time since the last contact with a leader, sampled at each tick. Infinite before the first. */
+  /**
+   * Time since the last contact with a leader, sampled at each tick. Infinity before the first
+   * contact.
+   */
   readonly leaderSilenceMs: number;
 }
 

@@ -19,7 +19,7 @@ export const REQUEST_TIMEOUT_BASE_MS = 5000;
 export const MAX_KEYSPACE_ENTRY_BYTES = 16 << 20;
 
 /**
- * Backpressure limit on committed but unapplied entries. At it, proposals fail with
+ * Backpressure limit on committed but unapplied entries. When it is reached, proposals fail with
  * TooManyRequests.
  */
 export const MAX_UNAPPLIED_ENTRIES = 5000;
@@ -34,8 +34,8 @@ export const MAX_PENDING_BACKEND_BYTES = 512 << 20;
 export const MAX_UNCOMMITTED_BYTES = 256 << 20;
 
 /**
- * Limits on the number and bytes of queued proposal messages from followers that cannot be accepted
- * yet. Raft drops any further messages, and their clients time out.
+ * Limits on the count and total size of follower proposal messages that are queued because they
+ * cannot be accepted yet. Raft drops any further messages, and their clients time out.
  */
 export const MAX_FORWARDED = 1000;
 export const MAX_FORWARDED_BYTES = 64 << 20;
@@ -67,8 +67,8 @@ export const MAX_INFLIGHT_BYTES = 8 << 20;
 export const COMMIT_NOTICE_WAIT_MS = 2;
 
 /**
- * For this many milliseconds after forwarding a request, a follower is notified of commits
- * immediately.
+ * After a follower forwards a request, the leader notifies it of commits immediately for this many
+ * milliseconds.
  */
 export const FORWARDING_MEMORY_MS = 1000;
 
@@ -104,7 +104,8 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
 // Work per event-loop iteration ----------------------------------------------------------------
 
 /**
- * Revisions that a compaction visits per event-loop iteration, which takes one or two milliseconds.
+ * The number of revisions that a compaction visits per event-loop iteration. Visiting them takes
+ * one or two milliseconds.
  */
 export const COMPACTION_TURN_REVISIONS = 250;
 
@@ -118,8 +119,8 @@ export const CLEANING_PAUSE_MS = 10;
 export const SYNC_INLINE_LIMIT_MS = 2;
 
 /**
- * Milliseconds that fsync stays on the thread pool after blocking the loop; slow fsyncs come in
- * bursts.
+ * After an fsync blocks the event loop, fsyncs run on the thread pool for this many milliseconds,
+ * because slow fsyncs come in bursts.
  */
 export const SYNC_ASIDE_MS = 1000;
 

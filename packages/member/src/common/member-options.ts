@@ -126,7 +126,9 @@ export interface MemberEnvironment {
   /** Required if etcd 3.4 members may write plaintext passwords to the log. */
   readonly passwordHasher?: PasswordHasher;
   readonly engine: BackendEngine;
-  /** Fetches the records of large responses. By default the main thread does. */
+  /**
+   * Threads that fetch the records of large responses. By default, the main thread fetches them.
+   */
   readonly readers?: RecordReaders;
   /** Set if requests are traced. Records when entries are written and applied. */
   readonly entryTimes?: EntryTimes | undefined;

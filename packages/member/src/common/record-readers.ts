@@ -11,7 +11,10 @@ export interface RecordReaders {
    * the caller reads the records itself.
    */
   tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean;
-  /** Reports bytes that were read on the main thread instead. Enough of them start a thread. */
+  /**
+   * Reports bytes that were read on the main thread. A reader thread is started once enough bytes
+   * have been reported.
+   */
   countLocalRead(bytes: number): void;
   /** Resolves when the backend may be closed. */
   close(): Promise<void>;
@@ -26,7 +29,10 @@ export interface FetchRequest {
   makeBatch(): RecordBatch;
 }
 
-/** Covers the first `rows` records of the batch. If `rows` is 0, the first could not be read. */
+/**
+ * The result for the first `rows` records of the batch. If `rows` is 0, the first record could not
+ * be read.
+ */
 export interface FetchResult {
   readonly rows: number;
   readonly length: number;
@@ -39,6 +45,8 @@ export interface FetchResult {
 export interface Chunk {
   readonly bytes: Uint8Array;
   readonly rows: number;
-  /** Set if `bytes` is in a pooled buffer of `chunkBytes`; returns the buffer to its pool. */
+  /**
+   * Returns the buffer to its pool. Set only if `bytes` is in a pooled buffer of size `chunkBytes`.
+   */
   readonly recycle?: () => void;
 }

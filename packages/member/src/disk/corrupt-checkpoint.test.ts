@@ -37,7 +37,8 @@ async function restart(directory: string): Promise<{ usedCheckpoint: boolean; er
 
 for (const [part, marker] of [
   ["header", "KVIX"],
-  // This marker matches only the checkpoint: in a record, the key is followed by the next field.
+  // This marker matches only in the checkpoint. In a record, the key is followed by the next field
+  // instead of a zero byte.
   ["page", "key/000000\0"],
 ] as const) {
   test(`a corrupt ${part} of the index checkpoint is ignored and replaced`, async (t) => {

@@ -122,7 +122,7 @@ async function writeDatabase(
   view.close();
 }
 
-/** Creates the data directory of member 1, stopped, in a Go etcd 3.4 cluster. */
+/** Creates the data directory of stopped member 1 of a Go etcd 3.4 cluster. */
 async function goDirectory(data: GoData): Promise<{ dataDir: string; walDir: null }> {
   const dataDir = fs.mkdtempSync(join(tmpdir(), "kvorum-preparation-"));
   directories.push(dataDir);

@@ -1,8 +1,9 @@
 /**
- * Exports the store as a single file for followers that are too far behind; clients get a stream
- * instead (database-stream.ts). The export reflects the last commit, and the member keeps running. A
- * bbolt file is written incrementally next to the store; in LMDB format the store's file can usually
- * be read directly. The export's metadata comes from the same view as its data.
+ * Exports the store as a single file for followers that are too far behind. Clients receive a
+ * stream instead (database-stream.ts). The export reflects the last commit, and the member keeps
+ * running. For the bbolt format, a file is written incrementally next to the store. For the LMDB
+ * format, the store's own file can usually be read directly. The export's metadata comes from the
+ * same view as its data.
  */
 
 import { basename, join } from "node:path";
@@ -31,7 +32,10 @@ export interface ExportedDatabase {
   readonly term: number;
   readonly confState: raftpb.ConfState;
   readonly membership: MembershipState;
-  /** The v2 store, which a bbolt file does not contain. Null if the database contains it. */
+  /**
+   * The v2 store, which is carried separately because a bbolt file does not contain it. Null if the
+   * exported database includes the v2 store.
+   */
   readonly keyspace: KeyspaceImage | null;
   readonly sizeBytes: number;
   /** The file format; bbolt if absent. */

@@ -42,7 +42,7 @@ const spoolPaths = new WeakMap<Disk, Set<string>>();
 interface StreamPorts {
   readonly timers: Timers;
   readonly logger: Pick<Logger, "warn">;
-  /** Closes the stream, also after it has been opened. */
+  /** Aborting this signal closes the stream, even after the stream has been opened. */
   readonly signal: AbortSignal;
 }
 
@@ -180,7 +180,7 @@ class SpoolingReader {
     return file;
   }
 
-  /** The next `read` reports the error. */
+  /** Runs `step` and closes the stream if it throws. The next `read` reports the error. */
   #closeOnError(step: () => void): void {
     try {
       step();

@@ -5,7 +5,10 @@ import { RequestError } from "@kvorum/proto";
 import type { MemberEnvironment } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
-/** Reads and writes continue. Rejects with RequestError NoSpace on failure; no data is lost then. */
+/**
+ * Defragments the store while reads and writes continue. On failure, rejects with RequestError
+ * NoSpace and loses no data.
+ */
 export async function defragment(
   { backend, directory }: Disk,
   { metrics, logger, clock }: Pick<MemberEnvironment, "metrics" | "logger" | "clock">,

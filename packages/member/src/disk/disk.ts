@@ -251,7 +251,8 @@ function reopenLog(options: {
     onRepair,
   });
   const { NodeID: memberId, ClusterID: clusterId } = etcdserverpb.decodeMetadata(metadata);
-  // After a crash right after log creation nothing has been acknowledged, so bootstrap again.
+  // If the member crashed right after creating the log, nothing has been acknowledged yet, so
+  // bootstrap again.
   const isEmptyLog = hardState === null && entries.length === 0 && snapshot.index === 0;
   const initialPeers =
     isEmptyLog && bootstrap !== null
@@ -301,9 +302,9 @@ function forced(opened: OpenedLog, store: Store, logger: Logger): OpenedLog {
 }
 
 /**
- * Builds raft's in-memory log. It uses the store's configuration, which is as of the store's
- * applied index, because the store does not emit conf changes at or below that index again. The
- * snapshot's configuration is used only if the store has none. docs/spec/raft.md 17.4 (b).
+ * Builds raft's in-memory log. It uses the store's configuration as of the applied index, because
+ * the store does not emit conf changes at or below that index again. The snapshot's configuration
+ * is used only if the store has no configuration. docs/spec/raft.md 17.4 (b).
  */
 function memoryLog(opened: OpenedLog, store: Store): MemoryStorage {
   const { snapshot, hardState, entries } = opened;
@@ -320,7 +321,8 @@ function memoryLog(opened: OpenedLog, store: Store): MemoryStorage {
   if (confState !== null) log.applySnapshot({ data: null, metadata: { ...snapshot, confState } });
   log.append(entries);
   if (hardState !== null) {
-    // A change of only the commit index is not synced, so the store may be ahead of it.
+    // A hard state update that changes only the commit index is not synced, so the store may be
+    // ahead of the persisted commit index.
     const commit = Math.max(hardState.commit, Math.min(store.appliedIndex, log.lastIndex()));
     log.setHardState({ ...hardState, commit });
   }

@@ -96,7 +96,8 @@ function idsOf(
 }
 
 /**
- * Context that adds this member if it is missing, or promotes it, since a lone learner cannot lead.
+ * Returns the ConfChange context that adds this member if it is missing, or promotes it if it is a
+ * learner. A lone learner cannot become leader.
  */
 function ownContext(id: bigint, isLearner: boolean): Uint8Array {
   const peerUrls = isLearner ? [] : [DEFAULT_PEER_URL];
@@ -111,8 +112,8 @@ export interface ForcedLogWriter {
 }
 
 /**
- * Writes and syncs the new entries. A crash before that leaves only uncommitted entries, and the
- * next startup with the flag starts over.
+ * Writes and syncs the new entries. A crash before the sync leaves only uncommitted entries, and
+ * the next startup with --force-new-cluster starts over.
  */
 export function writeForcedLog(wal: ForcedLogWriter, forced: ForcedLog): void {
   wal.append({ entries: forced.appended, hardState: forced.hardState });

@@ -40,7 +40,10 @@ import {
   treeOf,
 } from "./preparation-task.ts";
 
-/** Imports the database. Returns null if an earlier startup had done all but the final renames. */
+/**
+ * Imports the database. Returns null if an earlier startup had already completed the import except
+ * for the final renames.
+ */
 export async function takeOverGoMember(
   task: PreparationTask,
 ): Promise<{ readonly appliedIndex: number } | null> {
@@ -108,10 +111,12 @@ export async function takeOverGoMember(
 }
 
 /**
- * Rejects an ambiguous second log. A restore writes its log next to the database, which a startup
- * with --wal-dir ignores, so the member would resume from the old log's state before the restore. A
- * log left over from moving the WAL to a dedicated disk ends before the database does and is
- * harmless.
+ * Rejects a data directory that has an ambiguous second log. A restore writes its log next to the
+ * database, but a startup with --wal-dir ignores that log. The member would then resume from the
+ * old log, which predates the restore.
+ *
+ * A log that is left over from moving the WAL to a dedicated disk is harmless. It ends before the
+ * database's index.
  */
 function refuseSecondLog(
   { directory, world: { fileSystem } }: PreparationTask,
@@ -131,8 +136,8 @@ function refuseSecondLog(
 }
 
 /**
- * Returns the log's commit index, or -1 if it is corrupt or locked (the log in use), and so not
- * from a restore.
+ * Returns the log's commit index. Returns -1 if the log is corrupt or is locked because it is in
+ * use, since such a log cannot come from a restore.
  */
 function committedIndexOf(fileSystem: FileSystem, directory: string): number {
   try {
@@ -218,8 +223,8 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
 const NOBODY: MembershipState = { members: [], removedIds: [], clusterVersion: null };
 
 /**
- * Chooses the newest snapshot that the log records and whose file is readable. In 3.6 and later the
- * file may be missing, because the database holds the membership.
+ * Chooses the newest snapshot that is recorded in the log and has a readable file. In 3.6 and later
+ * the file may be missing, because the database holds the membership.
  */
 function chooseStart(task: PreparationTask, log: LockedLog, facts: DatabaseFacts): StartState {
   const { snapshotFiles } = task;

@@ -1,12 +1,13 @@
 /**
  * Recovery from a log that ends before the store's applied index. The log is always written first,
- * so the disk must have lost synced sectors, as some do on power failure. The store is complete up
- * to its applied index, and a sole voter may continue from there, because no other member can have
- * more. The log then restarts after a snapshot of the store, so that the gap is never replicated.
+ * so the disk must have lost synced sectors, as some disks do on power failure. The store is
+ * complete up to its applied index. A sole voter may continue from that index, because no other
+ * member can have later entries. The log then restarts after a snapshot of the store, so that the
+ * gap is never replicated.
  *
- * Recovery is rejected if there are other voters, because this member's promises to them are also
- * lost. It is also rejected if the log is empty, which more likely means that the real log is in
- * another directory. --force-new-cluster declares the missing data permanently lost.
+ * Recovery is rejected if there are other voters, because this member has also lost state that it
+ * acknowledged to them. It is also rejected if the log is empty, which more likely means that the
+ * real log is in another directory. --force-new-cluster declares the missing data permanently lost.
  */
 
 import { CorruptionError } from "@kvorum/base";

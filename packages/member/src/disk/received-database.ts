@@ -51,8 +51,8 @@ export async function installReceived(
 }
 
 /**
- * Replaces the store with the snapshot's received database. Returns its path, or null if not
- * needed.
+ * Replaces the store with the database that was received for the snapshot. Returns the path of that
+ * database, or null if no replacement is needed.
  */
 async function replaceOlder(
   backend: Backend,
@@ -64,7 +64,8 @@ async function replaceOlder(
   const { marker, confState } = start;
   const stored = backend.get("meta", metaKeys.consistentIndex);
   const appliedIndex = stored === undefined ? 0 : readUint64(stored, 0);
-  // At an equal index the swap happened, but the writes after it may not have been durable.
+  // If the indexes are equal, the store was already swapped in, but the writes that follow the swap
+  // may not have been durable.
   if (confState === null || appliedIndex > marker.index) return null;
   const copyPath = snapshotFiles.copyPath(marker.index);
   if (engine.copies !== undefined && fileSystem.status(copyPath) !== null) {

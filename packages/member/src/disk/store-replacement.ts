@@ -1,6 +1,7 @@
 /**
- * Replaces the store with the leader's snapshot once raft has accepted it. The snapshot record is
- * persisted first. After the log is synced, the store built next to the current one is swapped in.
+ * Replaces the store with the leader's snapshot once raft has accepted the snapshot. First, the
+ * snapshot record is persisted and the log is synced. Then the new store, which was built next to
+ * the current store, is swapped in.
  *
  * After a crash between the two steps, the next startup recovers from the database file, which is
  * kept until the replacement is durable.
@@ -52,8 +53,8 @@ export class StoreReplacement {
       "incoming-leader-snapshot-term": term,
     };
     logger.info("applying snapshot", fields);
-    // Also runs during shutdown, which waits for it: the store and its backend must stay
-    // consistent.
+    // The replacement runs even during shutdown, because the store and its backend must stay
+    // consistent. Shutdown waits for it to finish.
     disk.backend.replace(built, (error) => {
       if (error !== null) {
         failed(error);

@@ -1,7 +1,8 @@
 /**
- * Detects a leader whose slow disk stalls the cluster: its peers stored and committed an entry long
- * ago that it has not yet stored. Such a leader cannot apply entries or respond to writes and lease
- * renewals, while its heartbeats prevent the election of a healthier member.
+ * Detects a leader whose slow disk stalls the cluster. The symptom is an entry that the peers
+ * stored and committed long ago but that the leader has not stored yet. Such a leader cannot apply
+ * entries or respond to writes and lease renewals, but its heartbeats prevent the election of a
+ * healthier member.
  */
 export class DiskLag {
   readonly #maxTicks: number;

@@ -1,7 +1,7 @@
 /**
- * Suspends the election timer while this member's vote is being synced, and then for the same time
- * again to allow for the peers' disks. Otherwise, if a sync takes longer than the election timeout,
- * every election would time out before it is decided.
+ * Suspends the election timer while this member's vote is being synced. The timer then stays
+ * suspended for an equal period, to allow for the peers' disks. Otherwise, if a sync took longer
+ * than the election timeout, every election would time out before it was decided.
  */
 export class ElectionPause {
   readonly #maxTicks: number;
@@ -9,8 +9,8 @@ export class ElectionPause {
   #ticks = 0;
 
   /**
-   * @param maxTicks - the most ticks to skip after a vote, since the disk stall may have been a
-   *   one-off.
+   * @param maxTicks - the maximum number of ticks to skip after a vote. It is capped because the
+   *   disk stall may have been transient.
    */
   constructor(maxTicks: number) {
     this.#maxTicks = maxTicks;

@@ -2,9 +2,10 @@
  * Starts an election as soon as the leader's process is known to have exited, instead of after an
  * election timeout. docs/decisions/0012-fast-failover.md.
  *
- * The member forgets the leader, so that it grants pre-votes, and starts a pre-vote itself after a
- * short delay. A member that still receives from the leader ignores the pre-vote, so the leader is
- * replaced only if a quorum has lost it. Raft's election timer keeps running as the fallback.
+ * The member clears its known leader, so that it grants pre-votes, and starts a pre-vote itself
+ * after a short delay. A member that still receives messages from the leader ignores the pre-vote,
+ * so the leader is replaced only if a quorum has lost contact with it. Raft's election timer keeps
+ * running as the fallback.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -15,11 +16,11 @@ import type { EffectLoop } from "../log/effect-loop.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 
 // The delays are fractions of the heartbeat interval, which operators scale to their network.
-/** Time for the other followers to notice the exit too. */
+/** The initial delay, which gives the other followers time to detect the leader's exit too. */
 const FIRST_DELAY = 1 / 20;
-/** Added for each voter that campaigns earlier, to avoid a split vote. */
+/** The extra delay for each voter that campaigns before this member, to avoid a split vote. */
 const STAGGER = 1 / 4;
-/** Before the first retry. It doubles for each further one. */
+/** The delay before the first retry. It doubles for each further retry. */
 const RETRY_DELAY = 1 / 2;
 
 export interface FastFailoverOptions {
@@ -38,7 +39,9 @@ export interface FastFailoverOptions {
 
 export class FastFailover {
   readonly #options: FastFailoverOptions;
-  /** The last term whose leader this member forgot, and when. */
+  /**
+   * The last term in which this member cleared its known leader, and the time at which it did so.
+   */
   #lost: { readonly term: number; readonly atMs: number } | null = null;
   #timer: TimerHandle | null = null;
 
@@ -93,7 +96,10 @@ export class FastFailover {
     });
   }
 
-  /** False once a leader is known, an election has started, or a link that it needs was broken. */
+  /**
+   * False once a leader is known, an election has started, or a peer link needed for the quorum has
+   * been broken.
+   */
   #shouldCampaign(): boolean {
     const { node, links, clock, settings } = this.#options;
     const lost = this.#lost;

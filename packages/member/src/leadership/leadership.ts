@@ -25,8 +25,8 @@ const ELECTION_ADVANCE_MS = 5000;
 const MAX_PAUSED_ELECTIONS = 5;
 
 /**
- * How long a leader's disk may lag, in election timeouts. If all disks are slow, each lags briefly
- * now and then, and a different leader would be no better.
+ * How long a leader's disk may lag, in election timeouts. Brief lags are tolerated, because if all
+ * disks are slow, each of them lags occasionally and a different leader would be no better.
  */
 const MAX_DISK_LAG_ELECTIONS = 3;
 
@@ -74,7 +74,8 @@ export class Leadership implements Leading {
       timers,
       intervalMs: settings.heartbeatIntervalMs,
       ticked: (times) => {
-        // The contact happened at some time since the previous tick, so assume the earliest.
+        // The contact happened at some time since the previous tick, so assume the earliest
+        // possible time.
         const isInContact = this.hasLeader && options.node.leadSilenceTicks === 0;
         if (isInContact) this.#leaderContactMs = this.#previousTickMs;
         this.#previousTickMs = clock.monotonicMs();
@@ -190,7 +191,7 @@ export class Leadership implements Leading {
         (one) => one.id !== id && !one.isLearner && links.isActiveSince(one.id, nowMs),
       )
       .sort((a, b) => b.match - a.match);
-    // Try the candidates round-robin, because the best one's disk may also be stalled.
+    // Try the candidates round-robin, because the best candidate's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];
     if (target === undefined) return;
     logger.warn("transferring leadership: the local disk is behind the followers' disks", {

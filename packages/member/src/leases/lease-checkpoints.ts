@@ -2,9 +2,9 @@
  * Checkpoints the remaining TTLs of leases in the log, so that they are preserved across leader
  * changes. docs/spec/api.md 5.
  *
- * Disabled if the cluster has Go members. With etcd's default flags, a Go leader uses a checkpoint
- * but never clears it on renewal, so a lease could expire although its client renews it in time.
- * Checkpoints written before such a member joined are cleared.
+ * Checkpointing is disabled if the cluster has Go members. With etcd's default flags, a Go leader
+ * uses a checkpoint but never clears it on renewal, so a lease could expire even though its client
+ * renews it in time. Checkpoints written before a Go member joined are cleared.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -49,8 +49,8 @@ export class LeaseCheckpoints {
   }
 
   /**
-   * Clears a lease's checkpoint through the log. Resolves once that is applied; until then a
-   * renewal could be lost in a leader change. Rejects with a RequestError.
+   * Clears a lease's checkpoint through the log, and resolves once the entry is applied. Until
+   * then, a leader change could undo a renewal. Rejects with a RequestError.
    */
   forget(id: bigint): Promise<void> {
     return this.#write([{ ID: id, remainingTTL: 0 }]);

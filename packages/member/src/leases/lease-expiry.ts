@@ -62,8 +62,8 @@ export class LeaseExpiry {
   }
 
   /**
-   * Proposes revocations with one sync. Never forwards them: another leader has its own view of
-   * expiry.
+   * Proposes the revocations with a single log sync. They are never forwarded, because another
+   * leader has its own view of which leases have expired.
    */
   #revoke(expired: readonly bigint[]): void {
     const { store, proposer, clock, isUrgent } = this.#options;

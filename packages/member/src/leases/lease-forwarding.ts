@@ -1,15 +1,16 @@
 /**
  * Forwards lease keep-alive and time-to-live requests. Only the leader knows when a lease expires,
- * so other members query it over HTTP. docs/spec/api.md 5; docs/spec/peer-protocol.md 8.6.
+ * so other members query the leader over HTTP. docs/spec/api.md 5; docs/spec/peer-protocol.md 8.6.
  *
  * The sender retries with a short delay until the request timeout, because an election may be in
  * progress. LeaseNotFound from the leader is final. The receiver first applies all entries it knows
  * to be committed, since one of them may grant the lease.
  *
  * A leader reports a lease as not found only after a quorum confirms its leadership. A removed or
- * partitioned leader keeps running for a while, during which a new leader may grant leases.
+ * partitioned leader keeps running for a while, and a new leader may grant leases during that time.
  *
- * The leader's local clients need only `renewHere`, for a lease that is not known yet.
+ * Requests from the leader's own clients need only `renewHere`, which handles a lease that the
+ * lessor does not know yet.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -44,8 +45,8 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
   /** Number of a lease's keys processed per step of a sliced job. */
   readonly stepKeys: number;
   /**
-   * Resolves with whether a quorum still follows this member, once all committed entries are
-   * applied.
+   * Waits until all committed entries are applied, then resolves with whether a quorum still
+   * recognizes this member as the leader.
    */
   readonly confirmLeading: () => Promise<boolean>;
   /** Clears a lease's checkpoint through the log. */
@@ -71,9 +72,10 @@ export class LeaseForwarding implements Leases {
 
   /**
    * Renews a lease for a local client, forwarding to the leader if necessary. Resolves with the
-   * granted TTL in seconds. Rejects with RequestError: LeaseNotFound, Timeout, NoLeader (the last
-   * two after the full request timeout), TimeoutWaitAppliedIndex, Canceled if the client has
-   * disconnected, or Stopped.
+   * granted TTL in seconds. Rejects with a RequestError:
+   * - LeaseNotFound, TimeoutWaitAppliedIndex or Stopped.
+   * - Timeout or NoLeader, after the full request timeout.
+   * - Canceled, if the client has disconnected.
    */
   renew(id: bigint, isWanted: () => boolean): Promise<number> {
     return this.#way.ask({

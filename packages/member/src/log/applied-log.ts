@@ -5,10 +5,10 @@ import type { LogRetention } from "@kvorum/storage";
 import type { ApplyOutcome } from "@kvorum/store";
 
 /**
- * Runs inside apply, so it must be fast and must not throw or call the member. Copy any bytes of
- * the entry that are needed later.
- * @param isAutomatic - this member proposed the entry without a client request: an expiry, an
- *   automatic compaction, an alarm or a version change.
+ * Receives each applied entry. The listener runs during apply, so it must be fast and must not
+ * throw or call the member. It must copy any bytes of the entry that it needs later.
+ * @param isAutomatic - true if this member proposed the entry without a client request: an expiry,
+ *   an automatic compaction, an alarm or a version change.
  */
 export type AppliedListener = (
   entry: raftpb.Entry,
@@ -16,7 +16,10 @@ export type AppliedListener = (
   isAutomatic: boolean,
 ) => void;
 
-/** Proposals that a leader change discarded are never applied, so the oldest marks are evicted. */
+/**
+ * Limit on the request IDs that are marked as automatic. A proposal discarded by a leader change is
+ * never applied, so the oldest marks are evicted at this limit.
+ */
 const MAX_AUTOMATIC_MARKS = 65_536;
 
 export class AppliedLog {
@@ -28,7 +31,10 @@ export class AppliedLog {
     return this.#retentions;
   }
 
-  /** Reports each entry that changes the store. Entries within a leader's snapshot are not seen. */
+  /**
+   * Calls `listener` for each entry that changes the store. Entries that are covered by a snapshot
+   * from the leader are not reported.
+   */
   listen(listener: AppliedListener): void {
     this.#listeners.push(listener);
   }

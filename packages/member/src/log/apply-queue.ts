@@ -15,7 +15,7 @@ import { ApplySlice } from "./apply-slice.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 
 export interface ApplyEvents {
-  /** After each applied entry, before its waiter is settled. */
+  /** Called after each entry is applied, before its waiter is settled. */
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void;
   /**
    * Called after each apply slice with its duration, once waiters are settled. More entries may
@@ -52,7 +52,7 @@ export class ApplyQueue {
   #settledIndex: number;
   #changesCount = 0;
   #isFirstRun = true;
-  /** `add` is on the stack, and so is the effect loop. */
+  /** Whether `add` is running, which means that the effect loop is also on the call stack. */
   #isAdding = false;
   #whenEmpty: (() => void)[] = [];
 
@@ -86,7 +86,10 @@ export class ApplyQueue {
     return this.#isEntryBegun;
   }
 
-  /** Takes raft's MsgStorageApply; its responses are stepped once all of its entries are applied. */
+  /**
+   * Queues a MsgStorageApply from raft. Its responses are passed back to raft once all of its
+   * entries are applied.
+   */
   add(message: raftpb.Message): void {
     this.#waiting.push(message);
     if (this.#waiting.length > 1) return;

@@ -5,7 +5,10 @@
 
 import type { Clock } from "@kvorum/base";
 
-/** Weighted bytes between clock reads: eight empty entries, or fewer non-empty ones. */
+/**
+ * The clock is read after this many bytes. Each entry counts as its size plus ENTRY_BYTES, so the
+ * clock is read at least once every eight entries.
+ */
 const BYTES_PER_CLOCK_READ = 8192;
 const ENTRY_BYTES = 1024;
 

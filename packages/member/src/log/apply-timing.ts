@@ -46,8 +46,8 @@ export class ApplyTiming {
   }
 
   /**
-   * Records the duration for the entries counted since the last call. If there are none, it carries
-   * over.
+   * Records the duration for the entries counted since the last call. If no entries were counted,
+   * the duration is added to that of the next call.
    */
   finish(durationMs: number): void {
     this.#unfinishedMs += durationMs;

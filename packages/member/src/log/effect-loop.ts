@@ -50,7 +50,7 @@ export interface EffectLoopEvents extends ApplyEvents {
   refused(requestIds: readonly bigint[]): void;
   /** Whether a membership change from a follower is still valid after the changes before it. */
   mayChange(change: raftpb.ConfChange): boolean;
-  /** The record of a leader's snapshot is about to go into the log. */
+  /** Called before the record of a snapshot from the leader is appended to the log. */
   snapshotTaken(index: number): void;
   /** Called before the store is replaced. Incremental readers of the store must stop. */
   replacingStore(): void;
@@ -149,7 +149,10 @@ export class EffectLoop {
   get appliedIndex(): number {
     return this.#applying.appliedIndex;
   }
-  /** Raft no longer needs log entries up to this index for applying. */
+  /**
+   * The last index that was reported to raft as applied. Raft no longer needs the log entries up to
+   * this index in order to apply them.
+   */
   get settledIndex(): number {
     return this.#applying.settledIndex;
   }
@@ -199,7 +202,7 @@ export class EffectLoop {
   get queuedProposalIds(): readonly number[] {
     return this.#queue.queuedIds;
   }
-  /** A snapshot is replacing the store. */
+  /** Whether a snapshot is replacing the store. */
   get isReplacingStore(): boolean {
     return this.#heldAppends !== null;
   }
@@ -296,7 +299,10 @@ export class EffectLoop {
     }
   }
 
-  /** Resolves when no proposal is still in flight to the disk. */
+  /**
+   * Resolves when no work is waiting to be proposed, synced or applied, or when the loop has
+   * stopped.
+   */
   settle(): Promise<void> {
     return new Promise((resolve) => {
       const look = (): void => {
@@ -352,8 +358,8 @@ export class EffectLoop {
     if (messages.length > 0) this.#events.send(messages);
     if (storageAppend !== null) this.#append(storageAppend);
     if (ready.storageApply === null) return;
-    // Sync first: peers are waiting for the new entries, and no response to older ones is sent
-    // before that.
+    // Sync before applying, because peers are waiting for the new entries. No response for older
+    // entries is sent before the sync.
     if (ready.entries.length > 0 && this.#heldAppends === null) this.#syncWaiting();
     this.#applying.add(ready.storageApply);
   }
@@ -421,7 +427,8 @@ export class EffectLoop {
   }
 
   /**
-   * Syncs pending writes, or starts an asynchronous sync. Returns true if responses were stepped.
+   * Syncs pending writes, or starts an asynchronous sync. Returns true if any responses were passed
+   * to raft.
    */
   #syncWaiting(): boolean {
     if (this.#isSyncing) return false;

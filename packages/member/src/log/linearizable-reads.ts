@@ -1,10 +1,10 @@
 /**
- * Decides when a linearizable read may be served: immediately on a sole voter that has applied
- * every committed entry, otherwise after a read index. docs/spec/apply.md 10.
+ * Decides when a linearizable read may be served. A sole voter that has applied every committed
+ * entry serves it immediately. Any other member first needs a read index. docs/spec/apply.md 10.
  *
- * Entries that the sole voter commits later need not be applied first, because no client has seen
- * their results. This holds only after it has been fully caught up once in the current term and
- * configuration, including an entry of that term. Before then, another member may have served
+ * A sole voter need not wait for entries that it commits later, because no client has seen their
+ * results. This holds only after the voter has been fully caught up once in the current term and
+ * configuration, and has applied an entry of that term. Before then, another member may have served
  * clients from entries that this member has yet to commit or apply.
  */
 
@@ -61,8 +61,8 @@ export class LinearizableReads implements Reading {
   }
 
   /**
-   * Resolves with whether a quorum still follows this member, once all committed entries are
-   * applied.
+   * Checks whether a quorum still follows this member. Resolves with the result once all committed
+   * entries are applied.
    */
   confirm(): Promise<boolean> {
     return new Promise((resolve) => {

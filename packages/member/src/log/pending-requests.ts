@@ -72,7 +72,10 @@ export class PendingRequests {
     return expired;
   }
 
-  /** Records that the leader has exited while all proposals but `queuedIds` were in flight. */
+  /**
+   * Marks all pending proposals except `queuedIds` as orphaned, because the leader exited while
+   * they were in flight.
+   */
   markOrphaned(queuedIds: readonly number[]): void {
     const queued = new Set(queuedIds);
     this.#orphanedIds = this.#pending
@@ -82,9 +85,10 @@ export class PendingRequests {
   }
 
   /**
-   * Fails the marked proposals that are still pending and returns their number. Call when the next
-   * leader's first entry is applied, since every entry that survived precedes it. The outcome is
-   * still reported as unknown: a leader that was only unreachable may forward them later.
+   * Fails the orphaned proposals that are still pending and returns their number. Call when the
+   * next leader's first entry is applied, because every surviving entry precedes that entry. The
+   * outcome is still reported as unknown, because the old leader may only have been unreachable and
+   * may forward the proposals later.
    */
   failOrphaned(): number {
     const waiters = this.#orphanedIds.flatMap((id) => this.withdraw(id) ?? []);

@@ -96,8 +96,8 @@ export class RaftInbox {
   }
 
   /**
-   * Queues a follower's proposal if it has to wait; this member is or recently was the leader.
-   * Returns false if the caller should pass it straight to raft.
+   * Queues a follower's proposal if raft cannot accept it yet. This member is the leader, or was
+   * until recently. Returns false if the caller should pass the proposal directly to raft.
    */
   hold(message: raftpb.Message): boolean {
     if (this.isOpen && !this.#isEarlyChange(message)) return false;
@@ -134,12 +134,13 @@ export class RaftInbox {
       this.#entries = [];
       this.#ids = [];
       if (this.#node.propose(entries) !== null) {
-        // While the inbox is open, the only other cause is the limit on uncommitted bytes.
+        // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
+        // uncommitted bytes.
         const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
         for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
       }
     }
-    // A rejected change has no effect, and its caller waits until it cancels, as in etcd.
+    // A rejected change has no effect. As in etcd, the caller waits until it cancels the request.
     while (this.#changes.length > 0 && !this.#node.hasPendingChange) {
       this.#node.proposeConfChange(this.#changes.shift()!.change);
     }

@@ -41,7 +41,7 @@ export class ReadIndexes {
   #round: Round | null = null;
   readonly #confirmed: Confirmed[] = [];
 
-  /** @param options.nextContext - eight fresh bytes for each request to raft. */
+  /** @param options.nextContext - returns a unique eight-byte context for each request to raft. */
   constructor(options: { nextContext: () => Uint8Array; timeoutMs: number }) {
     this.#nextContext = options.nextContext;
     this.#timeoutMs = options.timeoutMs;

@@ -47,7 +47,10 @@ export function refusalOf(
   };
 }
 
-/** Returns the IDs of the rejected requests, which had no effect. Empty for any other message. */
+/**
+ * Returns the IDs of the requests that the leader rejected, which had no effect. Returns an empty
+ * array if the message is not such a rejection.
+ */
 export function refusedIds({ type, reject, context }: raftpb.Message): readonly bigint[] {
   if (type !== MessageType.MsgAppResp || !reject || context === null) return NO_IDS;
   const view = new DataView(context.buffer, context.byteOffset, context.byteLength);

@@ -14,8 +14,8 @@ export class StorageReports {
 
   /**
    * Whether the response must be delivered to raft. Call in the order in which raft created the
-   * responses. A repeat in a new term is delivered, because the report from the old term was
-   * ignored. Snapshot responses are always delivered.
+   * responses. A duplicate is delivered if it belongs to a new term, because raft ignored the
+   * response from the old term. Snapshot responses are always delivered.
    */
   isNews(response: raftpb.Message): boolean {
     if (response.type !== MessageType.MsgStorageAppendResp || response.snapshot !== null) {

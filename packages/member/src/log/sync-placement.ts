@@ -10,7 +10,7 @@ import { MAX_HOLD_MS, SYNC_ASIDE_MS, SYNC_INLINE_LIMIT_MS } from "../common/limi
 const MEAN_WEIGHT = 0.05;
 
 export class SyncPlace {
-  /** The next sync may run on the member's thread. */
+  /** Whether the next sync may run on the member's thread. */
   isInline = true;
   readonly #clock: Clock;
   #meanMs = 0;

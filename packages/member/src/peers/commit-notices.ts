@@ -3,9 +3,9 @@
  * that the next append carries the index anyway. For a client that writes in a loop, notices are a
  * third of all messages, and each wakes a follower. docs/spec/peer-protocol.md 6.
  *
- * A notice is delayed only if entries closely followed the previous one. It is never delayed for a
- * follower that recently forwarded a request, because its clients are waiting for the commit. Raft
- * treats a suppressed notice as a lost message.
+ * A notice is delayed only if new entries closely followed the previous notice. It is never delayed
+ * for a follower that recently forwarded a request, because that follower's clients are waiting for
+ * the commit. Raft treats a suppressed notice as a lost message.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -76,8 +76,8 @@ export class CommitNotices {
   };
 
   /**
-   * Call before closing the connection to the member, since a delayed notice may commit its
-   * removal.
+   * Call before closing the connection to member `id`, because a delayed notice may carry the
+   * commit of that member's removal.
    */
   forget(id: bigint): void {
     this.flush();
@@ -107,7 +107,8 @@ export class CommitNotices {
   }
 
   /**
-   * Flushes or re-arms: the timer's notice may have been superseded and a newer one may be waiting.
+   * Sends the delayed notices or restarts the timer. The notice that started the timer may have
+   * been superseded, and a newer notice may not be due yet.
    */
   readonly #onTimer = (): void => {
     const { clock, timers } = this.#options;

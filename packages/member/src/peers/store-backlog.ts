@@ -53,8 +53,8 @@ export class StoreBacklog {
   }
 
   /**
-   * Call on shutdown. Proposals are still forwarded to the next leader, unless this member remains
-   * leader.
+   * Call on shutdown. Proposals are still accepted and forwarded to the next leader, unless this
+   * member remains the leader.
    */
   end({ isLeader }: { readonly isLeader: boolean }): void {
     this.#passesAtEnd = (message) =>

@@ -31,7 +31,7 @@ export interface LargeReadParts {
 /** The part of a gRPC call that sends one message in parts. */
 export interface ChunkedCall {
   readonly isOpen: boolean;
-  /** Identifies the client, whose reads share a position in the queue for memory. */
+  /** Identifies the client. All reads of one client share a position in the queue for memory. */
   readonly peer: { readonly address: string };
   onCancel(callback: () => void): void;
   onDrain(callback: () => void): void;
@@ -51,7 +51,7 @@ export interface LargeReadCaller {
 }
 
 export class LargeRead {
-  /** Advanced by the owner, which applies the limits on slow clients. */
+  /** Timers that the owner of this read advances and uses to enforce the limits on slow clients. */
   readonly elapsed = { sendingMs: 0, idleMs: 0, pinnedMs: 0 };
   /** The size of the backend when the read started to pin the store. Set by the owner. */
   pinnedAtBytes = 0;
@@ -69,7 +69,10 @@ export class LargeRead {
   #estimating: Generator<void, number> | null;
   #selecting: Generator<void, void> | null = null;
   #retaining: Generator<void, void> | null = null;
-  /** The rest of the response in reverse order. A number stands for that many bytes of records. */
+  /**
+   * The unsent parts of the response, in reverse order. A number is a placeholder for that many
+   * bytes of records.
+   */
   #unsent: (Uint8Array | number)[] | null = null;
   #hasCapacity = true;
   #isRunning = false;
@@ -97,7 +100,10 @@ export class LargeRead {
     return !this.#hasCapacity;
   }
 
-  /** Whether the read has selected its keys, and delays a compaction or holds a replaced store. */
+  /**
+   * Whether the read pins the store: it has selected its keys, and it either delays a compaction or
+   * keeps a replaced store open.
+   */
   get pinsStore(): boolean {
     return this.#selecting === null && this.#read?.pinsStore === true;
   }
@@ -112,7 +118,8 @@ export class LargeRead {
       () => {},
       (error) => {
         this.#isRunning = false;
-        // Replacing the store aborts all jobs, but the state of the read is not in the job.
+        // Replacing the store aborts all jobs. The read can resume, because its state is kept
+        // outside the job.
         const isAborted = error instanceof RequestError && error.code === "Stopped";
         if (isAborted && !jobs.isClosed) this.wake();
         else this.fail(error);
@@ -129,7 +136,10 @@ export class LargeRead {
     this.#queue?.trim();
   }
 
-  /** Starts to copy the records for which the read pins the store. */
+  /**
+   * Starts copying the records that the read still needs into memory, so that it can stop pinning
+   * the store.
+   */
   retain(): void {
     const reserve = (bytes: number): boolean => {
       this.lacksMemory = !this.#ticket!.tryTake(bytes);
@@ -139,7 +149,10 @@ export class LargeRead {
     this.wake();
   }
 
-  /** Continues on a view of the old store if the keys are selected. Otherwise the read restarts. */
+  /**
+   * Called before the store is replaced. If the keys are already selected, the read continues on a
+   * view of the old store. Otherwise it restarts.
+   */
   replacingStore(): void {
     this.#retaining = null;
     if (this.#selecting !== null) this.#release();
@@ -254,7 +267,10 @@ export class LargeRead {
     return chunk.bytes;
   }
 
-  /** @param notify - runs first, because the call uses its last chunk until it has ended. */
+  /**
+   * @param notify - runs before memory is released, because the gRPC call uses the last chunk until
+   *   the call has finished.
+   */
   #finish(notify: () => void): void {
     if (this.#isFinished) return;
     this.#isFinished = true;

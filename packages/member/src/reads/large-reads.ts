@@ -74,7 +74,8 @@ export class LargeReads {
   }
 
   failAll(error: RequestError): void {
-    // Newest first, so that the memory of a failed read does not start one that is waiting.
+    // Fail the newest reads first, so that the memory released by a failed read does not start a
+    // waiting read.
     for (const read of [...this.#reads].reverse()) read.fail(error);
   }
 

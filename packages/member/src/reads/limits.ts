@@ -24,7 +24,10 @@ export const BATCH_MEASURED_BYTES = 8 << 20;
 /** A range with fewer records is not worth a round trip to a reader thread. */
 export const THREAD_MIN_RECORDS = 16;
 
-/** Concurrent large reads that have not sent their first byte. More would only delay each other. */
+/**
+ * Maximum number of concurrent large reads that have not sent their first byte. More reads would
+ * only delay each other.
+ */
 export const CONCURRENT_READS = 8;
 
 /** Large reads that may wait for memory. Further reads fail with TooManyRequests. */
@@ -58,14 +61,21 @@ export const PIN_GROWTH_BYTES = 256 << 20;
 /** Maximum number of reader threads. One CPU is left to the main thread. */
 export const READER_THREADS = 4;
 
-/** A range with more records waits for the first thread to start, which takes about 100 ms. */
+/**
+ * A range with more records than this waits for the first reader thread to start, which takes about
+ * 100 ms.
+ */
 export const READS_BEFORE_THREAD_RECORDS = 10_000;
 
 /**
- * Shorter ranges start a thread at this rate. A lower rate takes less than 5% of the main thread,
- * which delays small requests less than starting and warming up a thread does.
+ * A reader thread is started when shorter ranges are read at this total rate. A lower rate uses
+ * less than 5% of the main thread's time, which delays small requests less than starting and
+ * warming up a thread would.
  */
 export const THREAD_FROM_BYTES_PER_SECOND = 16 << 20;
 
-/** An idle thread closes the store's file, which may have been replaced. */
+/**
+ * After this much idle time, a reader thread closes the store's file, because the file may have
+ * been replaced.
+ */
 export const THREAD_IDLE_MS = 5000;

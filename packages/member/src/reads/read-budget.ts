@@ -9,15 +9,17 @@ import { assert } from "@kvorum/base";
 const OPTIONAL_SHARE = 3 / 4;
 
 export interface ReadTicket {
-  /** Takes optional memory. Returns false if other reads may need it. */
+  /** Reserves optional memory. Returns false if other reads may need that memory. */
   tryTake(bytes: number): boolean;
   /** Accounts for memory that is already allocated. */
   take(bytes: number): void;
-  /** Returns memory from `tryTake` or `take`. */
+  /** Releases memory that was reserved with `tryTake` or `take`. */
   give(bytes: number): void;
-  /** The read has started to send, so it no longer counts toward `maxReading`. */
+  /** Records that the read has started to send, so that it no longer counts toward `maxReading`. */
   hasRead(): void;
-  /** Returns all memory, or leaves the queue. Must be called only once. */
+  /**
+   * Releases all memory of the read, or removes the read from the queue. Must be called only once.
+   */
   leave(): void;
 }
 

@@ -9,7 +9,7 @@ import type { RecordBatch } from "@kvorum/store";
 
 export interface FetchMessage {
   readonly kind: "fetch";
-  /** The store's file. It is not renamed before the response. */
+  /** The path of the store's file. The file is not renamed until the reader has responded. */
   readonly path: string;
   readonly batch: RecordBatch;
   /** The numbers of the buffers to fill. If empty, the records are only measured. */
@@ -26,7 +26,10 @@ export interface FetchedMessage {
   readonly kind: "fetched";
   rows: number;
   length: number;
-  /** One for each buffer used. A record that does not fit into a buffer is sent as `oversized`. */
+  /**
+   * One chunk for each buffer used. A record that does not fit into a buffer is sent as
+   * `oversized`.
+   */
   readonly chunks: { rows: number; length: number; oversized: Uint8Array | null }[];
   error?: string;
 }

@@ -23,9 +23,12 @@ export interface RecordQueueOptions {
   readonly backend: Backend;
   readonly readers: RecordReaders | null;
   readonly logger: Logger;
-  /** May still grow, while the keys are being selected. */
+  /** The ranges to read. They may still grow while the keys are being selected. */
   readonly ranges: readonly PinnedRange[];
-  /** Its initial memory covers one chunk. The queue takes and returns anything above that. */
+  /**
+   * The ticket's initial memory covers one chunk. The queue reserves and releases any additional
+   * memory.
+   */
   readonly ticket: ReadTicket;
   readonly chunkBytes: number;
   /** Called after a reader thread has responded. */
@@ -47,7 +50,7 @@ export class RecordQueue {
   /** The next record to queue, and the next record to measure. */
   #next: RecordPosition = { range: 0, row: 0 };
   #unmeasured: RecordPosition = this.#next;
-  /** The memory of all chunks, and the part of it that was taken from the ticket. */
+  /** The memory that all chunks use, and how much of it was reserved through the ticket. */
   #heldBytes = 0;
   #takenBytes = 0;
   #isFetching = false;
@@ -113,7 +116,7 @@ export class RecordQueue {
     return chunk;
   }
 
-  /** The call no longer needs the chunk from `take`. */
+  /** Releases the chunk that `take` returned, once the gRPC call no longer needs it. */
   sent(): void {
     if (this.#sending === null) return;
     this.#free(this.#sending);
@@ -176,7 +179,7 @@ export class RecordQueue {
     if (readers === null || this.#localFetches !== "none") return false;
     const measuredRows = start.range === this.#unmeasured.range ? this.#unmeasured.row : 0;
     const recordBytes = range.length / (measuredRows || range.finalRows);
-    // A quarter more rows than should fit, so that the last chunk is usually full.
+    // Request 25% more rows than are expected to fit, so that the last chunk is usually full.
     const fittingRows = Math.ceil((1.25 * (maxChunks || BATCH_CHUNKS) * chunkBytes) / recordBytes);
     const maxRows = range.length === 0 ? FIRST_BATCH_RECORDS : Math.min(fittingRows, BATCH_RECORDS);
     const request = {
@@ -225,7 +228,10 @@ export class RecordQueue {
     return recycle === undefined ? bytes.length : this.#options.chunkBytes;
   }
 
-  /** Takes the memory for `count` more chunks, until the next `#settle` after the fetch. */
+  /**
+   * Reserves memory for `count` more chunks. The reservation lasts until the first `#settle` after
+   * the fetch.
+   */
   #tryReserve(count: number): boolean {
     const { chunkBytes, ticket } = this.#options;
     const bytes = this.#heldBytes + (count - 1) * chunkBytes - this.#takenBytes;

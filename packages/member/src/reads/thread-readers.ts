@@ -18,7 +18,7 @@ import {
 } from "./limits.ts";
 import type { FetchedMessage, FromReader, ToReader } from "./reader-messages.ts";
 
-/** In a bundle, the thread's file is next to it and has the same extension. */
+/** In a bundle, the thread's file is next to the bundle file and has the same extension. */
 const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.js";
 export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 
@@ -83,7 +83,10 @@ export class ThreadReaders implements RecordReaders {
     await Promise.all(this.#threads.map((thread) => thread.stop()));
   }
 
-  /** Prefers a thread that is ready. If all are busy, starts another for later batches. */
+  /**
+   * Returns the least busy thread, preferring one that is ready. If all threads are busy, starts
+   * another thread for later batches.
+   */
   #idlestThread(): ReaderThread {
     const threads = this.#threads;
     const ready = threads.filter(({ isReady }) => isReady);
@@ -200,13 +203,14 @@ class ReaderThread {
     pool.free.push(...buffers.slice(chunks.length));
     if (this.#pending.length === 0) this.#idle = this.#timers.after(THREAD_IDLE_MS, this.#reset);
     // Node delivers up to 1000 messages without running anything else, including messages that
-    // arrive meanwhile. Calling `done` here would let a fast client and a fast reader starve others.
+    // arrive during the delivery. Calling `done` synchronously would let a fast client and a fast
+    // reader thread starve other work.
     this.#timers.soon(() => done({ ...message, chunks }));
   }
 
   /**
-   * The buffers are kept for reuse. Shared memory does not trigger garbage collection, so the thread
-   * would hold every pool that was dropped.
+   * Makes the thread close the store's file, but keeps the buffers for reuse. Shared memory does
+   * not trigger garbage collection, so the thread would never free a discarded pool.
    */
   readonly #reset = (): void => {
     this.#post({ kind: "reset" });

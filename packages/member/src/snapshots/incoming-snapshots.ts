@@ -41,7 +41,7 @@ interface Arriving {
   readonly tree: SnapshotTree | null;
 }
 
-/** An incoming database is synced after every this many bytes. */
+/** An incoming database is synced each time this many bytes have been written. */
 const BYTES_PER_SYNC = 16 << 20;
 
 export class IncomingSnapshots {
@@ -160,8 +160,8 @@ export class IncomingSnapshots {
     });
     metrics.snapDbFsyncDuration.observe((clock.monotonicMs() - startMs) / 1000);
     file.close();
-    // After a crash before the store is replaced, the file may stay on disk a long time until
-    // restart.
+    // If the member crashes before the store is replaced, the file may stay on disk for a long time
+    // before the member restarts.
     if (checksums !== null) disk.snapshotFiles.saveChecksums(arriving.path, checksums.finish());
     disk.fileSystem.rename({ from: path, to: arriving.path });
     disk.fileSystem.syncDirectory(disk.directory.snapDirectory);
@@ -197,8 +197,8 @@ export class IncomingSnapshots {
 }
 
 /**
- * Decodes the v2 tree, from which releases before 3.6 read their membership. @throws
- * SnapshotRefused
+ * Decodes the v2 tree, from which releases before 3.6 read their membership.
+ * @throws SnapshotRefused
  */
 function treeOf(snapshot: raftpb.Snapshot): SnapshotTree | null {
   if (snapshot.data === null || snapshot.data.length === 0) return null;

@@ -68,7 +68,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Sets the transport. It is opened after this object, because it reports transfer outcomes here.
+   * Sets the transport. The transport is opened after this object is created, because it reports
+   * transfer outcomes to this object.
    */
   attach(transport: PeerTransport): void {
     this.#transport = transport;
@@ -107,7 +108,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Call when a member is removed. The transport reports no outcome for a snapshot in flight to it.
+   * Call when a member is removed. The transport reports no outcome for a snapshot that is in
+   * flight to a removed member.
    */
   removed(id: bigint): void {
     this.#sending.delete(id);
@@ -157,8 +159,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Runs one export and sends it to all followers that are waiting for that format when it
-   * finishes.
+   * Runs one export. When the export finishes, sends the result to all followers that are waiting
+   * for that format.
    */
   #export(): void {
     const { copies, disk, failed, files, timers } = this.#options;

@@ -36,7 +36,10 @@ export interface SnapshotsOptions {
     readonly maxSnapshotFiles: number;
   };
   readonly logger: Logger;
-  /** The configuration as of an applied index; null if it has changed since. */
+  /**
+   * Returns the configuration at an applied index, or null if the configuration has changed since
+   * that index.
+   */
   readonly confStateAt: (index: number) => raftpb.ConfState | null;
   /** Whether this is the cluster's only member. */
   readonly isAlone: () => boolean;
@@ -53,10 +56,13 @@ export class Snapshots {
   #lastIndex: number;
   #lastMs = Number.NEGATIVE_INFINITY;
   /**
-   * First index of each term of applied entries that may still be looked up, in ascending order.
+   * The first index of each term whose applied entries may still be looked up, in ascending order.
    */
   readonly #terms: { readonly index: number; readonly term: number }[];
-  /** A snapshot whose record is not durable yet. A sync already in progress does not cover it. */
+  /**
+   * A snapshot whose WAL record is not durable yet. A sync that was already in progress when the
+   * record was written does not make it durable.
+   */
   #pending: { readonly index: number; syncs: number } | null = null;
   #isSaving = false;
   #hasStopped = false;
@@ -102,7 +108,10 @@ export class Snapshots {
     this.#options.disk.wal.release(index);
   }
 
-  /** Enough entries were applied, but `check` has not been able to start the snapshot yet. */
+  /**
+   * Whether enough entries were applied for a snapshot, but `check` has not been able to start it
+   * yet.
+   */
   get isPostponed(): boolean {
     const { disk, settings } = this.#options;
     return disk.store.appliedIndex - this.#lastIndex >= Math.max(1, settings.snapshotCount);
@@ -163,7 +172,8 @@ export class Snapshots {
   }
 
   /**
-   * Call after each log sync. Releases the segments before a snapshot once its record is durable.
+   * Call after each log sync. Once a snapshot's record is durable, releases the WAL segments that
+   * precede it.
    */
   afterSync(): void {
     const pending = this.#pending;

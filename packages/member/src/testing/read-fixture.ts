@@ -85,7 +85,7 @@ export interface ReadFixture {
   readonly time: FakeTime;
   readonly log: ReturnType<typeof recordLog>;
   put(key: string, value: string): void;
-  /** Compacts, and deletes as much as is allowed now. */
+  /** Compacts the store, and deletes all revisions that may be deleted now. */
   compact(revision: number): void;
   /** Reads ALL_KEYS. Resolves with the error, or null on success. */
   read(
@@ -227,7 +227,7 @@ export function onDisk(
   const readers = new ThreadReaders({ maxThreads: 1, clock: time, timers: wakefulTimers });
   const tryFetch = context.mock.method(readers, "tryFetch");
   const fixture = readFixture(backend, { readers, limitBytes, quotaBackendBytes, time });
-  // Reader threads do not keep the process alive; in a member, its sockets do.
+  // Reader threads do not keep the process alive. In a real member, the sockets keep it alive.
   const alive = setInterval(() => {}, 1000);
   context.after(async () => {
     clearInterval(alive);

@@ -62,7 +62,8 @@ test("HttpClient times out if the response body stalls", async (t) => {
   const url = `http://${HOST}:${await listen(t, server)}`;
   const response = await new HttpClient().open(url, { idleTimeoutMs: 60_000 });
   assert.equal(response.socket.timeout, 60_000);
-  // Shortened only now, so that a slow host cannot time out before the headers arrive.
+  // Shorten the timeout only now, so that the request cannot time out on a slow host before the
+  // headers arrive.
   response.socket.setTimeout(20);
   await assert.rejects(text(response), {
     name: "HttpTimeoutError",

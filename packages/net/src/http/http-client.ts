@@ -18,13 +18,13 @@ export interface HttpClientOptions {
   /** Called for each new TLS connection, so that renewed certificates are used. May throw. */
   readonly tls?: (() => TlsSettings) | null;
   readonly lookup?: LookupFunction | undefined;
-  /** Keeps connections open between requests. By default, each request has its own. */
+  /** Keeps connections open between requests. By default, each request opens a new connection. */
   readonly pool?: Pick<AgentOptions, "maxSockets" | "maxFreeSockets">;
   /** A forward proxy. TLS is tunneled through it with CONNECT. */
   readonly proxy?: { readonly url: string; readonly headers: OutgoingHttpHeaders } | null;
 }
 
-/** A timeout that is absent or 0 does not apply. */
+/** Options for one request. A timeout that is absent or 0 is disabled. */
 export interface HttpRequest {
   readonly method?: string;
   /** Sent as is. By default, the path and query of the URL. */
@@ -34,17 +34,18 @@ export interface HttpRequest {
   readonly body?: string | Uint8Array | null | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
-   * A server may close a pooled connection just as it is reused. If true, the request is then
-   * retried on a new connection. If false, it never uses the pool. By default, it fails.
+   * Whether the request can safely be retried. A server may close a pooled connection just as it is
+   * reused. If this is true, the request is then retried on a new connection. If it is unset, the
+   * request then fails. If it is false, the request never uses the pool.
    */
   readonly isIdempotent?: boolean;
-  /** Until the connection is established, including the TLS handshake. */
+  /** Timeout for establishing the connection, including the TLS handshake. */
   readonly connectTimeoutMs?: number;
-  /** From then until the request is written. */
+  /** Timeout for writing the request, measured from when the connection is established. */
   readonly writeTimeoutMs?: number;
-  /** From the start until the response headers arrive. */
+  /** Timeout from the start of the request until the response headers arrive. */
   readonly headersTimeoutMs?: number;
-  /** For any period without traffic, until the response is complete. */
+  /** Timeout for any period without traffic before the response is complete. */
   readonly idleTimeoutMs?: number;
 }
 
@@ -94,7 +95,7 @@ export class HttpClient {
 
   /**
    * Sends a request and resolves when the response headers arrive, whatever the status.
-   * @param url - http or https; or unix or unixs, followed by `://` and the path of a socket
+   * @param url - an http or https URL, or `unix://` or `unixs://` followed by the path of a socket
    */
   async open(url: string, request: HttpRequest = {}): Promise<IncomingMessage> {
     const target = parseTarget(url);
@@ -128,7 +129,7 @@ export class HttpClient {
     }
   }
 
-  /** Closes idle connections and those in use. */
+  /** Closes all connections, whether idle or in use. */
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();
   }
@@ -177,7 +178,8 @@ export class HttpClient {
         } else reject(error);
       });
       try {
-        // Headers are set last: given an Expect header, `createRequest` would write immediately.
+        // Set the headers last, because `createRequest` would write immediately if it were given an
+        // Expect header.
         for (const [name, value] of Object.entries(request.headers ?? {})) {
           if (value !== undefined) outgoing.setHeader(name, value);
         }

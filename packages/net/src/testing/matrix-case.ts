@@ -38,7 +38,7 @@ export interface MatrixCase {
   readonly acceptedBy34?: readonly RemoteRole[];
   /** The roles that Kvorum accepts, if docs/compatibility.md lists a difference. */
   readonly acceptedByKvorum?: readonly RemoteRole[];
-  /** Set if the client library converts this encoding, although it is invalid in a file. */
+  /** Set if the encoding is invalid in a file, but the client library converts it. */
   readonly isConvertedByLibrary?: true;
   /** The host that dialers use; 127.0.0.1 by default. */
   readonly host?: "localhost";

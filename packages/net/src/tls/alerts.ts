@@ -1,4 +1,4 @@
-/** TLS alerts (RFC 8446, section 6): Go's messages for them, and sending one to a client. */
+/** Formats TLS alerts (RFC 8446, section 6) as Go does, and encodes alerts to send to a client. */
 
 import { createCipheriv, createHmac } from "node:crypto";
 import type { TLSSocket } from "node:tls";

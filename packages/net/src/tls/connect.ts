@@ -18,11 +18,14 @@ import { secureContextOptions, type TlsProtocol } from "./context.ts";
 import { peerChain, withTlsPrefix } from "./peer-chain.ts";
 import { pemCertificates } from "./pem.ts";
 
-/** Parsed on first use and cached by identity, so reuse one object for many connections. */
+/**
+ * TLS settings for outgoing connections. They are parsed on first use and cached by object
+ * identity, so reuse one object for many connections.
+ */
 export interface TlsSettings {
   /** Trusted certificates as PEM. By default, the CAs that the runtime trusts. */
   readonly ca?: string | Uint8Array;
-  /** The client's PEM certificate chain and key: both or neither. */
+  /** The client's certificate chain and key as PEM. Set both or neither. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
   /** The name that the server's certificate must cover. By default, the host that is dialed. */
@@ -34,7 +37,10 @@ export interface TlsSettings {
   readonly checkIdentity?: (leaf: Certificate, host: string) => void;
 }
 
-/** A host and port, the path of a Unix socket, or an open socket and the host that it leads to. */
+/**
+ * The destination of a connection: a host and port, the path of a Unix socket, or an open socket
+ * together with the name of its remote host.
+ */
 export interface TlsTarget {
   readonly host?: string;
   readonly port?: number;
@@ -130,7 +136,10 @@ function prepare(settings: TlsSettings): Prepared {
   return result;
 }
 
-/** Without a trust store, the runtime has verified the chain, so its last link is the anchor. */
+/**
+ * Verifies the server's chain. If `trusted` is null, the runtime has already verified the chain, so
+ * its last certificate is the trust anchor.
+ */
 function verifyServer(chain: Chain | null, trusted: TrustStore | null): Certificate {
   if (chain === null) throw new CertificateError("the server presented no certificate");
   verifyChain(chain, {

@@ -1,6 +1,6 @@
 /**
- * Configures OpenSSL to run the handshake, which proves that the remote side has the key of its
- * certificate, and to leave every decision about that certificate to `verifyChain`.
+ * Configures OpenSSL to run only the handshake, which proves that the remote side has the private
+ * key of its certificate. `verifyChain` makes every decision about the certificate itself.
  */
 
 import { DEFAULT_CIPHERS, type SecureContextOptions, type SecureVersion } from "node:tls";
@@ -38,8 +38,9 @@ export function secureContextOptions(options: {
     ...protocol,
     ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),
     ...(key === undefined ? {} : { key: Buffer.from(key) }),
-    // OpenSSL's security levels reject certificates that Go accepts, and the default level differs
-    // between Node versions. The rest of what a level enforces is configured explicitly instead.
+    // Use security level 0, because higher levels reject certificates that Go accepts, and the
+    // default level differs between Node versions. The other restrictions of those levels are
+    // configured explicitly.
     ciphers: `${protocol?.ciphers ?? DEFAULT_CIPHERS}:!kDHE:@SECLEVEL=0`,
     sigalgs: SIGNATURE_SCHEMES,
     // Even an empty list keeps Node from loading its built-in CAs.
@@ -48,11 +49,13 @@ export function secureContextOptions(options: {
 }
 
 /**
- * A certificate with a CA's name and an X25519 key, which cannot sign and so is never an issuer.
+ * Builds a placeholder certificate with a CA's name and an X25519 key. Such a key cannot sign, so
+ * the placeholder is never an issuer.
  *
- * Node sets the names in a certificate request only through `ca`. With the real certificates there,
- * OpenSSL would verify every chain a second time, `getPeerCertificate` would mix them with those
- * that the client sent, and it would loop forever on two CAs that have cross-signed each other.
+ * Node sets the CA names in a certificate request only through `ca`. If `ca` held the real
+ * certificates, OpenSSL would verify every chain a second time. `getPeerCertificate` would also mix
+ * them with the certificates that the client sent, and would loop forever on two CAs that have
+ * cross-signed each other.
  */
 function placeholderCa(subject: string): string {
   const hex = (text: string): Buffer => Buffer.from(text, "hex");

@@ -28,8 +28,8 @@ const UTF8_BOM_BEFORE_BLOCK = Buffer.from("\uFEFF-----BEGIN");
 
 /**
  * Returns the certificates of a PEM bundle as canonical PEM. Other blocks are ignored.
- * @param options - isLenient: tolerate well-formed certificates that Go cannot parse, as some
- * public bundles contain. They are not trusted.
+ * @param options - isLenient: tolerate certificates that are well-formed but that Go cannot parse.
+ *   Some public bundles contain such certificates. They are not trusted.
  * @throws TlsInputError
  */
 export function parseCaBundle(input: TlsInput, { isLenient = false } = {}): Buffer {
@@ -80,7 +80,8 @@ export function decodePrivateKey(der: Buffer): KeyObject | null {
 }
 
 function certificatesOf(input: TlsInput, ifNone: string): Buffer[] {
-  // Go silently skips a block after a byte order mark, so it is an error even if others remain.
+  // Go silently skips a block that follows a byte order mark. Report an error for it even if the
+  // file has other certificates.
   const certificates = pemCertificates(input.bytes);
   if (certificates.length > 0 && !input.bytes.includes(UTF8_BOM_BEFORE_BLOCK)) return certificates;
   throw missingBlock(certificates.length > 0 ? "unreadable certificate" : ifNone, input);
@@ -114,7 +115,10 @@ function formatHint(bytes: Buffer): string | null {
   return "the PEM block is truncated, or its BEGIN and END markers are not on lines of their own";
 }
 
-/** A short length would be indistinguishable from text that starts with "0". */
+/**
+ * Guesses whether the bytes are DER. The sequence tag alone is not enough, because with a short
+ * length it is indistinguishable from text that starts with "0".
+ */
 export function looksLikeDer(bytes: Buffer): boolean {
   return bytes[0] === Tag.Sequence && (bytes[1]! > 0x80 || bytes[1] === bytes.length - 2);
 }

@@ -45,8 +45,9 @@ export function watchFile(path: string): () => Buffer {
 }
 
 /**
- * Returns a reader of the validated contents of the files. It returns the same object until a file
- * changes, and throws TlsInputError while one is unusable, such as halfway through a renewal.
+ * Returns a function that reads and validates the files. The function returns the same object until
+ * a file changes. It throws TlsInputError while any file is unusable, such as halfway through a
+ * renewal.
  * @throws TlsInputError if the files are unusable now
  */
 export function watchTlsFiles({ certFile, keyFile, caFile }: TlsPaths): () => TlsCredentials {

@@ -20,8 +20,8 @@ export function servingLimitation(cert: Buffer, { maxVersion }: TlsProtocol): st
 }
 
 /**
- * Explains why a Kvorum process that trusts `ca` would reject a PEM chain that Go accepts, or
- * returns null if they agree. `peerChain` describes the cause.
+ * Explains why a Kvorum process that trusts `ca` would reject a PEM chain that Go accepts. Returns
+ * null if Kvorum and Go agree. See `peerChain` for the cause of the difference.
  */
 export function chainLimitation(
   { cert, ca }: { readonly cert: Buffer; readonly ca: Buffer },

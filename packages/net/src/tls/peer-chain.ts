@@ -6,12 +6,12 @@ import { CertificateError } from "../x509/certificate-error.ts";
 import type { Chain } from "../x509/verify.ts";
 
 /**
- * Parses the result of `getPeerCertificate(true)`; null if no certificate was presented.
+ * Parses the result of `getPeerCertificate(true)`. Returns null if no certificate was presented.
  *
  * Node returns only one issuer for each certificate: the first whose name and key identifier match.
- * It also stops when that issuer is the last of the remaining certificates.
- * `getPeerX509Certificate` returns all of them, but it leaks their memory on every call, which
- * would let an unauthenticated client exhaust it.
+ * Node also stops when that issuer is the last of the remaining certificates.
+ * `getPeerX509Certificate` returns all certificates, but it leaks memory on every call, which would
+ * let an unauthenticated client exhaust the process's memory.
  * @throws CertificateError
  */
 export function peerChain(peer: Partial<DetailedPeerCertificate> | null): Chain | null {

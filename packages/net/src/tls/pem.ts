@@ -23,7 +23,10 @@ export function pemBlocks(input: string | Uint8Array): PemBlock[] {
   }));
 }
 
-/** Returns the DER of every certificate block. OpenSSL's old label is still in use. */
+/**
+ * Returns the DER of every certificate block. Also accepts OpenSSL's old label, which is still in
+ * use.
+ */
 export function pemCertificates(input: string | Uint8Array): Buffer[] {
   return pemBlocks(input)
     .filter(({ label }) => label === CERTIFICATE || label === "X509 CERTIFICATE")

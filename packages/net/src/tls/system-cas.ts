@@ -38,7 +38,10 @@ export function defaultCas(environment: Environment): Buffer {
   return Buffer.concat([systemCas(environment), Buffer.from(`\n${extra}`)]);
 }
 
-/** These locations are optional, so an unreadable one is treated as empty, as in Go. */
+/**
+ * Reads the certificates in a file. As in Go, an unreadable file is treated as empty, because all
+ * of these locations are optional.
+ */
 function readCertificates(path: string): string {
   try {
     const text = readFileSync(path, "utf8");

@@ -1,4 +1,7 @@
-/** Node's error codes for the same conditions, so that callers can handle both alike. */
+/**
+ * The error codes that Node uses for the same conditions, so that callers can handle Node's errors
+ * and CertificateError alike.
+ */
 export type CertificateErrorCode =
   | "CERT_HAS_EXPIRED"
   | "CERT_NOT_YET_VALID"

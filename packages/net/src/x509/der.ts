@@ -24,7 +24,10 @@ export class DerError extends Error {
   override readonly name = "DerError";
 }
 
-/** One encoded value, and a cursor over the values nested in it. Every read throws DerError. */
+/**
+ * One encoded value, and a cursor over the values nested in it. All read methods throw DerError on
+ * invalid input.
+ */
 export class DerValue {
   readonly tag: number;
   readonly #bytes: Buffer;

@@ -44,7 +44,8 @@ function describe({ extensions, commonName }: Certificate, host: string): string
   const isAddress = canonicalIp(host) !== null;
   const names = isAddress ? ipAddresses.map(formatIp) : dnsNames;
   if (names.length > 0) {
-    // The names come from the remote side and end up on terminals.
+    // Replace unprintable characters, because the names come from the remote side and may be
+    // printed to a terminal.
     return `certificate is valid for ${names.join(", ").replace(/[^ -~]/g, "?")}, not ${host}`;
   }
   return isAddress

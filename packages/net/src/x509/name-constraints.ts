@@ -14,7 +14,10 @@ import {
   uriHost,
 } from "./general-names.ts";
 
-/** Names times constraints, for one certificate under one CA. This bounds the CPU time. */
+/**
+ * Limit on the number of names multiplied by the number of constraints, for one certificate under
+ * one CA. This bounds the CPU time.
+ */
 const MAX_COMPARISONS = 250_000;
 
 /** Describes the first violation in a chain (leaf first), or returns null if there is none. */
@@ -90,7 +93,10 @@ function isInDomain(anyCaseName: string, anyCaseDomain: string): boolean {
   return name.endsWith(domain.startsWith(".") ? domain : `.${domain}`);
 }
 
-/** `*.example.com` is not inside `secret.example.com`, but it would match that host. */
+/**
+ * Whether `name` can match a host in `domain`. For example, `*.example.com` is not inside
+ * `secret.example.com`, but it would match that host.
+ */
 function overlapsDomain(name: string, domain: string): boolean {
   const parent = (text: string): string => text.toLowerCase().replace(/^[^.]*/, "");
   const sharesParent =

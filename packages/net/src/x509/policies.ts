@@ -1,6 +1,6 @@
 /**
- * Certificate policy processing (RFC 5280, 6.1). Any policy is acceptable to etcd, so the only
- * question is whether one remains valid when a CA requires an explicit policy. That needs just the
+ * Certificate policy processing (RFC 5280, 6.1). etcd accepts any policy, so this only checks that
+ * at least one policy remains valid when a CA requires an explicit policy. The check needs only the
  * deepest level of the policy tree.
  */
 

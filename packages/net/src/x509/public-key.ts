@@ -120,7 +120,10 @@ function rsaProblem(key: DerValue): string | null {
   return `x509: RSA key has ${bits} bits; ${MIN_RSA_BITS} to ${MAX_RSA_BITS} are supported`;
 }
 
-/** Verification then requires MGF1 with the same hash and a salt of its length, as Go does. */
+/**
+ * Returns the hash of an RSA-PSS algorithm identifier. As in Go, verification requires MGF1 with
+ * the same hash, and a salt as long as the hash.
+ */
 function pssHash(identifier: DerValue): string | undefined {
   const hash = identifier.read(Tag.Sequence).optional(0xa0)?.read(Tag.Sequence).read(Tag.Oid);
   return PSS_HASHES.get(hash?.hex ?? "");

@@ -3,8 +3,8 @@ import { CertificateError } from "./certificate-error.ts";
 
 /**
  * Trusted certificates, indexed by subject. As in Go, each one is a trust anchor whether or not it
- * is self-signed. Certificates are parsed on first use, so a large system bundle is cheap, and one
- * that cannot be parsed is skipped.
+ * is self-signed. Certificates are parsed on first use, so a large system bundle is cheap. A
+ * certificate that cannot be parsed is skipped.
  */
 export class TrustStore {
   readonly #encoded = new Map<string, Buffer[]>();

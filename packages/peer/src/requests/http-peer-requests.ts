@@ -37,8 +37,8 @@ import {
 export interface HttpPeerRequestsOptions {
   readonly timers: Timers;
   /**
-   * Sent with hash and status requests so that a member of another cluster rejects them; null if not known
-   * yet.
+   * Returns the cluster ID, or null if it is not known yet. The ID is sent with hash and status
+   * requests so that a member of another cluster rejects them.
    */
   readonly clusterId: () => bigint | null;
   /** TLS options for https URLs; null uses the Node.js defaults. */

@@ -42,7 +42,7 @@ export function decodeLease(body: Uint8Array): PeerLease | null {
   return null;
 }
 
-/** Members write fields in order, so everything from the first key onward is keys. */
+/** Members write fields in order, so all fields from the first key onward are keys. */
 function decodeResponse(bytes: Uint8Array): PeerLease {
   const reader = new Reader(bytes);
   let keysStart = bytes.length;

@@ -108,7 +108,10 @@ export class PeerRequestHandler {
     respond(response, 200, "application/json", body);
   }
 
-  /** Like the Raft paths, requires the cluster ID, which a web page cannot send cross-origin. */
+  /**
+   * Serves the status. Like the Raft paths, this path requires the cluster ID header, which a web
+   * page cannot send cross-origin.
+   */
   #status({ request, response }: Exchange, status: () => object): void {
     if (request.headers["x-etcd-cluster-id"] === this.#clusterIdText) {
       respond(response, 200, "application/json", JSON.stringify(status()));

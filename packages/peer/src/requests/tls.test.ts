@@ -21,7 +21,10 @@ interface Identity {
   readonly key: string;
 }
 
-/** A self-signed identity of 127.0.0.1, or null without openssl. */
+/**
+ * Generates a self-signed certificate and key for 127.0.0.1. Returns null if openssl is not
+ * available.
+ */
 function makeIdentity(): Identity | null {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-tls-"));
   try {

@@ -67,7 +67,10 @@ export const renewVerdicts: VerdictTable = [
   { code: "NotPrimaryLessor", status: 400, text: "not a primary lessor", byStatus: false },
 ];
 
-/** Differs from `renewVerdicts` only if leadership is lost during the lease lookup. */
+/**
+ * The errors of a time-to-live request. They differ from `renewVerdicts` only in the error for
+ * losing leadership during the lease lookup.
+ */
 export const timeToLiveVerdicts: VerdictTable = [
   leaseNotFound,
   applyIsLate,

@@ -9,9 +9,9 @@
  *   | 0x03 | u64 commit: like 0x01 without entries, but the peer responds only to reject |
  *
  * All u64 values are big endian, and there is no checksum. Both sides track a term and an index,
- * starting at 0 for each connection. A message that continues from them is sent as 0x01, omitting
- * the fields that both sides know. Go members do not support 0x03, so it is sent only to peers that
- * request it.
+ * which start at 0 for each connection. A message that continues from that term and index is sent
+ * as 0x01, omitting the fields that both sides know. Go members do not support 0x03, so it is sent
+ * only to peers that request it.
  */
 
 import { raftpb } from "@kvorum/proto";

@@ -77,7 +77,7 @@ export class ClientConnection {
     return this.#isClosed;
   }
 
-  /** Whether no response is partially received. */
+  /** Whether the connection is between responses, with none partially received. */
   get isIdle(): boolean {
     return this.#reader.isIdle;
   }
@@ -100,7 +100,7 @@ export class ClientConnection {
     const { target, isTls } = this.url;
     const { localAddress } = this.#context;
     const onread = chunksTo((chunk) => this.#received(chunk));
-    // Each connection tries one address; the next connection tries the next.
+    // Each connection tries only one address. The next connection tries the next address.
     const way =
       "socketPath" in target
         ? { path: target.socketPath, onread }

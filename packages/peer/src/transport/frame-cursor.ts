@@ -1,10 +1,10 @@
 /**
  * Reads fields of known length from a stream of arbitrarily split chunks.
  *
- * A field within one chunk is returned as a view of it. A field that spans chunks is copied into a
- * separate buffer, which grows with the bytes received rather than the declared length. A view
- * retains its chunk. That is acceptable because socket chunks hold at most 64 KiB, mostly entries
- * that the Raft log retains for about as long.
+ * A field within one chunk is returned as a view of that chunk. A field that spans chunks is copied
+ * into a separate buffer, which grows with the bytes received rather than the declared length. A
+ * view keeps its whole chunk in memory. That is acceptable because a socket chunk holds at most 64
+ * KiB, and consists mostly of entries that the Raft log retains for about as long anyway.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";

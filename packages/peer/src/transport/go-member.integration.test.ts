@@ -83,8 +83,8 @@ class GoMember {
         ...["--listen-client-urls", client, "--advertise-client-urls", client],
         ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
         ...["--initial-cluster", `go=${peer}`, "--logger", "zap"],
-        // The leader steps down if its only follower, which never votes, is unresponsive for this
-        // long.
+        // The leader steps down if its only follower is unresponsive for this long. That follower
+        // never votes.
         ...["--heartbeat-interval", "100", "--election-timeout", "5000"],
         ...(scheme === "https" ? tls : []),
       ],
@@ -158,8 +158,8 @@ class Follower {
   #base = { index: 0, term: 0 };
   #entries: raftpb.Entry[] = [];
   /**
-   * The entries' data as strings. Decoded only once, because blocking for five seconds would time
-   * out the streams.
+   * The data of the entries, as strings. Each entry is decoded only once, because blocking the
+   * event loop for five seconds would time out the streams.
    */
   readonly values: string[] = [];
   heartbeats = 0;

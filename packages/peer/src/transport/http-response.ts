@@ -55,7 +55,7 @@ export class ResponseReader {
     this.#maxHeadBytes = maxHeadBytes;
   }
 
-  /** Whether no response is partially received. */
+  /** Whether the parser is between responses, with none partially received. */
   get isIdle(): boolean {
     return this.#awaited === "head" && this.#partialHead === null;
   }

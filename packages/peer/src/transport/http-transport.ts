@@ -2,9 +2,9 @@
  * The Raft transport of etcd's peer protocol, over sockets. See docs/spec/peer-protocol.md 1 to 7
  * and 8.7.
  *
- * One peer's sockets, timers and messages never wait for another's. Messages that cannot be sent or
- * queued within the limits are dropped, which is reported once per peer and event-loop iteration.
- * Nothing that a peer sends or fails to send causes an exception here.
+ * Each peer has independent sockets, timers and queues, so one peer never delays another. Messages
+ * that cannot be sent or queued within the limits are dropped. Drops are reported once per peer and
+ * event-loop iteration. Nothing that a peer sends or fails to send causes an exception here.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";

@@ -61,8 +61,8 @@ export function speaksStreams(version: string | undefined): boolean {
 }
 
 /**
- * The database formats that a member accepts besides bbolt. Go members know neither this nor
- * SNAPSHOT_HEADER.
+ * The header that lists the database formats that a member accepts besides bbolt. Go members
+ * recognize neither this header nor SNAPSHOT_HEADER.
  */
 export const ACCEPTED_SNAPSHOT_HEADER = "X-Kvorum-Accept-Snapshot";
 /** The database format of a snapshot POST. If absent, it is bbolt. */

@@ -3,11 +3,11 @@
  *
  * The encoder always writes fields 1 to 8, 10 and 11 in numeric order, as etcd 3.4 to 3.6 do. It
  * writes the snapshot (9) and context (12) only if present, and never the fields of local storage
- * messages (13, 14). Every release can read this. It is handwritten so that it can encode directly
- * into the stream's buffer in one pass.
+ * messages (13, 14). Every release can read this format. The encoder is not generated, so that it
+ * can write directly into the stream's buffer in one pass.
  *
- * The decoder accepts whatever the generated decoder does, except that numbers beyond 2^53 cannot
- * be legitimate and are rejected. Byte fields are views of the input.
+ * The decoder accepts the same input as the generated decoder, except that it rejects numbers
+ * beyond 2^53, which cannot be legitimate. Byte fields are views of the input.
  */
 
 import { DecodeError, int64Size, raftpb, varintSize } from "@kvorum/proto";

@@ -4,7 +4,7 @@
  *
  * Bytes between `consumed` and `length` are pending. Encoded bytes never move within their
  * allocation, so a view that a socket is still writing stays valid while more data is appended.
- * Growing allocates a new buffer and leaves the old one to its views.
+ * Growing allocates a new buffer, and existing views keep referring to the old one.
  *
  * HTTP chunks are framed in place: `beginChunk` reserves space for the header (eight hexadecimal
  * digits, CR, LF) and `endChunk` fills it in. The frames of one event-loop iteration therefore need
@@ -46,8 +46,8 @@ export class OutputBuffer {
   }
 
   /**
-   * Offers all pending bytes to the writer. Consumes the bytes that it accepts and returns their
-   * count.
+   * Passes all pending bytes to the writer. Consumes as many bytes as the writer accepts, and
+   * returns that number.
    */
   offer(writer: Pick<DirectWriter, "write">): number {
     assert(this.#chunkStart < 0, "bytes taken out of an open chunk");

@@ -66,8 +66,8 @@ export class Peer implements Target, StreamWriterOwner {
   #messageWriter: StreamWriter | null = null;
   #appendWriter: StreamWriter | null = null;
   /**
-   * URLs that have refused a connection since the peer last had an open stream. Null before its
-   * first stream, and once the outage is reported.
+   * URLs that have refused a connection since the peer last had an open stream. Null before the
+   * peer's first stream, and after the outage has been reported.
    */
   #refusedUrls: Set<string> | null = null;
   #isStopped = false;
@@ -123,8 +123,8 @@ export class Peer implements Target, StreamWriterOwner {
   }
 
   /**
-   * Attaches a stream that the peer dialed, after the response headers are written. Closes any
-   * previous one.
+   * Attaches a stream that the peer dialed, and closes any previous stream of the same kind. The
+   * response headers must already have been written.
    */
   attach(kind: StreamKind, socket: Socket, takesCommits: boolean): void {
     const former = kind === "message" ? this.#messageWriter : this.#appendWriter;
@@ -160,8 +160,8 @@ export class Peer implements Target, StreamWriterOwner {
       error: reason,
     });
     this.status.deactivate(`write ${streamLogName(writer.kind)}`, reason);
-    // Report even if nothing was queued: data in the kernel buffer is lost too, and probing detects
-    // that soonest.
+    // Report the loss even if nothing was queued. Data in the kernel buffer is lost too, and Raft
+    // detects that soonest by probing the peer.
     this.#context.lost(this.#id, messagesCount);
   }
 

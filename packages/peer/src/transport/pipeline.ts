@@ -19,7 +19,10 @@ interface Post {
    * arrived. Raft tolerates duplicate messages, but a forwarded proposal would be applied twice.
    */
   readonly mayRepeat: boolean;
-  /** Whether this is the retry after sending on a pooled connection that the peer had closed. */
+  /**
+   * Whether this is a retry, because the first attempt used a pooled connection that the peer had
+   * closed.
+   */
   isRepeated: boolean;
 }
 
@@ -85,7 +88,8 @@ export class Pipeline {
   #post(post: Post): void {
     const connection = this.#connection(post.isRepeated);
     if (connection === null) {
-      // Defer the failure; within `send` it would drain the whole queue in one loop.
+      // Report the failure asynchronously. Reporting it within `send` would drain the whole queue
+      // in one loop.
       this.#context.timers.soon(() => {
         if (!this.#isStopped) this.#ended(null, { reason: "no usable URL", wasStale: false }, post);
       });

@@ -3,7 +3,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Timers } from "@kvorum/base";
 
-/** How long a rejected sender may keep sending, so that it gets to read the error response. */
+/**
+ * How long a rejected sender may keep sending before the connection is destroyed. This gives the
+ * sender time to read the error response.
+ */
 const LINGER_MS = 5_000;
 
 /** Sends an error message and a newline as text/plain. Does nothing if the connection is closed. */

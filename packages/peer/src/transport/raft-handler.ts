@@ -168,7 +168,7 @@ export class RaftHandler {
 
   #open(kind: StreamKind, peer: Peer, request: IncomingMessage, response: ServerResponse): void {
     const socket = request.socket;
-    // From here, chunks are written directly to the socket. The response stays open until the
+    // From now on, chunks are written directly to the socket. The response stays open until the
     // socket closes.
     response.removeHeader("Connection");
     response.setHeader("Transfer-Encoding", "chunked");

@@ -216,8 +216,8 @@ export class SnapshotReceiver {
   }
 
   #count(outcome: "success" | "failure"): void {
-    // No start was recorded for an unreadable message, and an end without a start would unbalance
-    // the gauge.
+    // If the message was unreadable, the start of the transfer was never recorded. Record it now,
+    // to keep the gauge balanced.
     if (this.#message === null) this.#context.observer.snapshotReceiveStarted(this.#sender);
     const seconds = (this.#context.clock.monotonicMs() - this.#startedMs) / 1_000;
     this.#context.observer.snapshotReceiveEnded(this.#sender, outcome, seconds);

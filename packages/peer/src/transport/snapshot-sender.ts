@@ -18,7 +18,7 @@ import { refusalOf } from "./pipeline.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
-/** Bytes per database read and socket write, which take a few hundred microseconds. */
+/** Bytes per database read and socket write. One such chunk takes a few hundred microseconds. */
 const PIECE_BYTES = 512 * 1024;
 
 export interface SnapshotSenderOptions {
@@ -86,8 +86,8 @@ export class SnapshotSender implements ConnectionOwner {
 
   answerHead(head: ResponseHead): void {
     this.#head = head;
-    // Stop sending: a response before the end of the database is a rejection. Allow a few seconds
-    // for its body.
+    // Stop sending, because a response that arrives before the end of the database is a rejection.
+    // Wait a few seconds for the response body.
     this.#timer?.cancel();
     this.#timer = this.#context.timers.after(this.#context.limits.stalledMs, () =>
       this.#answered(),

@@ -30,7 +30,7 @@ import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 /** Identical rejections recur every 100 ms, so only one in this many is logged. */
 const REFUSALS_PER_LINE = 100;
 
-/** How many times faster than `redialPaceMs` the first attempts after losing a stream are. */
+/** The first attempts after losing a stream use `redialPaceMs` divided by this factor. */
 const QUICK_REDIAL_FACTOR = 10;
 
 export interface StreamDialerOptions {
@@ -258,7 +258,9 @@ export class StreamDialer implements ConnectionOwner {
     this.#redial();
   }
 
-  /** Moves on from the failed URL, unless the other stream already has. */
+  /**
+   * Advances to the next URL after a failure, unless the peer's other stream has already done so.
+   */
   #leaveUrl(): void {
     if (this.#dialled !== null) this.#urls.failed(this.#dialled);
   }

@@ -21,13 +21,13 @@ export interface FrameEncoder {
 /** Decodes frames. The state is per connection, so each connection needs a new decoder. */
 export interface FrameDecoder {
   /**
-   * Link heartbeat bytes received so far, which belong to no message. The caller resets it after
-   * reading it.
+   * The number of link heartbeat bytes received so far. These bytes belong to no message. The
+   * caller resets the count after reading it.
    */
   heartbeatBytes: number;
   /**
-   * Appends the messages that this chunk completes. They may retain views of the chunk, so it must
-   * not be overwritten.
+   * Appends the messages that this chunk completes to `messages`. The messages may retain views of
+   * the chunk, so the chunk must not be overwritten.
    *
    * @throws FrameError or DecodeError on malformed frames. The stream is then unusable, but
    *   messages already appended remain valid.

@@ -2,13 +2,13 @@
  * An outgoing stream. The peer dials it, and this member writes its messages to the response body.
  * See docs/spec/peer-protocol.md 3, 5 and 6.
  *
- * Messages are encoded immediately into one buffer, which `flush` sends as one HTTP chunk and one
- * socket write, once per event-loop iteration. While the socket is busy, the buffer accumulates
- * further messages up to a limit. Beyond it they are dropped, because Raft recovers from loss but
- * not from delay.
+ * Messages are encoded immediately into one buffer. Once per event-loop iteration, `flush` sends
+ * the buffer as one HTTP chunk in one socket write. While the socket is busy, the buffer
+ * accumulates further messages up to a limit. Messages above the limit are dropped, because Raft
+ * recovers from loss but not from delay.
  *
  * Chunks are framed here and written directly to the socket, because Node's response object would
- * make three writes for each.
+ * make three writes for each chunk.
  */
 
 import type { Socket } from "node:net";
@@ -44,7 +44,10 @@ export class StreamWriter {
   readonly #output = new OutputBuffer();
   /** The end offsets, in bytes, of the messages encoded since the buffer was last empty. */
   #messageEnds: number[] = [];
-  /** How many of those messages have been sent, and how many bytes were passed to the socket. */
+  /**
+   * How many of the messages in `#messageEnds` have been sent, and how many bytes were passed to
+   * the socket.
+   */
   #leftMessages = 0;
   #takenBytes = 0;
   #isWriting = false;
@@ -193,7 +196,7 @@ export class StreamWriter {
     const { limits, clock } = this.#context;
     if (this.#isWriting) {
       if (clock.monotonicMs() - this.#writingSinceMs >= limits.writeStalledMs) this.#giveUp();
-      // Bytes are in flight, which proves liveness as well as a heartbeat does.
+      // No heartbeat is needed, because the bytes in flight already prove liveness.
       return;
     }
     this.#output.beginChunk();

@@ -11,9 +11,10 @@ import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 
 /**
- * Returns the TLS options for a new outgoing connection. It is called for each one, so that
- * certificates can be reloaded. The transport adds the host, port and server name. Like Go members,
- * it offers no ALPN unless these options do. An exception fails only that attempt.
+ * Returns the TLS options for a new outgoing connection. It is called for each connection, so that
+ * certificates can be reloaded. The transport adds the host, port and server name. Like a Go
+ * member, the transport offers no ALPN protocols unless these options list some. An exception fails
+ * only that connection attempt.
  */
 export type PeerTlsOptions = () => TlsSettings;
 
@@ -68,7 +69,8 @@ export interface HttpTransportOptions {
   readonly localId: bigint;
   readonly clusterId: bigint;
   /**
-   * This member's advertised peer URLs. Peers that do not know it yet send their responses there.
+   * This member's advertised peer URLs. Peers that do not know this member yet send their responses
+   * to these URLs.
    */
   readonly peerUrls: readonly string[];
   /** Full semver, such as "3.7.1". */

@@ -11,8 +11,8 @@ import type { RunProxy } from "./process-port.ts";
 import { createLog, forEver, listenFailure, notifyReady, readFile, sourceOf } from "./shared.ts";
 
 /**
- * Upper bound on the advertised stream limit, as for members. More would let one client exhaust
- * memory.
+ * Upper bound on the advertised stream limit, the same as for members. A higher limit would let one
+ * client exhaust memory.
  */
 const MAX_STREAMS = 10_000;
 
@@ -121,7 +121,7 @@ function tlsVersion(flags: FlagSet, name: string): ListenTls["maxVersion"] {
 }
 
 /**
- * Returns null for plaintext.
+ * Returns the TLS settings for connections to the cluster, or null for plaintext.
  *
  * @throws CommandError if the TLS files are currently unusable.
  */

@@ -1,6 +1,6 @@
 /**
- * Filters endpoints from DNS, which can be forged, down to those that serve TLS with a trusted
- * certificate for the discovery domain.
+ * Filters endpoints discovered through DNS, because DNS responses can be forged. Keeps only the
+ * endpoints that serve TLS with a trusted certificate for the discovery domain.
  */
 
 import { addressText, parseEndpoint } from "@kvorum/client";
@@ -12,7 +12,7 @@ const PROBE_TIMEOUT_MS = 5000;
 export async function secureEndpoints(
   endpoints: readonly string[],
   options: {
-    /** PEM; null: the system's CAs. */
+    /** CA certificates as PEM, or null to use the system's CAs. */
     readonly ca: Uint8Array | null;
     readonly domain: string;
     readonly log: Logger;

@@ -8,7 +8,10 @@ export class CallSignal {
   aborted = false;
   #listeners: (() => void)[] = [];
 
-  /** Creates a signal for `call`. Uses up the call's only `onCancel` handler. */
+  /**
+   * Creates a signal for `call`. A call can have only one `onCancel` handler, and the signal
+   * registers it.
+   */
   static of(call: CallContext): AbortSignal {
     return new CallSignal(call) as unknown as AbortSignal;
   }

@@ -58,7 +58,8 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
   });
 
   /**
-   * Retries, each time on another member, while the response is older than a revision already seen.
+   * Retries the read on other members until the response is at least as new as the highest revision
+   * already seen.
    */
   const notOlder = async (
     first: Uint8Array,

@@ -114,8 +114,8 @@ export class LeaseRenewals {
   }
 
   /**
-   * After losing a member, resends the pending renewals to another one after a delay, together with
-   * any that arrive in the meantime.
+   * Called after the connection to a member is lost. After a delay, resends the pending renewals to
+   * another member, including those that arrive during the delay.
    */
   #sendAgain(): void {
     const paused = pause(RENEWAL_RETRY_MS, this.#client.closing, this.#timers);

@@ -36,7 +36,10 @@ export class Namespace {
     return concatBytes([this.#prefix, key]);
   }
 
-  /** Leaves an empty key empty so that the cluster rejects it; the prefix would make it valid. */
+  /**
+   * Prefixes a key. An empty key stays empty so that the cluster rejects it, because the prefix
+   * would make it valid.
+   */
   #addToKey(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : this.add(key);
   }
@@ -53,7 +56,7 @@ export class Namespace {
     return equalBytes(key.subarray(0, this.#prefix.length), this.#prefix);
   }
 
-  /** Prefixes a range end. [0], which means unbounded, becomes the end of the namespace. */
+  /** Prefixes a range end. The unbounded range end [0] becomes the end of the namespace. */
   addToEnd(rangeEnd: Uint8Array): Uint8Array {
     if (rangeEnd.length === 0) return rangeEnd;
     return rangeEnd.length === 1 && rangeEnd[0] === 0 ? this.#end : this.add(rangeEnd);

@@ -79,7 +79,8 @@ export class RangeCache {
   }
 
   /**
-   * Call this after the write's response arrives, because reads may return old values until then.
+   * Invalidates the cached responses that overlap a written range. Call after the write's response
+   * arrives, because reads may return old values until then.
    */
   invalidate(range: KeyRange): void {
     if (this.#answers.size === 0 && this.#reads.size === 0) return;

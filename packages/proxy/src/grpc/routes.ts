@@ -30,7 +30,7 @@ const OTHERS: readonly (readonly [string, CallKind])[] = [
   ["/grpc.health.v1.Health/Check", "read"],
 ];
 
-/** Path prefixes of methods whose writes put or delete keys, or change read permissions. */
+/** Path prefixes of the methods that may put or delete keys, or change read permissions. */
 const CHANGING: readonly string[] = [
   ...[lease.revoke.path, "/etcdserverpb.Auth/", "/v3lockpb.Lock/", "/v3electionpb.Election/"],
 ];

@@ -1,6 +1,6 @@
 /**
- * Tunnels each HTTP/2 connection, which all gRPC clients use, unmodified to one member. If that
- * member disconnects, the client reconnects and is routed to another.
+ * Tunnels each HTTP/2 connection, unmodified, to one member. All gRPC clients use HTTP/2. If that
+ * member disconnects, the client reconnects and is routed to another member.
  */
 
 import { connect as connectPlain, type Socket } from "node:net";

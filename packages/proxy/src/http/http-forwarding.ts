@@ -121,7 +121,8 @@ export class HttpForwarding {
 
 /**
  * Returns the path and query of a request target, unmodified. A target may be an absolute URL, or
- * look like a URL without a scheme; it never determines the host.
+ * look like a URL without a scheme. In either case, the target never determines the host that
+ * receives the request.
  */
 function pathOf(target: string): string {
   const path = target.replace(/^[a-z][a-z\d+.-]*:\/\/[^/?#]*/i, "");

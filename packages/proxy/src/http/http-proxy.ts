@@ -25,7 +25,7 @@ export interface HttpProxySettings extends ForwardingTimeouts {
 /** The bound client ports, and a client for the members' peer URLs. */
 export interface HttpProxyListeners {
   readonly peerRequests: MemberRequests;
-  /** Connections wait until this is called. */
+  /** Starts serving. Incoming connections wait until this is called. */
   serve(servers: { readonly http2: GrpcTunnel | null; readonly http: Server }): void;
   /** Resolves when the ports are free. */
   close(): Promise<void>;
@@ -35,7 +35,7 @@ export interface HttpProxyOptions {
   readonly log: Logger;
   readonly dataDir: string;
   readonly settings: HttpProxySettings;
-  /** For connections to the members' client URLs. */
+  /** The TLS files for connections to the members' client URLs. */
   readonly tlsPaths: TlsPaths;
   /** Called only if the data directory contains no peer URLs. */
   readonly initialPeerUrls: () => Promise<readonly string[]>;
@@ -107,9 +107,9 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
 }
 
 /**
- * The TLS settings for gRPC. They omit a certificate that names a user, because members with
- * --client-cert-auth would authenticate every client as that user. The members' JSON gateway does not
- * take a user from the certificate.
+ * Returns the TLS settings for gRPC connections. If the proxy's certificate names a user, it is
+ * omitted, because members with --client-cert-auth would authenticate every client as that user.
+ * The members' JSON gateway does not take a user from the certificate.
  */
 function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   const { user } = tls();

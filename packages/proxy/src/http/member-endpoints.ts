@@ -22,7 +22,10 @@ export interface MemberRequests {
 export interface MemberEndpointsOptions {
   readonly peerUrls: readonly string[];
   readonly requests: MemberRequests;
-  /** After such an error, the next peer URL is tried. Other errors are rethrown. */
+  /**
+   * Whether an error is an ordinary request failure, after which the next peer URL is tried. Other
+   * errors are rethrown.
+   */
   readonly isRequestError: (error: unknown) => error is Error;
   readonly refreshIntervalMs: number;
   readonly failureWaitMs: number;
@@ -101,7 +104,10 @@ export class MemberEndpoints {
     log.warn("could not get cluster response", { urls: this.#peerUrls, error });
   }
 
-  /** The stored URLs matter only after a restart, so a failure is logged and the proxy continues. */
+  /**
+   * Stores the peer URLs. They are needed only after a restart, so a failure is logged and the
+   * proxy continues.
+   */
   #remember(peerUrls: readonly string[]): void {
     const { log, remember } = this.#options;
     try {

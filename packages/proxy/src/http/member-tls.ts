@@ -15,7 +15,7 @@ export interface MemberTls {
   readonly settings: TlsSettings;
   /** The common name of the certificate; empty if there is none. */
   readonly user: string;
-  /** The settings without the certificate, if it names a user. */
+  /** The same settings, but without the certificate if the certificate names a user. */
   readonly anonymous: TlsSettings;
 }
 

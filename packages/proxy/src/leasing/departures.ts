@@ -7,8 +7,8 @@ interface Listener {
 }
 
 /**
- * Resolves when all `names` are released, or after `timeoutMs`, because a release notification may
- * be missed.
+ * Resolves when all `names` are released. Also resolves after `timeoutMs`, because a release
+ * notification may be missed.
  */
 export type WaitForDepartures = (names: readonly string[], timeoutMs: number) => Promise<void>;
 
@@ -25,7 +25,10 @@ export class Departures {
     for (const listener of this.#listeners) listener.left(name);
   }
 
-  /** Runs `work`. Its waits take into account every key released since `work` started. */
+  /**
+   * Runs `work` with a `wait` function. That function treats a key as released if it was released
+   * at any time since `work` started.
+   */
   async during(work: (wait: WaitForDepartures) => Promise<void>): Promise<void> {
     const gone = new Set<string>();
     let changed = (): void => {};

@@ -17,6 +17,7 @@ export interface LeasingCluster {
    * was lost.
    *
    * @param call - the client call whose permissions and deadline apply; null for the proxy's own
+   *   requests
    * @throws ClientError
    */
   kv<Request, Response>(

@@ -12,7 +12,7 @@ import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
 import { LeasingKv } from "./leasing-kv.ts";
 import {
-  callWithRetry,
+  callWithoutTimeout,
   keyBytes,
   SimulatedCluster,
   SimulatedLink,
@@ -48,13 +48,13 @@ function startProxy(cluster: SimulatedCluster, speed = 1, token?: string): Proxy
   });
   leasing.start();
   const call = async (path: string, bytes: Uint8Array): Promise<Uint8Array> =>
-    await leasing.call(path, bytes, callWithRetry(token));
+    await leasing.call(path, bytes, callWithoutTimeout(token));
   return {
     leasing,
     link,
     get: async (key, more = {}) => {
       const bytes = pb.encodeRangeRequest({ key: keyBytes(key), ...more });
-      const recalled = leasing.recall(pb.decodeRangeRequest(bytes), callWithRetry(token));
+      const recalled = leasing.recall(pb.decodeRangeRequest(bytes), callWithoutTimeout(token));
       return pb.decodeRangeResponse(recalled ?? (await call(kv.range.path, bytes)));
     },
     put: async (key, value, more = {}) => {
@@ -116,12 +116,12 @@ test("a partitioned owner serves reads until its lease may have expired, and oth
     assert.deepEqual(records(), [`${PREFIX}a`]);
     one.link.isCut = true;
     const recalled = async (): Promise<boolean> => {
-      const before = one.leasing.respondsWithCount;
+      const before = one.leasing.localResponsesCount;
       const lastMs = time.monotonicMs();
       const response = one.get("a").catch(() => null);
       await Promise.race([response, pause(time, 1)]);
       assert.ok(time.monotonicMs() - lastMs <= 1);
-      return one.leasing.respondsWithCount > before;
+      return one.leasing.localResponsesCount > before;
     };
     assert.ok(await recalled());
     let writtenMs = 0;
@@ -165,7 +165,7 @@ test("authenticated clients read from the cluster and do not acquire ownership",
     await pause(time, START_MS);
     await named.put("a", "1");
     for (let i = 0; i < 3; i++) await named.get("a");
-    assert.deepEqual([records(), named.leasing.respondsWithCount], [[], 0]);
+    assert.deepEqual([records(), named.leasing.localResponsesCount], [[], 0]);
     await named.leasing.close();
   });
 });
@@ -314,7 +314,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   const left = cluster.names().filter((name) => name.startsWith(PREFIX));
   assert.deepEqual(left, [], "ownership records outlived their proxies");
   return {
-    recalled: proxies.reduce((sum, { leasing }) => sum + leasing.respondsWithCount, 0),
+    recalled: proxies.reduce((sum, { leasing }) => sum + leasing.localResponsesCount, 0),
     lostWrites,
   };
 }

@@ -51,7 +51,7 @@ interface Found extends KnownKey {
 
 export class LeasingKv implements KvService {
   /** The number of responses served without calling the cluster. */
-  respondsWithCount = 0;
+  localResponsesCount = 0;
   readonly #options: LeasingKvOptions;
   readonly #records: OwnershipRecords;
   readonly #session: OwnerSession;
@@ -125,7 +125,7 @@ export class LeasingKv implements KvService {
     if (!this.#mayRecall(call) || !requestsKey(request)) return null;
     const known = this.#keys.find(bytesToLatin1(request.key));
     if (known === null) return null;
-    this.respondsWithCount++;
+    this.localResponsesCount++;
     const response = pb.encodeRangeResponse(respondToRange(request, known, null));
     return concatBytes([this.#encodedHeader, response]);
   }
@@ -212,8 +212,8 @@ export class LeasingKv implements KvService {
   };
 
   /**
-   * Reads a key and acquires it if no other proxy owns it. Returns null if the read did not happen
-   * either.
+   * Reads a key, and acquires it if no other proxy owns it. Returns null if the key was neither
+   * acquired nor read.
    */
   readonly #acquire = async (
     read: PendingRead,
@@ -251,7 +251,7 @@ export class LeasingKv implements KvService {
       const response = respondToTxn(requestTxn, find, this.#header);
       // A transaction without keys queries the cluster's current revision, so forward it.
       if (response !== null && foundCount > 0) {
-        this.respondsWithCount++;
+        this.localResponsesCount++;
         return pb.encodeTxnResponse(response);
       }
     }

@@ -41,7 +41,10 @@ export interface PendingRead {
    * read.
    */
   recordRevision: number;
-  /** The record's create revision if that change left this proxy as the owner; otherwise 0. */
+  /**
+   * The record's create revision if this proxy was the owner after the change at `recordRevision`;
+   * otherwise 0.
+   */
   ownRecord: number;
 }
 
@@ -61,12 +64,15 @@ export class OwnedKeys {
   /** In approximate LRU order. */
   readonly #keys = new Map<string, OwnedKey>();
   #bytes = 0;
-  /** At most one for each key. */
+  /** The in-flight reads, at most one for each key. */
   readonly #reads = new Map<string, PendingRead>();
   /** In-flight writes: a count per key, and the set of ranges being written. */
   readonly #writtenNames = new Map<string, number>();
   readonly #writtenRanges = new Set<Interval>();
-  /** Keys that must not be acquired before the given time, in order of that time. */
+  /**
+   * Maps each declined key to the time before which it must not be acquired. Entries are ordered by
+   * that time.
+   */
   readonly #declined = new Map<string, number>();
 
   /**
@@ -208,7 +214,8 @@ export class OwnedKeys {
     for (const range of keys.ranges) this.#writtenRanges.delete(range);
     for (const { name, owned, state, writesCount } of before) {
       if (this.#keys.get(name) !== owned) continue;
-      // The write may still be applied, but not after the ownership record is deleted.
+      // The outcome is unknown, so release the key. The write may still be applied, but not after
+      // the ownership record is deleted.
       if (done === null) this.giveUp(name);
       // If another write overlapped this one, their order is unknown.
       else if (state !== null && owned.writesCount === writesCount) {
@@ -218,8 +225,8 @@ export class OwnedKeys {
   }
 
   /**
-   * Handles a change to a key's ownership record, made by this proxy or by another that wants the
-   * key.
+   * Handles a change to a key's ownership record. The change was made by this proxy, or by another
+   * proxy that wants the key.
    *
    * @param ownRecord - the record's create revision if it belongs to this proxy; otherwise 0
    */

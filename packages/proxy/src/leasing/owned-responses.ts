@@ -51,8 +51,8 @@ function isWanted(request: pb.RangeRequest, { modRevision, createRevision }: mvc
 }
 
 /**
- * Evaluates a transaction locally if the branch selected by its comparisons is read-only. Returns
- * null if it is not, or if the state of one of its keys is unknown.
+ * Evaluates a transaction locally. Returns null if the branch selected by its comparisons is not
+ * read-only, or if the state of any of its keys is unknown.
  */
 export function respondToTxn(
   request: pb.TxnRequest,

@@ -1,7 +1,7 @@
 /**
  * The lease that ownership records are attached to. The cluster measures the TTL from when a
- * renewal arrives, so the proxy measures it from before the renewal is sent and subtracts a margin
- * for clock drift. No other proxy can therefore own a key while this one treats it as owned.
+ * renewal arrives. The proxy measures it from before the renewal is sent, and subtracts a margin
+ * for clock drift. As a result, no other proxy can own a key while this proxy treats it as owned.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";

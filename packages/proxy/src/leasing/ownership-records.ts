@@ -1,10 +1,11 @@
 /**
- * The key ownership protocol. It matches etcd's, so that both kinds of proxy can serve one cluster.
- * See docs/spec/proxies.md 2.2.
+ * The key ownership protocol. It matches etcd's, so that Kvorum and Go proxies can serve the same
+ * cluster. See docs/spec/proxies.md 2.2.
  *
  * The owner of `key` holds a record at `<prefix>key`, attached to its session lease. A writer first
- * puts "REVOKE" in the record, keeping its lease, and waits until the owner deletes it. Each step
- * is a transaction conditional on the records, so it is safe under concurrent changes.
+ * sets the record's value to "REVOKE" without changing the record's lease, and then waits until the
+ * owner deletes the record. Each step is a transaction conditional on the records, so it is safe
+ * under concurrent changes.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, equalBytes, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
@@ -36,7 +37,7 @@ export interface Ownership {
   readonly seenRevision: number;
 }
 
-/** Looks up this proxy's ownership, as the create revisions of its records. */
+/** Looks up the create revisions of this proxy's ownership records. */
 export interface OwnOwnership {
   readonly ofKey: (name: string) => number | null;
   /** Returns null if the proxy owns no key in the range. */
@@ -172,8 +173,8 @@ export class OwnershipRecords {
   }
 
   /**
-   * Builds a transaction that asks the owners of keys to release them, and reports whether there
-   * are any.
+   * Builds a transaction that asks the owners of keys to release them, and reports whether any of
+   * the keys has an owner.
    *
    * @param options - `isAgain` repeats the request for owners that were already asked, in case they
    *   missed it
@@ -209,7 +210,10 @@ export class OwnershipRecords {
     return { others: [...requested, ...others], own };
   }
 
-  /** Builds a transaction that deletes exactly these records of this proxy, and no newer ones. */
+  /**
+   * Builds a transaction that deletes these records of this proxy. It does not delete newer records
+   * for the same keys.
+   */
   release(records: Owners["own"]): Txn {
     return {
       success: records.map(([name, createRevision]) => {

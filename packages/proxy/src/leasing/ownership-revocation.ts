@@ -6,7 +6,7 @@ import type { Timers } from "@kvorum/base";
 import { kv } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
 import type { Interval } from "../grpc/key-range.ts";
-import { MAX_OPERATIONS, MAX_SELF_REMOVAL_WAIT_MS, MIN_SELF_REMOVAL_WAIT_MS } from "../limits.ts";
+import { MAX_OPERATIONS, MAX_RELEASE_WAIT_MS, MIN_RELEASE_WAIT_MS } from "../limits.ts";
 import { Departures } from "./departures.ts";
 import type { WrittenKeys } from "./key-changes.ts";
 import { type LeasingCluster, REPEATABLE_TXN } from "./leasing-cluster.ts";
@@ -34,16 +34,16 @@ export class OwnershipRevocation {
   }
 
   /**
-   * Revokes ownership after a write was blocked by an owner. The retry may still be blocked by a
-   * new owner.
+   * Revokes ownership after a write was blocked by an owner. When the write is retried, a new owner
+   * may block it again.
    *
    * @param tries - the number of attempts so far
    * @throws ClientError
    */
   async ask(written: WrittenKeys, tries: number, call: CallContext): Promise<void> {
-    const waitMs = Math.min(MIN_SELF_REMOVAL_WAIT_MS * 2 ** tries, MAX_SELF_REMOVAL_WAIT_MS);
+    const waitMs = Math.min(MIN_RELEASE_WAIT_MS * 2 ** tries, MAX_RELEASE_WAIT_MS);
     // At the maximum backoff, repeat the request in case an owner missed it.
-    const isAgain = waitMs === MAX_SELF_REMOVAL_WAIT_MS;
+    const isAgain = waitMs === MAX_RELEASE_WAIT_MS;
     const revoke = (names: readonly string[]): Promise<Owners> =>
       this.#revoke(names, isAgain, call);
     await this.departures.during(async (wait) => {
@@ -68,8 +68,8 @@ export class OwnershipRevocation {
   }
 
   /**
-   * This proxy may write the keys it owns, so it releases only records that do not match its local
-   * state.
+   * Releases only those records of this proxy that do not match its local state. The others can
+   * stay, because this proxy may write the keys that it owns.
    */
   #leaveNames(names: ReadonlySet<string>, own: Owners["own"]): readonly string[] {
     const { keys } = this.#options;
@@ -115,8 +115,8 @@ export class OwnershipRevocation {
   }
 
   /**
-   * Returns some of the keys that other proxies own in the range or, if there are none, all of this
-   * proxy's records.
+   * Returns some of the keys in the range that other proxies own. If there are none, returns all of
+   * this proxy's records in the range.
    */
   async #ownersIn(range: Interval, call: CallContext): Promise<Owners> {
     const { cluster, records, session } = this.#options;

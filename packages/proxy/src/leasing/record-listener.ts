@@ -104,7 +104,7 @@ export class RecordListener {
     // An older member may report progress before it has sent all events.
     if (watchId < 0n) return;
     const revision = events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0;
-    // A watch that starts at a past revision has not delivered those events yet when it is created.
+    // If a watch starts at a past revision, its creation response arrives before the past events.
     if (!created || this.#nextRevision === 0) this.#nextRevision = revision + 1;
     events.forEach(this.#options.onEvent);
   }

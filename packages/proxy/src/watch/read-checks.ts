@@ -1,9 +1,10 @@
 /**
  * Checks whether a caller may join an existing shared watch. The cluster authorizes a watch only at
- * creation and never sees the joining watcher, so the proxy checks with a read of the same keys.
+ * creation and never sees the joining watcher, so the proxy checks permission by reading the same
+ * keys.
  *
- * A result applies to callers that arrived before the read was sent. Callers that arrive while it
- * is in flight share the next read.
+ * The result of a read applies to the callers that arrived before the read was sent. Callers that
+ * arrive while a read is in flight share the next read.
  */
 
 import { type Client, ClientError, type ClientErrorCode, kv, statusText } from "@kvorum/client";
@@ -35,7 +36,7 @@ const rejections: ReadonlySet<ClientErrorCode> = new Set([
   ...(["PermissionDenied", "UserEmpty", "UserNotFound"] as const),
   ...(["InvalidAuthToken", "AuthOldRevision"] as const),
 ]);
-/** The equivalent of an empty watch key, which reads do not accept. */
+/** Replaces an empty watch key in a permission check, because reads do not accept an empty key. */
 const FIRST_KEY = Uint8Array.of(0);
 
 export class ReadChecks {

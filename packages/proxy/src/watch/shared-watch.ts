@@ -3,11 +3,12 @@
  *
  * `position` is the revision up to which all events for these keys have been delivered. A watcher
  * that starts at revision S may join if there is no event for the keys between S and the position.
- * Earlier events cannot be ruled out, so the check uses `lastEvent`.
+ * The check uses `lastEvent`. Its initial value assumes an event just before the start of the
+ * watch, because earlier events are unknown.
  *
- * A watch that starts at a past revision serves its watchers separately until it has caught up;
- * they then move to the watch that follows the current revision. Each watcher skips the events it
- * has already seen, so no event is duplicated or lost.
+ * A watch that starts at a past revision serves its watchers separately until it has caught up. The
+ * watchers then move to the watch that follows the current revision. Each watcher skips the events
+ * it has already seen, so no event is duplicated or lost.
  */
 
 import type { Watch, WatchResponse } from "@kvorum/client";
@@ -19,8 +20,8 @@ export type Header = etcdserverpb.ResponseHeader;
 /** A client's watcher, as the shared watch sees it. */
 export interface SharedWatcher extends ViewOptions {
   /**
-   * The first revision that the watcher has not seen. Until it is created, 0 means the current
-   * revision.
+   * The first revision that the watcher has not seen. Until the watcher is created, 0 means the
+   * current revision.
    */
   nextRevision: number;
   created(header: Header): void;
@@ -43,7 +44,7 @@ export interface SharedWatchOptions {
   readonly startRevision: number;
   /** Strips the namespace prefix from the keys. */
   readonly localize: (response: WatchResponse) => WatchResponse;
-  /** Called when the watch has advanced, and when it has closed, respectively. */
+  /** `onProgress` is called when the watch has advanced, and `onEnd` when it has closed. */
   readonly onProgress: (watch: SharedWatch) => void;
   readonly onEnd: (watch: SharedWatch) => void;
 }
@@ -78,7 +79,8 @@ export class SharedWatch {
   canTake(nextRevision: number): boolean {
     if (this.#isEnded) return false;
     if (nextRevision === 0) return this.isCurrent;
-    // The start revision of a watch from the current revision is unknown until it is created.
+    // If a watch starts at the current revision, that revision is unknown until the watch is
+    // created.
     if (this.startRevision === 0 && this.#header === null) return false;
     return nextRevision > this.#lastEvent;
   }
@@ -102,8 +104,8 @@ export class SharedWatch {
   }
 
   /**
-   * Moves all watchers to `other` if they would miss no events there. Returns whether they were
-   * moved.
+   * Moves all watchers to `other`, unless that would make them miss events. Returns whether they
+   * were moved.
    */
   moveTo(other: SharedWatch): boolean {
     if (!other.canTake(this.#position + 1)) return false;

@@ -1,10 +1,10 @@
 /**
- * Coalesces the watches of a proxy's clients into as few upstream watches as possible: a thousand
- * watchers of one key share one. Each combination of auth token and require-leader setting has a
- * separate connection, because the cluster's behaviour depends on them.
+ * Coalesces the watches of a proxy's clients into as few upstream watches as possible, so that a
+ * thousand watchers of one key share one watch. Each combination of auth token and require-leader
+ * setting has a separate connection, because the cluster's behaviour depends on both.
  *
- * The cluster checks permissions only when a watch is created, and so does the hub. A watcher is
- * checked (`ReadChecks`) before it joins an open watch, and is kept if its permissions are revoked
+ * Like the cluster, the hub checks permissions only when a watch is created. `ReadChecks` checks a
+ * watcher before it joins an open watch. The watcher is kept even if its permissions are revoked
  * later.
  */
 
@@ -73,8 +73,8 @@ export class WatchHub {
   readonly #checks: ReadChecks;
   readonly #checked = new Map<string, Checked>();
   /**
-   * Watches opened because a permission check was inconclusive, each shared by all watchers that
-   * awaited that check.
+   * Watches that were opened because a permission check was inconclusive. Each is shared by all
+   * watchers that waited for that check.
    */
   readonly #unanswered = new WeakMap<Verdict, SharedWatch>();
   #isClosed = false;
@@ -97,8 +97,8 @@ export class WatchHub {
   /**
    * Adds a watcher, which is notified of its creation during this call or later.
    *
-   * @returns a function that removes the watcher. It does nothing after the watcher was notified
-   *   that the watch has closed.
+   * @returns a function that removes the watcher. The function does nothing once the watcher has
+   *   been notified that the watch has closed.
    */
   add(watcher: HubWatcher, keys: WatchedKeys, caller: WatchCaller): () => void {
     const callerId = callerIdOf(caller);
@@ -153,8 +153,9 @@ export class WatchHub {
   }
 
   /**
-   * Adds the watcher to a watch that is opened after all watchers sharing `verdict` have arrived,
-   * so that the cluster checks their permission.
+   * Handles an inconclusive permission check by adding the watcher to a new upstream watch. That
+   * watch is opened only after all watchers that share `verdict` have arrived, so the cluster's own
+   * check covers all of them.
    */
   #placeUnchecked(watcher: HubWatcher, requested: Asked, verdict: Verdict): void {
     let watch = this.#unanswered.get(verdict);

@@ -35,7 +35,7 @@ class WatchStream {
   readonly #creating: ProxyWatcher[] = [];
   /** Watchers that must report progress before the client's progress request gets a response. */
   #asked: Set<ProxyWatcher> | null = null;
-  /** The header with the lowest revision that those watchers have reported. */
+  /** The header with the lowest revision that the watchers in `#asked` have reported. */
   #askedHeader: Header | null = null;
 
   constructor(call: StreamCall, hub: WatchHub) {
@@ -88,8 +88,8 @@ class WatchStream {
   }
 
   /**
-   * Fails the stream with a retryable status. Only the client can get a new token, and it resumes its
-   * watches after a broken stream but not after a cancellation.
+   * Fails the stream with a retryable status, because only the client can get a new token. A client
+   * resumes its watches after a stream fails, but not after a watch is canceled.
    */
   requireNewToken(): void {
     this.#leaveAll();
@@ -102,7 +102,7 @@ class WatchStream {
 
   /**
    * Handles a watcher's progress up to the header's revision. `isSure` is false if an older member
-   * reported it.
+   * reported the progress.
    */
   progressed(watcher: ProxyWatcher, header: Header, isSure: boolean): void {
     if (watcher.wantsProgress && isSure) {

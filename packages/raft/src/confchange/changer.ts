@@ -15,7 +15,7 @@ export class ConfChangeError extends Error {
   override readonly name = "ConfChangeError";
 }
 
-/** A configuration with the progress of exactly its members, ascending by id. */
+/** A configuration, with one Progress for each of its members in ascending id order. */
 export interface Membership {
   readonly configuration: Configuration;
   readonly members: readonly Progress[];

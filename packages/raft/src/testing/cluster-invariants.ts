@@ -1,9 +1,9 @@
 /**
  * Cluster-wide invariants G1 to G11 of docs/spec/raft.md 19. The checker inspects each member after
- * every input, and verifies that the messages it sends are backed by durable state.
+ * every input, and verifies that the messages that the member sends are backed by durable state.
  *
- * It requires access to each member's durable state. A member that appears in a configuration but
- * does not exist is treated as holding no entries.
+ * The checker requires access to each member's durable state. A member that appears in a
+ * configuration but does not exist is treated as holding no entries.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -27,7 +27,7 @@ interface LogRecord {
 interface CommitRecord {
   readonly term: number;
   /**
-   * The term of the first member seen to have committed the entry, which is the leader that
+   * The term of the first member that was seen to commit the entry. That member is the leader that
    * committed it.
    */
   readonly committedIn: number;

@@ -2,10 +2,10 @@
  * Explores every behaviour of a small cluster within given bounds: all delivery orders, lost and
  * duplicated messages, crashes, and elections at any time.
  *
- * A member is deterministic, so its state depends only on its inputs. Member states are interned,
- * and each transition is computed once, on a member rebuilt from its inputs, and then cached. A
- * cluster state thus consists of three member state numbers, the numbers of the in-flight messages,
- * and the remainder of each bound. Millions of steps become lookups.
+ * A member is deterministic, so its state depends only on its inputs. Member states are interned.
+ * Each transition is computed once, by replaying the inputs on a new member, and is then cached. A
+ * cluster state thus consists of the numbers of three member states, the numbers of the in-flight
+ * messages, and the remainder of each bound. This turns millions of steps into cache lookups.
  *
  * Invariants L1 to L10 of docs/spec/raft.md 19 are checked whenever a member state is computed. G1
  * to G4, G6 to G8 and G10 are checked in every cluster state.
@@ -129,7 +129,8 @@ class Search {
         throw new AssertionError(`more than ${this.#bounds.maxStates} states`);
       }
     } else {
-      // A state whose network is a superset can do everything that this one can.
+      // Skip this state if it was already seen with a superset of these messages, because that
+      // state allows all the same transitions.
       if (networks.some((larger) => isSubset(state.network, larger))) return;
       this.#seen.set(key, [
         ...networks.filter((smaller) => !isSubset(smaller, state.network)),
@@ -222,8 +223,8 @@ class Search {
       const { type, to, term } = this.#messages[number]!;
       const { core } = members[Number(to) - 1]!.member;
       if (term !== core.term) return term > core.term;
-      // A follower cannot become the candidate or leader that a response is meant for within the
-      // same term.
+      // Drop responses to a follower. They are meant for a candidate or leader, and a follower
+      // cannot become either within the same term.
       if (isResponseType(type) && core.role === "follower") return false;
       return !(type === MessageType.MsgVoteResp && core.role === "leader");
     };

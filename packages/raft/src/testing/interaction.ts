@@ -703,8 +703,8 @@ export class InteractionScript {
 }
 
 /**
- * Whether the message stays between a node and itself or its local threads. Such messages are never
- * lost.
+ * Whether the message is exchanged within one node, with itself or with its local threads. Such
+ * messages are never lost.
  */
 function isLocalDelivery(message: Message): boolean {
   return message.from === message.to || isLocalThread(message.from) || isLocalThread(message.to);

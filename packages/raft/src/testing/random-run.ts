@@ -251,8 +251,8 @@ class RandomRun {
   /**
    * Whether any member can win an election. A configuration takes effect when it is applied, not
    * when it is appended. If a leader steps down immediately after applying its own removal or
-   * demotion, the voters may still need its vote under the old configuration. It denies that vote
-   * because their logs are shorter. etcd's Raft cannot recover from this state.
+   * demotion, the voters may still need its vote under the old configuration. The former leader
+   * denies that vote because their logs are shorter. etcd's Raft cannot recover from this state.
    */
   #canAnybodyWin(): boolean {
     const members = this.#cluster.members.filter(({ isUp }) => isUp);

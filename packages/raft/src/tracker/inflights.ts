@@ -15,7 +15,7 @@ export class Inflights {
   readonly maxBytes: number;
   count = 0;
   bytes = 0;
-  /** Pairs (index, bytes), from #start on, wrapping around. Empty until first used. */
+  /** A ring buffer of (index, bytes) pairs that starts at #start. Empty until first used. */
   #ring: number[] = [];
   #capacity = 0;
   #start = 0;
@@ -57,7 +57,7 @@ export class Inflights {
     this.#start = 0;
   }
 
-  /** The last indexes held, oldest first; for checks and for tests. */
+  /** Returns the last index of each in-flight message, oldest first. Used by checks and tests. */
   indexes(): number[] {
     const result: number[] = [];
     for (let i = 0; i < this.count; i++) {

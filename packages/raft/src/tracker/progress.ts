@@ -30,7 +30,10 @@ export class Progress {
    * Whether appends are paused until a response arrives (a probe was sent or the window is full).
    */
   isFlowPaused = false;
-  /** The highest commit index sent to the follower that it could use. */
+  /**
+   * The highest commit index sent to the follower, counting only values that the follower could
+   * use.
+   */
   sentCommit = 0;
   /** Position up to which the follower has confirmed reads; see read-queue.ts. */
   readPosition = 0;

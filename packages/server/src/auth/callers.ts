@@ -3,9 +3,10 @@
  * docs/spec/api.md 8.4.
  *
  * With auth disabled, `of` returns null and nothing is checked. A simple token contains the log
- * index that it depends on. Until this member has applied that index, the token cannot be validated
- * (`isTokenPending`) and the call waits for a read index, after which every token issued by any member is
- * known locally. A signed token (--auth-token=jwt) is self-contained.
+ * index that it depends on. Until this member has applied that index, `isTokenPending` returns true
+ * and the token cannot be validated. The call then waits for a read index, after which this member
+ * knows every token that any member has issued. A signed token (--auth-token=jwt) is
+ * self-contained.
  */
 
 import type { CallContext, Peer } from "@kvorum/http2";
@@ -50,7 +51,9 @@ export interface CallersOptions {
   readonly appliedIndex: () => number;
   /** Monotonic clock. */
   readonly nowMs: () => number;
-  /** Set unless --auth-token=simple. If set, only its tokens are valid. */
+  /**
+   * The token authority, or null with --auth-token=simple. If it is set, only its tokens are valid.
+   */
   readonly tokens?: TokenAuthority | null;
   /** --client-cert-auth: treat a certificate's common name as a user name. */
   readonly trustsCertificates: boolean;
@@ -88,7 +91,8 @@ export class Callers {
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
     const index = tokenIndex(token);
-    // In clusters from 3.5 on, a token contains the index of the entry before its own.
+    // In clusters from 3.5 on, a token contains the index of the entry that precedes the token's
+    // own entry.
     return index !== null && index >= this.#options.appliedIndex();
   }
 
@@ -115,8 +119,8 @@ export class Callers {
 
   /**
    * Returns the caller against which the call's log entry is authorized. Auth may be disabled now
-   * but enabled by the time the entry is applied, so a certificate's user is recorded either way. A
-   * client with a token gets a new token and retries.
+   * but enabled by the time the entry is applied, so a certificate's user is recorded even while
+   * auth is disabled. In that situation, a client that uses a token logs in again and retries.
    * @param caller - the result of `of` for the call.
    */
   ofEntry(call: Credentials, caller: Caller | null): Caller | null {
@@ -150,8 +154,9 @@ export class Callers {
   }
 
   /**
-   * Like `of`, for a token forwarded by another member ("" if there is none). A token from the log
-   * is accepted regardless of the token type issued to clients.
+   * Like `of`, for a token forwarded by another member. The token is "" if there is none. A token
+   * that was issued through the log is accepted, regardless of the type of token that clients
+   * receive.
    */
   ofPassedToken(text: string): Caller | null {
     if (!this.#auth.isEnabled) return null;

@@ -7,8 +7,9 @@
 export const MAX_CONCURRENT_PASSWORDS = 2;
 
 /**
- * Maximum number of queued passwords. Further ones are rejected with TooManyRequests. This is half
- * a minute of work at the default cost, longer than any client waits.
+ * Maximum number of queued password operations. Further operations are rejected with
+ * TooManyRequests. A full queue takes half a minute at the default cost, which is longer than any
+ * client waits.
  */
 export const MAX_WAITING_PASSWORDS = 1000;
 

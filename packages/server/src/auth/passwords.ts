@@ -70,7 +70,7 @@ export class Passwords {
   readonly #algorithm: PasswordAlgorithm;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
-  /** Keyed hashes of the pairs of bcrypt hash and password that are known to match. */
+  /** A keyed hash of each (bcrypt hash, password) pair that is known to match. */
   readonly #remembered = new Set<string>();
   #secret: Buffer | null = null;
   /** The dummy hash that unknown users are verified against. Created lazily. */
@@ -92,8 +92,9 @@ export class Passwords {
   }
 
   /**
-   * Resolves with whether the password matches, or null if the call closed first. An unknown user
-   * (`stored` is null) takes as long as a known one. Rejects with RequestError TooManyRequests.
+   * Resolves with whether the password matches, or with null if the call closed first. `stored` is
+   * null for an unknown user, for whom verification takes as long as for a known user. Rejects with
+   * RequestError TooManyRequests.
    */
   verify(password: string, stored: string | null, call: PasswordCall): Promise<boolean | null> {
     return this.#enqueue(call, async () => {
@@ -105,8 +106,9 @@ export class Passwords {
   }
 
   /**
-   * Like `verify`, for APIs that receive the password with every request. `isRemembered` then accepts a
-   * correct password until its hash changes. No password matches a `hash` that is empty or malformed.
+   * Like `verify`, for APIs that receive the password with every request. A correct password is
+   * cached, so `isRemembered` accepts it until the stored hash changes. If `hash` is empty or
+   * malformed, no password matches.
    */
   async verifyAndRemember(
     password: string,

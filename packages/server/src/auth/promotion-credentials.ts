@@ -1,8 +1,9 @@
 /**
  * Forwards the identity of a caller that promotes a learner. The member that received the request
  * has authorized the caller, but the leader checks again because its peer port may be open to
- * anyone. If the caller has no token (a certificate user, for example), a new one is issued through
- * the log, so that every member knows it. docs/spec/peer-protocol.md 8.4.
+ * anyone. A caller may have no token, for example if it authenticated with a certificate. In that
+ * case, a new token is issued through the log, so that every member knows it.
+ * docs/spec/peer-protocol.md 8.4.
  */
 
 import type { CallContext } from "@kvorum/http2";

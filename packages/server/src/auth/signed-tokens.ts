@@ -5,10 +5,10 @@
  *   base64url({"alg":"RS256","typ":"JWT"}) "." base64url(claims) "." base64url(signature)
  *   claims: username (string), revision (number), exp (Unix seconds); nbf is honored if present
  *
- * The only state is a cache of verified tokens. A token is valid until it expires on every member
- * that has the key. Any change to users or roles makes it stale, because authorization uses the
- * token's revision rather than the current one. The header's algorithm must match the configured
- * one and never selects the algorithm.
+ * The only state is a cache of verified tokens. Until a token expires, it is valid on every member
+ * that has the key. Any change to users or roles makes the token stale, because authorization uses
+ * the token's revision rather than the current one. The algorithm in the header must match the
+ * configured algorithm, and is never used to select one.
  *
  * Signing and verification use Node's crypto synchronously, which takes about 50 us for an uncached
  * token.

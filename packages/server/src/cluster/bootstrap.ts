@@ -55,7 +55,7 @@ export interface BootstrapPorts {
 export type FoundCluster =
   /** A new cluster that consists of this member. */
   | { readonly kind: "new" }
-  /** `memberId` is one of `members`. */
+  /** An existing cluster, in which `memberId` identifies one of `members`. */
   | ({ readonly kind: "existing"; readonly memberId: bigint } & PeerMembership);
 
 /** Per-peer timeout for checking whether this member has already been started. */
@@ -67,8 +67,8 @@ const JOIN_AS_LEARNER =
 const OLDEST_CLUSTER: MinorVersion = { major: 3, minor: 0 };
 
 /**
- * Returns the bootstrap that the settings specify, or logs the reason and returns null if it is
- * rejected. Call it only if there is no write-ahead log yet.
+ * Returns the bootstrap that the settings specify. If the settings are rejected, logs the reason
+ * and returns null. Call this only if there is no write-ahead log yet.
  */
 export async function decideBootstrap(
   config: BootstrapConfig,
@@ -128,9 +128,10 @@ export function newBootstrap(
 }
 
 /**
- * Returns the bootstrap to use on restart if a crash occurred between creating the WAL and writing
- * its first entry, or null if the settings do not describe one. Other restarts ignore these
- * settings, so invalid ones are not an error. The IDs are hashes and are computed lazily.
+ * Returns the bootstrap to use on restart if the member crashed between creating the WAL and
+ * writing its first entry. Returns null if the settings do not describe a bootstrap. Invalid
+ * settings are not an error here, because other restarts ignore them. The IDs are hashes and are
+ * computed lazily.
  */
 export function unfinishedBootstrap(
   config: Parameters<typeof newBootstrap>[0] & Pick<BootstrapConfig, "initialClusterState">,
@@ -174,9 +175,9 @@ async function foundNew(
 
 /**
  * Whether any peer knows that this member has run before. If so, the member had data, and its
- * acknowledgements and votes must not be lost. etcd takes the first response and checks only for
- * initial members. This queries every peer, because one that lags or was also wiped may not know
- * what another does.
+ * acknowledgements and votes must not be lost. etcd uses the first response, and makes this check
+ * only for initial members. This function queries every peer, because a peer that lags or was also
+ * wiped may not know that the member has run.
  */
 async function hasBeenStarted(
   memberId: bigint,
@@ -194,9 +195,10 @@ async function hasBeenStarted(
 }
 
 /**
- * An in-memory member cannot distinguish its first start from a restart, so it must not derive its IDs
- * from its flags. With random IDs, the members that joined its previous cluster reject it. Several
- * initial members could not agree on random IDs.
+ * An in-memory member cannot distinguish its first start from a restart, so it must not derive its
+ * IDs from its flags. It uses random IDs, so that the members that joined its previous cluster
+ * reject it. This works only for a single initial member, because several could not agree on random
+ * IDs.
  */
 function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
   if (parseInitialCluster(config.initialCluster).size === 1) {
@@ -206,10 +208,12 @@ function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
 }
 
 /**
- * Why an in-memory member must not join under this ID, or null. `hasBeenStarted` is not enough for a
- * member that loses its data at every restart: the members that know it may be unreachable, and a
- * voter can acknowledge entries before it has published itself. A learner counts toward no quorum, so
- * the ID is safe if every other voter confirms that it belongs to a learner that has not started.
+ * Returns the reason why an in-memory member must not join under this ID, or null if it may join.
+ *
+ * `hasBeenStarted` is not enough for a member that loses its data at every restart. The members
+ * that know it may be unreachable, and a voter can acknowledge entries before it has published
+ * itself. A learner does not count toward any quorum, so the ID is safe if every other voter
+ * confirms that the ID belongs to a learner that has not started.
  */
 async function inMemoryJoinRefusal(
   own: etcdserverpb.Member,
@@ -426,8 +430,8 @@ async function isCompatible(
   }
   const ownVersion = parseVersion(CLUSTER_VERSION);
   assert(ownVersion !== null, `own cluster version ${CLUSTER_VERSION}`);
-  // The downgrade query needs a quorum, which a cluster growing from one member to two lacks
-  // without this member.
+  // Query the downgrade status only if necessary. The query needs a quorum, and a cluster that
+  // grows from one member to two has no quorum until this member starts.
   const isNewer = [...reported.values()].some(({ cluster }) => {
     const version = cluster === null ? null : parseVersion(cluster);
     return version !== null && compareVersions(version, ownVersion) > 0;
@@ -470,7 +474,8 @@ async function isCompatible(
 }
 
 /**
- * Returns the downgrade status from the first member that reports it. Releases before 3.5 do not.
+ * Returns the downgrade status from the first member that reports it. Releases before 3.5 do not
+ * report it.
  */
 async function isDowngradeEnabled(
   members: readonly etcdserverpb.Member[],

@@ -33,7 +33,7 @@ export function isDiscoveryRequested({ discovery }: Pick<ServerConfig, "discover
   return discovery.srvDomain !== "" || discovery.endpoints.length > 0 || discovery.url !== "";
 }
 
-/** Whether members register with a discovery service, which each can do only once. */
+/** Whether members register with a discovery service. Each member can register only once. */
 export function isTokenNeeded({ discovery }: Pick<ServerConfig, "discovery">): boolean {
   return discovery.endpoints.length > 0 || discovery.url !== "";
 }

@@ -1,6 +1,7 @@
 /**
- * Detects a member's first start and determines its initial cluster. Discovery completes the
- * settings if configured, and bootstrap.ts validates them. An extension may replace the settings.
+ * Detects a member's first start and determines its initial cluster. If discovery is configured, it
+ * supplies the missing settings. bootstrap.ts then validates the settings. An extension may choose
+ * the cluster instead of the settings.
  */
 
 import type { LookupFunction } from "node:net";
@@ -63,8 +64,8 @@ export async function bootstrapOf(
   { tls, names, findCluster }: BootstrapSources,
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
-    // After a crash right after the WAL was created, a member whose settings do not list its
-    // peers must find them again.
+    // If the member crashed right after creating the WAL and its settings do not list its peers, it
+    // must find them again.
     if (findCluster === null && !isDiscoveryRequested(config)) return unfinishedBootstrap(config);
     if (!isEmptyLog(logPlace(config, ports))) return null;
   }

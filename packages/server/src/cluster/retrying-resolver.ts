@@ -9,7 +9,9 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 
 const RETRY_MS = 1000;
-/** Total time for retrying lookups at startup. After it, the last error is thrown. */
+/**
+ * Total time for retrying lookups at startup. When this time has passed, the last error is thrown.
+ */
 const WAIT_LIMIT_MS = 30_000;
 
 export interface ResolverPorts {

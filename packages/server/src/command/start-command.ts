@@ -52,7 +52,7 @@ export interface CommandContext {
   readonly logFileMode?: number;
   /** Returns the address of the default route, or null. Called at most once. */
   readonly defaultHost: () => string | null;
-  /** Their flags are accepted and validated in addition to the server's. */
+  /** Extensions whose flags are accepted and validated in addition to the server's flags. */
   readonly extensions?: readonly Extension[];
   /** Replaces stderr and all log outputs in tests. */
   readonly sink?: LogSink;

@@ -3,7 +3,8 @@
  * docs/spec/etcd-command.md 6.3.
  *
  * The first failing check determines the error. Warnings are interleaved with the checks, so they
- * are passed to a sink as they arise. etcd runs the validation twice and therefore logs them twice.
+ * are passed to a sink as they arise. etcd runs the validation twice and therefore logs each
+ * warning twice.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -23,7 +24,10 @@ const MAX_SAMPLES_PER_MILLION = 1_000_000;
 
 export interface Checked {
   readonly settings: Settings;
-  /** The default of --advertise-client-urls was dropped, because only the listen URLs were set. */
+  /**
+   * Whether the default of --advertise-client-urls was dropped because only the listen URLs were
+   * set.
+   */
   readonly advertiseDropped: boolean;
 }
 

@@ -43,7 +43,8 @@ const tls12Suites: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The number of leading entries that Go offers by default: forward secrecy with AES or ChaCha20.
+ * How many of the leading entries in `tls12Suites` Go offers by default. These are the suites with
+ * forward secrecy and either AES or ChaCha20.
  */
 const DEFAULT_TLS12_COUNT = 12;
 

@@ -26,8 +26,9 @@ const NO_EFFECT = "configuration file key has no effect";
 const commandLineOnly: ReadonlySet<string> = new Set<FlagName>(["config-file", "version"]);
 
 /**
- * Go etcd reads these settings only inside their section. If a file has that section, it may have run
- * under Go etcd with verification on, so the top-level key must not turn verification off.
+ * Settings that disable verification. Go etcd reads them only inside their section and ignores them
+ * at the top level. A file that has that section may have run under Go etcd with verification
+ * enabled, so its top-level key must not disable verification.
  */
 const disablesVerification: ReadonlySet<string> = new Set<FlagName>([
   "peer-skip-client-san-verification",
@@ -113,7 +114,10 @@ interface Entry {
   readonly value: unknown;
 }
 
-/** The entries of an object that have a value. @throws ConfigFileError if it is not an object */
+/**
+ * Returns those entries of an object that have a value.
+ * @throws ConfigFileError if `object` is not an object
+ */
 function entriesOf(object: unknown, key: string, goType: string): readonly Entry[] {
   if (!(object instanceof Map)) throw typeMismatch(object, key, goType);
   return [...(object as Map<unknown, unknown>)]
@@ -145,7 +149,10 @@ function readSection(
   }
 }
 
-/** A likely typo is a warning. Other keys may belong to other tools, and etcd ignores them silently. */
+/**
+ * Builds the notice for an unknown key. A likely typo gets a warning. Other unknown keys may belong
+ * to other tools, and etcd ignores them silently.
+ */
 function unknownKey(written: string, path: readonly string[], known: readonly string[]): Notice {
   const key = [...path, written].join(": ");
   // Also recognizes `--data-dir`, `data_dir` and `ETCD_DATA_DIR`.

@@ -75,7 +75,10 @@ export const sections: { readonly [key: string]: Section } = {
   },
 };
 
-/** The keys that lead to a setting in a section, outermost first. Null if no section has it. */
+/**
+ * Returns the path of keys to a setting in a section, outermost first. Returns null if the setting
+ * is not in any section.
+ */
 export function sectionPath(
   setting: string,
   keys: Section["keys"] = sections,

@@ -45,7 +45,7 @@ export function applyValue(draft: SettingsDraft, name: string, value: unknown, k
   // Templates write an empty string for an unset value. Like an empty variable, it keeps the default.
   if (value === "" && kind !== "text") return;
   if (Array.isArray(value) && (kind === "list" || kind === "set") && !olderFlags.has(name)) {
-    // Not joined, because an element may contain a comma.
+    // Do not join the elements into a flag value, because an element may contain a comma.
     const elements = value.map((element) => scalarText(element, key));
     setValue(kind === "set" ? [...new Set(elements)].sort() : elements);
     return;

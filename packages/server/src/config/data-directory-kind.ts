@@ -13,7 +13,9 @@ const PROXY = "proxy";
 
 export interface DirectoryRefusal {
   readonly text: string;
-  /** 2 if the directory holds only proxy data, on which etcd panics. */
+  /**
+   * The exit code is 2 if the directory holds only proxy data, because etcd panics in that case.
+   */
   readonly exitCode: 1 | 2;
 }
 

@@ -1,7 +1,7 @@
 /**
- * etcd's adjustments to validated settings. A member that listens on all addresses and advertises
- * the default URL advertises the address of the default route instead. A custom member name is
- * substituted into the default initial cluster. docs/spec/etcd-command.md 2.
+ * etcd's adjustments to validated settings. If a member listens on all addresses and still has the
+ * default advertised URL, it advertises the address of the default route instead. A custom member
+ * name is substituted into the default initial cluster. docs/spec/etcd-command.md 2.
  */
 
 import type { SettingsDraft } from "./draft.ts";

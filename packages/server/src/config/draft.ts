@@ -53,7 +53,7 @@ export class SettingsDraft {
     return this.#older;
   }
 
-  /** Whether the user set the flag, current or legacy, from any source. */
+  /** Whether the user set the flag from any source. `name` may be a current or a legacy flag. */
   isSet(name: string): boolean {
     return this.#set.has(name);
   }
@@ -65,7 +65,7 @@ export class SettingsDraft {
     return older === undefined ? null : olderFlagKind(older, (flag) => serverFlags[flag].kind);
   }
 
-  /** As `kindOf`, including the flags of extensions. */
+  /** Like the static `kindOf`, but also recognizes the flags of extensions. */
   kindOf(name: string): FlagKind | null {
     return this.#isExtensionFlag(name)
       ? this.extensionFlags[name]!.kind

@@ -109,7 +109,7 @@ export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
 
 /**
  * Parses the origins of --cors. Unlike etcd, this accepts entries without a port. Browsers omit the
- * default port from the Origin header, so only such entries can match it.
+ * default port from the Origin header, so only an entry without a port can match such a header.
  */
 export function parseOrigins(text: string): readonly string[] {
   if (text === "*" || text === "") return ["*"];

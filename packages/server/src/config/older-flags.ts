@@ -1,7 +1,7 @@
 /**
  * Legacy etcd flags that 3.7 has removed. They are accepted so that startup scripts written for any
- * release work. Most map to the current name with one warning. Flags whose feature is unavailable
- * are rejected in unsupported.ts if their value enables it. docs/spec/etcd-command.md 2.5
+ * release keep working. Most map to the current name and log one warning. If a flag's value enables
+ * a feature that is unavailable, unsupported.ts rejects it. See docs/spec/etcd-command.md 2.5
  * (permanently ignored) and 3.
  */
 

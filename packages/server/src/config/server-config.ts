@@ -110,7 +110,10 @@ export interface ServerConfig {
   readonly socketReuseAddress: boolean;
   readonly enableGrpcGateway: boolean;
   readonly enableV2: boolean;
-  /** --enable-v2=true was set explicitly: v3 authentication does not protect the v2 keys. */
+  /**
+   * Whether --enable-v2=true was set explicitly. If so, v3 authentication does not protect the v2
+   * keys.
+   */
   readonly isV2Explicit: boolean;
   readonly raftReadTimeoutMs: number;
   readonly raftWriteTimeoutMs: number;

@@ -13,7 +13,7 @@ export interface ServerUrl {
   readonly host: string;
   /** The host without the port or IPv6 brackets. */
   readonly hostname: string;
-  /** As written; may be a service name such as `etcd-client`. */
+  /** The port as written. It may be a service name, such as `etcd-client`. */
   readonly port: string;
   /** Empty except for Unix sockets. */
   readonly path: string;
@@ -141,8 +141,8 @@ export function parseServerUrl(
 }
 
 /**
- * Parses a comma-separated list of URLs, preserving order. Drops duplicates, and also the blank
- * entries that scripts leave when they join names.
+ * Parses a comma-separated list of URLs, preserving order. Drops duplicates and blank entries.
+ * Scripts that join names can leave blank entries.
  * @throws ValueError
  */
 export function parseServerUrls(text: string): readonly ServerUrl[] {

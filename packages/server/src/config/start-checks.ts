@@ -165,9 +165,9 @@ function noProvider(refusal: string, ...before: readonly Notice[]): StartRefusal
 }
 
 /**
- * Whether the settings allow a member without data to bootstrap or join. If not, logs what etcd
- * logs. Call it only if there is no write-ahead log yet, because otherwise these flags are ignored.
- * Checks that query the other members are in cluster/bootstrap.ts.
+ * Whether the settings allow a member without data to bootstrap or join. If not, logs the same
+ * messages as etcd. Call this only if there is no write-ahead log yet, because the bootstrap flags
+ * are ignored once a log exists. Checks that query the other members are in cluster/bootstrap.ts.
  */
 export async function checkFreshStart(
   config: Pick<

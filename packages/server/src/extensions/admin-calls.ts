@@ -8,7 +8,10 @@ import type { GrpcRoutes } from "@kvorum/http2";
 import type { ServedMember } from "../services/served-member.ts";
 import { learnerGate, unary } from "../services/unary.ts";
 
-/** `request` comes from a client, so validate it. An error's message is sent to the client. */
+/**
+ * Handles an admin call. The handler must validate `request`, because it comes from a client. If
+ * the handler fails, the error's message is sent to the client.
+ */
 export type AdminCallHandler = (request: unknown) => object | Promise<object>;
 
 export function registerAdminCall(

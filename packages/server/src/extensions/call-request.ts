@@ -36,7 +36,8 @@ export class CallRequest implements InterceptedRequest {
   principal(): Principal | null {
     const credentials = this.#credentials;
     if (!this.#callers.isTokenPending(credentials)) return this.#callers.principalOf(credentials);
-    // A canceled call has no metadata, but its write may still be applied.
+    // Read the token now, because a canceled call loses its metadata although its write may still
+    // be applied.
     const token = credentials.metadata("token") ?? credentials.metadata("authorization");
     const metadata = (name: string) => (name === "token" ? token : undefined);
     this.#credentials = { peer: this.peer, metadata };

@@ -24,7 +24,10 @@ export interface ExtensionListenerOptions {
   readonly stopping: AbortSignal;
 }
 
-/** Binds `urls`, and serves them from `ready` until shutdown. @throws Error if a URL is unusable. */
+/**
+ * Binds `urls`, and serves requests on them from when `ready` resolves until shutdown.
+ * @throws Error if a URL is unusable.
+ */
 export async function listenHttp(
   urls: readonly ServerUrl[],
   handler: RouteHandler,

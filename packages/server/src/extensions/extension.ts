@@ -89,18 +89,21 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * `needsPhases` makes the member time each Raft entry, for `SettledProposal.phases`.
    */
   intercept(interceptor: Interceptor, options?: { readonly needsPhases?: boolean }): void;
-  /** Adds a check with the extension's name to `/readyz`. It returns null or the reason for failing. */
+  /**
+   * Adds a check with the extension's name to `/readyz`. `check` returns null if it passes, or the
+   * reason for the failure.
+   */
   addReadinessCheck(check: () => string | null): void;
   /**
-   * Observes each entry that this member applies, including writes through other members and the
-   * entries that it applies again after a crash. Call it in `start`.
+   * Registers a listener for each entry that this member applies. This includes writes made through
+   * other members, and entries that are applied again after a crash. Call it in `start`.
    */
   onApplied(listener: AppliedListener): void;
   /** Keeps WAL segments for a reader of `replica.directories.wal`. Call it in `start`. */
   retainLog(retention: LogRetention): void;
   /**
    * Runs a background task once the member serves clients. If the task rejects, it is restarted
-   * with exponential backoff. It must return promptly when `stopping` is aborted.
+   * with exponential backoff. The task must return promptly when `stopping` is aborted.
    */
   run(name: string, task: () => Promise<void>): void;
   /** Runs a long computation within the member's shared time budget. The job yields after each short step. */
@@ -111,7 +114,10 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   onStop(cleanup: () => void | Promise<void>): void;
   /** Offers a value to the other extensions of this member. Call it from `start`. */
   provide(topic: string, value: unknown): void;
-  /** Returns the values that were provided for `topic`. Complete once `ready` has resolved. */
+  /**
+   * Returns the values that were provided for `topic`. The list is complete once `ready` has
+   * resolved.
+   */
   provided(topic: string): readonly unknown[];
 
   /**
@@ -127,7 +133,10 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   publishStatus(read: () => object): void;
   /** Fetches the status of every member, including this one, within 2 s. Available once `ready` has resolved. */
   clusterStatus(): Promise<MemberReport[]>;
-  /** Available once `ready` has resolved, and therefore in every route, interceptor and task. */
+  /**
+   * A view of the local member's state. It is available once `ready` has resolved, and therefore in
+   * every route, interceptor and task.
+   */
   readonly replica: ReplicaView;
   /** Resolves when the member serves clients. Stays pending if startup fails. */
   readonly ready: Promise<void>;

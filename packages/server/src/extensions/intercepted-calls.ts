@@ -1,6 +1,7 @@
 /**
- * Applies the interceptors to gRPC methods, whether they are called over HTTP/2, through the gateway
- * or by an extension. Calls that one service makes to another belong to the outer request.
+ * Applies the interceptors to gRPC methods, whether they are called over HTTP/2, through the
+ * gateway or by an extension. A call that one service makes to another is treated as part of the
+ * outer request.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -60,7 +61,7 @@ export function interceptRoutes(
   return intercepted;
 }
 
-/** What the waiters of observed calls need to know about the entry that is being applied. */
+/** Information about the entry that is being applied, for the waiters of observed calls. */
 export interface AppliedEntry {
   readonly index: () => number;
   readonly times: EntryTimes | undefined;
@@ -169,7 +170,10 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements Call
     this.call.fail(status, message);
   }
 
-  /** Must run before the call is closed: afterwards `isOpen` no longer shows a cancellation. */
+  /**
+   * Reports the outcome. Must run before the call is closed, because afterwards `isOpen` is false
+   * whether or not the call was canceled.
+   */
   protected finish(status: number, message = ""): void {
     this.report(this.isOpen ? status : GrpcStatus.Canceled, message);
   }

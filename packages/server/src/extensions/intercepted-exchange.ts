@@ -1,4 +1,4 @@
-/** Applies the interceptors to an HTTP API that does not go through the gRPC services: v2. */
+/** Applies the interceptors to the v2 HTTP API, which does not go through the gRPC services. */
 
 import { GrpcStatus } from "@kvorum/proto";
 import type { Principal } from "../auth/callers.ts";
@@ -8,7 +8,10 @@ import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler } from "../http/route-table.ts";
 import { Interception, type InterceptorChain } from "./interceptor-chain.ts";
 
-/** @param principalOf - returns the sender that `handler` verified for the exchange that it received. */
+/**
+ * @param principalOf - given an exchange that was passed to `handler`, returns the sender that
+ *   `handler` verified.
+ */
 export function interceptHandler(
   chain: InterceptorChain,
   api: string,

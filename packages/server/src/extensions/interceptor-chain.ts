@@ -1,4 +1,7 @@
-/** Runs the interceptors for a request, and keeps their exceptions away from the server. */
+/**
+ * Runs the interceptors for a request, and catches their exceptions so that they do not affect the
+ * server.
+ */
 
 import type {
   InterceptedRequest,
@@ -17,14 +20,17 @@ export class InterceptorChain {
     return this.#entries.length === 0;
   }
 
-  /** @param onError - receives what the interceptor or its observers throw. The request proceeds. */
+  /**
+   * @param onError - receives any exception from the interceptor or its observers. The request
+   *   still proceeds.
+   */
   add(interceptor: Interceptor, onError: OnError): void {
     this.#entries.push({ interceptor, onError });
   }
 
   /**
-   * Returns false if no interceptor observes or rejects the request.
-   * @param request - its `reject` must call that of `interception`.
+   * Runs the interceptors. Returns false if no interceptor observes or rejects the request.
+   * @param request - `request.reject` must call `interception.reject`.
    */
   run(request: InterceptedRequest, interception: Interception): boolean {
     for (const { interceptor, onError } of this.#entries) {
@@ -49,14 +55,17 @@ interface Link {
 
 type Event<A, B> = (observer: RequestObserver, a: A, b: B) => void;
 
-// Constants, so that reporting an event allocates no closure.
+// These functions are constants, so that reporting an event does not allocate a closure.
 const received: Event<Uint8Array, null> = (observer, message) => observer.received?.(message);
 const sent: Event<Uint8Array, Uint8Array> = (observer, head, body) => observer.sent?.(head, body);
 const settled: Event<SettledProposal, null> = (observer, one) => observer.proposalSettled?.(one);
 const started: Event<number, null> = (observer, status) => observer.responseStarted?.(status);
 const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.finished?.(outcome);
 
-/** The result of the interceptors for one request. Forwards events to their observers, last first. */
+/**
+ * The result of the interceptors for one request. Forwards events to their observers in reverse
+ * order.
+ */
 export class Interception {
   rejection: RequestOutcome | null = null;
   #observers: Link | null = null;

@@ -4,7 +4,10 @@ import type { Peer } from "@kvorum/http2";
 import type { EntryPhases } from "@kvorum/member";
 import type { Principal } from "../auth/callers.ts";
 
-/** Called synchronously for each request. Returns an observer to follow the request to its end. */
+/**
+ * Called synchronously for each request. May return an observer, which receives the request's
+ * events until it finishes.
+ */
 export type Interceptor = (request: InterceptedRequest) => RequestObserver | undefined;
 
 export interface InterceptedRequest {
@@ -12,31 +15,41 @@ export interface InterceptedRequest {
   readonly api: string;
   /** The gRPC method, such as `/etcdserverpb.KV/Put`. For v2, such as `PUT /v2/keys/a`. */
   readonly method: string;
-  /** For v2, the path and query as sent. The query may contain values. Otherwise empty. */
+  /**
+   * For a v2 request, the path and query as sent. For any other request, an empty string. The query
+   * may contain values.
+   */
   readonly target: string;
   readonly peer: Peer;
-  /** Returns a header or a gRPC metadata value. `name` is in lower case. Invalid after `finished`. */
+  /**
+   * Returns a header or a gRPC metadata value. `name` must be in lower case. Must not be called
+   * after the request has finished.
+   */
   header(name: string): string | undefined;
   /**
-   * Returns the verified sender, or null while that is undecided: for a token whose entry this
-   * member has not applied yet, and for a v2 request until it has a response.
+   * Returns the verified sender, or null if the sender is not known yet. The sender is unknown
+   * while this member has not applied the entry of the request's token. For a v2 request, it is
+   * unknown until the request has a response.
    */
   principal(): Principal | null;
   /**
-   * Fails the request with a gRPC status before it has any effect; v2 clients receive the matching
-   * HTTP status. Call it in the interceptor, which skips later interceptors, or in `received` of a
-   * gRPC call, which closes the call before its handler sees the message.
+   * Fails the request with a gRPC status before it has any effect. v2 clients receive the matching
+   * HTTP status.
+   *
+   * If this is called in the interceptor, later interceptors are skipped. For a gRPC call, it may
+   * also be called in `received`, which closes the call before the handler sees the message.
    */
   reject(status: number, message: string): void;
 }
 
-/** Byte arrays are valid only during the callback. */
+/** Receives the events of one request. Byte arrays are valid only during the callback. */
 export interface RequestObserver {
   /** Receives each request message in protobuf encoding. For v2, each chunk of the body. */
   received?(message: Uint8Array): void;
   /**
-   * Receives each response message, which is `head` followed by `body`. In a unary response, each
-   * consists of whole fields. Large ranges, which are streamed, and v2 responses are not reported.
+   * Receives each response message, which is `head` followed by `body`. In a unary response, `head`
+   * and `body` each consist of whole fields. Responses to v2 requests and to large, streamed ranges
+   * are not reported.
    */
   sent?(head: Uint8Array, body: Uint8Array): void;
   /** Called for each Raft entry that a v3 request proposed, when it is applied or has failed. */
@@ -48,9 +61,12 @@ export interface RequestObserver {
 }
 
 export interface SettledProposal {
-  /** Monotonic time, like the times in `phases`. */
+  /** When the entry was proposed. Like the times in `phases`, this is monotonic time. */
   readonly proposedMs: number;
-  /** Null if the entry was not applied, or unless an interceptor was added with `needsPhases`. */
+  /**
+   * The timing of the entry's phases. Null if the entry was not applied, or if no interceptor was
+   * added with `needsPhases`.
+   */
   readonly phases: EntryPhases | null;
   /** The Raft index of the applied entry, or 0 if it was rejected earlier or timed out. */
   readonly index: number;

@@ -2,13 +2,19 @@
 
 /** Delay before a failed background task is restarted. It doubles with each consecutive failure. */
 export const TASK_RETRY_INITIAL_MS = 100;
-/** The longest such delay. A task that ran this long before it failed starts over at the initial delay. */
+/**
+ * Maximum delay before a failed background task is restarted. If a task ran this long before it
+ * failed, its delay is reset to the initial value.
+ */
 export const TASK_RETRY_MAX_MS = 30_000;
 
 /** How long shutdown waits for an extension's tasks and cleanup before it logs a warning and proceeds. */
 export const STOP_TIMEOUT_MS = 3000;
 
-/** How long shutdown waits for the requests on an extension's listener. Below STOP_TIMEOUT_MS. */
+/**
+ * How long shutdown waits for the requests on an extension's listener. Must be less than
+ * STOP_TIMEOUT_MS.
+ */
 export const LISTENER_GRACE_MS = 2000;
 /** An extension's failures are logged at most once per interval. All of them are counted. */
 export const FAILURE_LOG_INTERVAL_MS = 1000;

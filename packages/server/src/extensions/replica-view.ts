@@ -21,7 +21,8 @@ export interface LocalCaller {
   readonly maxResponseBytes?: number | undefined;
   /**
    * Called before each message of a stream is queued. Returning false fails the call and drops its
-   * queue. Backpressure alone is no bound, because a watch queues a revision whole.
+   * queue. Backpressure alone does not bound the queue, because a watch queues all events of a
+   * revision together.
    */
   readonly admit?: ((messageBytes: number) => boolean) | undefined;
 }
@@ -66,7 +67,7 @@ export class ReplicaView {
   get revision(): number {
     return this.#member.store.revision;
   }
-  /** The last applied entry. `revision` is the result of the entries up to it. */
+  /** The last applied entry. `revision` reflects all entries up to and including this one. */
   get applied(): { readonly index: number; readonly term: number } {
     const { appliedIndex, appliedTerm } = this.#member.store;
     return { index: appliedIndex, term: appliedTerm };
@@ -76,16 +77,25 @@ export class ReplicaView {
     const { settings } = this.#member.replica;
     return { minLeaseTtlSeconds: minLeaseTtlSeconds(settings), maxLearners: settings.maxLearners };
   }
-  /** Startup removes the entries of `snap` whose names start with `tmp`. */
+  /**
+   * The WAL and snapshot directories. At startup, the member removes everything in `snap` whose
+   * name starts with `tmp`.
+   */
   get directories(): { readonly wal: string; readonly snap: string } {
     const { walDirectory, snapDirectory } = this.#member.disk.directory;
     return { wal: walDirectory, snap: snapDirectory };
   }
-  /** Older revisions cannot be read. Not positive before the first compaction. */
+  /**
+   * The compaction revision. Older revisions cannot be read. It is 0 or negative before the first
+   * compaction.
+   */
   get compactRevision(): number {
     return this.#member.store.compactRevision;
   }
-  /** Check the caller's permission with a Range call before you return anything from it. */
+  /**
+   * Direct access to the keys. Check the caller's permission with a Range call before returning any
+   * of this data.
+   */
   readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore" | "newestChange" | "measure"> = {
     measure: (after, visit) => this.#browse((keys) => keys.measure(after, visit)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
@@ -93,7 +103,10 @@ export class ReplicaView {
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
     changeBefore: (key, revision) => this.#browse((keys) => keys.changeBefore(key, revision)),
   };
-  /** Keys are latin1 strings. Check the caller's permission before you return one. */
+  /**
+   * Direct access to the leases. Attached keys are latin1 strings. Check the caller's permission
+   * before returning a key.
+   */
   get leases(): Pick<GrpcMember["store"]["lessor"], "attachedKeys" | "keysCount" | "listInSteps"> {
     return this.#member.store.lessor;
   }
@@ -116,7 +129,10 @@ export class ReplicaView {
     return this.#member.replica.leadership.leaderSilenceMs;
   }
 
-  /** A read can only fail on corrupt data, which stops the member as it does for any other read. */
+  /**
+   * Runs `read` on the keys. It can fail only on corrupt data, and such a failure stops the member,
+   * as it does for any other read.
+   */
   #browse<Result>(read: (keys: KeyBrowser) => Result): Result {
     try {
       return read(this.#member.store.keys);

@@ -20,7 +20,10 @@ export interface PublishedStatus {
   readonly leaderId: string;
   /** Time since the last contact with a leader. */
   readonly leaderSilenceMs: number;
-  /** False during startup and shutdown. Sections are published only while it is true. */
+  /**
+   * Whether the member is serving clients. This is false during startup and shutdown, when no
+   * sections are published.
+   */
   readonly isServing: boolean;
   readonly term: number;
   readonly committedIndex: number;
@@ -29,7 +32,10 @@ export interface PublishedStatus {
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
-  /** By extension name. Another release may have written a section, so validate it before use. */
+  /**
+   * The sections, keyed by extension name. Validate a section before use, because another release
+   * may have written it.
+   */
   readonly sections: Readonly<Record<string, unknown>>;
 }
 

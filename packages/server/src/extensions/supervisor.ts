@@ -23,7 +23,7 @@ export interface SupervisorOptions {
 }
 
 export class Supervisor {
-  /** Timers whose callbacks may throw. */
+  /** Timers that catch and report exceptions from their callbacks. */
   readonly timers: Timers;
   readonly #options: SupervisorOptions;
   readonly #tasks = new Set<Promise<void>>();

@@ -50,8 +50,8 @@ function decodeNatively(text: Uint8Array): Uint8Array | null {
 }
 
 function decodeSlowly(text: Uint8Array): Uint8Array | null {
-  // As in Go's decoder, the length that determines whether padding is expected includes line
-  // breaks.
+  // Padding is expected if the input length is a multiple of four. As in Go's decoder, this length
+  // includes line breaks.
   const isPadded = text.length % 4 === 0;
   let table = standard;
   for (let i = 0; i < text.length; i++) {

@@ -2,10 +2,10 @@
  * One call through the JSON gateway. The handler sees the same UnaryCall or StreamCall as with
  * gRPC, and the client sees one HTTP request and response. docs/spec/http.md 5 to 9 and 11.
  *
- * The call is created when the headers arrive. The handler runs once the request message (for
- * bidirectional calls, the first message) is complete, so a malformed request never reaches it. The
- * call finishes exactly once, by response, failure, deadline or client disconnect. After that,
- * `isOpen` is false and all methods are no-ops. Calls are counted in their route like gRPC calls.
+ * The call is created when the headers arrive. The handler runs once the first request message is
+ * complete, so a malformed request never reaches the handler. The call finishes exactly once, by
+ * response, failure, deadline or client disconnect. After that, `isOpen` is false and all methods
+ * are no-ops. Gateway calls are counted in their route's statistics, like gRPC calls.
  *
  * Deliberate difference from etcd: a bidirectional call whose first value is malformed or missing
  * gets a 400 response, whereas etcd never responds.
@@ -61,7 +61,7 @@ export interface CallObserver {
 type Phase =
   /** No complete request message yet. */
   | "reading"
-  /** The handler has run, or for a bidirectional call is running. */
+  /** The handler has run. For a bidirectional call, it is still running. */
   | "running"
   | "over";
 
@@ -175,8 +175,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 
   /**
-   * Resumes reading even after the call has finished, because the connection's next request follows
-   * the body.
+   * Resumes reading the body. This is needed even after the call has finished, because the next
+   * request on the connection follows the body.
    */
   #resumeBody(): void {
     if (!this.#isReadingPaused && !this.#isTurnAwaited) this.#options.exchange.resumeBody();
@@ -333,8 +333,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
       if (value !== null) this.#request = this.#toMessage(value);
     }
     const mayRun = this.#isBodyComplete || this.#options.exchange.isConversation;
-    // An empty body is an empty message. On a conversation, it only means that nothing has been
-    // sent yet.
+    // An empty body is treated as an empty message. On a WebSocket, it only means that the client
+    // has not sent anything yet.
     if (this.#isBodyComplete) this.#request ??= this.#toMessage(EMPTY_OBJECT);
     if (this.#request === null || !mayRun || this.#phase !== "reading") return;
     this.#stopWatchingBody();
@@ -403,7 +403,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
     }
   }
 
-  /** Fails the call because of its requests, and notifies the handler if it is running. */
+  /**
+   * Fails the call because of a problem with its request messages, and notifies the handler if it
+   * is running.
+   */
   #breakOff(status: number, message: string): void {
     const cancel = this.#onCancel;
     this.fail(status, message);

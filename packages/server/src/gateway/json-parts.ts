@@ -50,8 +50,8 @@ export class JsonParts {
   }
 
   /**
-   * Yields the JSON for `part` in chunks. The caller must consume them all before those of the next
-   * part, and must not modify `part` until then.
+   * Yields the JSON for `part` in chunks. The caller must consume all of these chunks before any
+   * chunk of the next part, and must not modify `part` until then.
    */
   *add(part: Uint8Array): Generator<string, void> {
     const bytes = this.#withRest(yield* this.#addToInner(part));

@@ -2,13 +2,13 @@
  * Incremental scanner that finds the end of a JSON value or its first syntax error, using the error
  * messages of Go's JSON decoder. RFC 8259; docs/spec/http.md 5.
  *
- * Uses constant memory per nesting level and none otherwise, because values are scanned byte by
- * byte and never built. Arbitrarily long numbers and any number of keys cost only their bytes.
+ * Memory use depends only on the nesting depth, because values are scanned byte by byte and never
+ * built. Long numbers and large objects need no memory beyond the input itself.
  */
 
 import { assert } from "@kvorum/base";
 
-/** Text that is not JSON. */
+/** The input is not valid JSON. */
 export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
@@ -51,13 +51,13 @@ const NINE = 0x39;
 export class JsonScanner {
   #state: number = State.value;
   readonly #stack: number[] = [];
-  /** True while a string is a key. */
+  /** True if the string being scanned is an object key. */
   #isKey = false;
   #literal = "";
   #literalPosition = 0;
   #unicodeDigits = 0;
 
-  /** True in the middle of a value. */
+  /** True if a value has started but is not yet complete. */
   get isInside(): boolean {
     return this.#state !== State.done && (this.#state !== State.value || this.#stack.length > 0);
   }

@@ -22,7 +22,7 @@ export class JsonMappingError extends Error {
 
 /** Maximum bytes of a raw value shown in an error message. */
 const MAX_SHOWN_BYTES = 256;
-/** No field name is longer, so longer keys need not be read. */
+/** Upper bound on the length of a field name. Longer keys are skipped without being decoded. */
 const MAX_NAME_BYTES = 64;
 /** Up to this length, a loop finds the end of a string as fast as native code. */
 const SHORT_STRING_BYTES = 64;
@@ -33,7 +33,7 @@ interface FieldPlan {
 }
 
 interface MessagePlan {
-  /** By proto name and by JSON name. */
+  /** The message's fields, indexed by both proto name and JSON name. */
   readonly fields: ReadonlyMap<string, FieldPlan>;
   /** 1 for each byte that starts a field name, so that most unknown keys need not be decoded. */
   readonly firstBytes: Uint8Array;
@@ -340,7 +340,8 @@ class Decoder {
     let shortEnd = position + SHORT_STRING_BYTES;
     for (;;) {
       if (position >= shortEnd) {
-        // Search only once, or a string full of escapes would be rescanned to its end for each one.
+        // Use the native search only once. Otherwise, the rest of the string would be rescanned
+        // after every escape.
         shortEnd = Number.POSITIVE_INFINITY;
         position = this.#skipPlain(position);
       }
@@ -423,7 +424,9 @@ const numberPattern = /^(-?)(0|[1-9][0-9]*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]+))?
 /** Decimal digits of the largest 64-bit integer. */
 const MAX_DIGITS = 20;
 
-/** Parses a JSON number in any notation as an integer. Returns null if it is not one. */
+/**
+ * Parses a JSON number in any notation as an integer. Returns null if the text is not an integer.
+ */
 export function parseInteger(text: string): bigint | null {
   const match = numberPattern.exec(text);
   if (match === null) return null;

@@ -17,8 +17,8 @@ export interface GatewayLimits {
    */
   readonly maxJsonValueBytes: number;
   /**
-   * Maximum memory held for incomplete requests across all calls. Above it, calls of the client
-   * that holds the most fail with ResourceExhausted.
+   * Maximum memory held for incomplete requests across all calls. If it is exceeded, the calls of
+   * the client that uses the most memory fail with ResourceExhausted.
    */
   readonly maxIncompleteBytes: number;
   /**
@@ -28,7 +28,7 @@ export interface GatewayLimits {
   readonly maxQueuedOutputBytes: number;
   /** A client that reads nothing for this long while output is pending is disconnected. */
   readonly outputStallTimeoutMs: number;
-  /** A request whose body makes no progress for this long before it is complete is disconnected. */
+  /** A client is disconnected if its incomplete request body makes no progress for this long. */
   readonly bodyStallTimeoutMs: number;
 }
 

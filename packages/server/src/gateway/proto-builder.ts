@@ -1,6 +1,6 @@
 /**
- * Builds a protobuf message of unknown size in one growable buffer, filling in each length after
- * its content is written. For messages whose fields arrive in any order.
+ * Builds a protobuf message of unknown size in one growable buffer. Each length prefix is filled in
+ * after the content has been written. Intended for messages whose fields can arrive in any order.
  */
 
 const INITIAL_BYTES = 256;
@@ -22,7 +22,7 @@ export class ProtoBuilder {
     this.varint(fieldNumber * 8 + wireType);
   }
 
-  /** An unsigned integer below 2^32. */
+  /** Writes an unsigned integer below 2^32 as a varint. */
   varint(value: number): void {
     this.#reserve(5);
     while (value > 0x7f) {
@@ -32,7 +32,7 @@ export class ProtoBuilder {
     this.#bytes[this.#length++] = value;
   }
 
-  /** A 64-bit integer, negative ones in two's complement. */
+  /** Writes a 64-bit integer as a varint. Negative values use two's complement. */
   bigint(value: bigint): void {
     let rest = BigInt.asUintN(64, value);
     this.#reserve(10);

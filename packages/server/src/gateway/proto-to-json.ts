@@ -39,7 +39,10 @@ function messageToJson(descriptor: MessageDescriptor, message: object): string {
   return `${text}}`;
 }
 
-/** One member of a decoded message's object, such as `"count":"3"`; empty for an absent field. */
+/**
+ * Converts one field of a decoded message to a JSON object member, such as `"count":"3"`. Returns
+ * an empty string if the field is absent.
+ */
 export function fieldToJson(field: FieldDescriptor, message: object): string {
   return memberToJson(field, (message as { readonly [local: string]: unknown })[field.local]);
 }

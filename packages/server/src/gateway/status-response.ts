@@ -1,4 +1,4 @@
-/** gRPC statuses as HTTP statuses and JSON bodies. docs/spec/http.md 8. */
+/** Converts gRPC statuses to HTTP statuses and JSON error bodies. docs/spec/http.md 8. */
 
 import { GrpcStatus } from "@kvorum/proto";
 import { escapeForStream } from "./proto-to-json.ts";

@@ -1,7 +1,7 @@
 /**
- * Writes the text of a response in order, and generates it only as fast as the client reads. Long text
- * is generated in time-sliced chunks, so that a large value or a range of a million keys neither stalls
- * the member nor is held in memory a second time as text.
+ * Writes the text of a response in order, generating it only as fast as the client reads. Long text
+ * is generated in time-sliced chunks. A large value or a range of a million keys therefore does not
+ * stall the member, and needs no full text copy in memory.
  */
 
 import type { Scheduler } from "@kvorum/base";
@@ -12,7 +12,10 @@ export interface TextOutputOptions {
   readonly scheduler: Scheduler;
   /** Called on backpressure. The owner must call `drained` once the client has caught up. */
   readonly onFull: () => void;
-  /** Called after `write` has returned false, once everything is written without backpressure. */
+  /**
+   * Called when all queued text has been written and there is no backpressure, if `write`
+   * previously returned false.
+   */
   readonly onIdle: () => void;
 }
 

@@ -71,7 +71,7 @@ class WebSocketExchange implements HttpExchange {
   readonly tlsCommonName = null;
   readonly isConversation = true;
   readonly hasBegun = true;
-  /** A client that half-closes has closed the WebSocket. */
+  /** A half-close by the client is treated as closing the WebSocket. */
   respondsAfterHalfClose = false;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;

@@ -1,4 +1,6 @@
-/** Reads whole request bodies, with a size limit for each and for all of them together. */
+/**
+ * Reads complete request bodies, enforcing a size limit per body and a limit on their total size.
+ */
 
 import type { Timers } from "@kvorum/base";
 import type { HttpExchange } from "./exchange.ts";
@@ -15,8 +17,9 @@ export class BodyReading {
   }
 
   /**
-   * Calls back once with the body, or with null if it exceeds `maxBytes`. Does not call back if the
-   * client disconnects or stalls, or if the shared limit is reached, which calls `evicted` instead.
+   * Calls `done` once with the body, or with null if the body exceeds `maxBytes`. `done` is not
+   * called if the client disconnects or stalls. If the request is evicted because the shared limit
+   * is reached, `evicted` is called instead of `done`.
    */
   read(
     exchange: HttpExchange,

@@ -28,8 +28,8 @@ export interface HttpExchange {
   /** Common name of the verified client certificate. */
   readonly tlsCommonName: string | null;
   /**
-   * True if the body ends only when the connection closes, so that its first value is the whole
-   * request.
+   * True if the body stays open until the connection closes. In that case, the first value in the
+   * body is treated as the whole request.
    */
   readonly isConversation: boolean;
 
@@ -41,7 +41,10 @@ export interface HttpExchange {
   begin(status: number): void;
   /** Whether the status has been sent, so that the response can no longer become an error. */
   readonly hasBegun: boolean;
-  /** Returns false if over the output limit. `onDrain` signals when writing may resume. */
+  /**
+   * Writes part of a streamed response. Returns false if the buffered output exceeds the limit.
+   * `onDrain` signals when writing may resume.
+   */
   write(data: string | Uint8Array): boolean;
   onDrain(callback: () => void): void;
   readonly bufferedBytes: number;

@@ -90,7 +90,10 @@ export interface MetricsFrontendOptions {
   readonly metrics: MetricsEndpoint;
 }
 
-/** The handler of --listen-metrics-urls: metrics and health, nothing else, no access layer. */
+/**
+ * The handler for --listen-metrics-urls. It serves only metrics and health, and bypasses the access
+ * layer.
+ */
 export function metricsFrontend(options: MetricsFrontendOptions): HttpHandler {
   return (exchange) => {
     const target = targetOf(exchange);

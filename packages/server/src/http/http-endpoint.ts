@@ -43,7 +43,7 @@ export interface HttpEndpointOptions {
 }
 
 export class HttpEndpoint {
-  /** Hand sockets to it with `server.emit("connection", socket)`. */
+  /** The underlying HTTP server. Pass sockets to it with `server.emit("connection", socket)`. */
   readonly server: Server;
   readonly #options: HttpEndpointOptions;
   readonly #sockets = new Set<Duplex>();
@@ -51,7 +51,9 @@ export class HttpEndpoint {
   readonly #answers = new WeakMap<Duplex, ServerResponse>();
   /** The exchange of each socket's last pending response. */
   readonly #exchanges = new WeakMap<Duplex, HttpExchange>();
-  /** Bytes that each WebSocket's socket had read at the time of the upgrade. */
+  /**
+   * For each WebSocket, the number of bytes that its socket had read at the time of the upgrade.
+   */
   readonly #webSockets = new WeakMap<Duplex, number>();
   #onEmpty: (() => void) | null = null;
   #isClosing = false;
@@ -95,7 +97,7 @@ export class HttpEndpoint {
     });
     this.server.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
     this.server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head));
-    // Node starts to enforce the header timeout only when it listens itself.
+    // Node enforces the header timeout only after the server has emitted "listening".
     this.server.emit("listening");
   }
 
@@ -184,8 +186,9 @@ export class HttpEndpoint {
   }
 
   /**
-   * Responds to a malformed request, as Node does by default. Node then closes immediately,
-   * however, which resets the connection if the client is still sending and can lose the response.
+   * Responds to a malformed request. Node's default handler also responds, but then closes the
+   * socket immediately. If the client is still sending, that resets the connection and the response
+   * can be lost.
    */
   #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
     if (socket.writableEnded && socket.bytesRead < MAX_REFUSED_BYTES) return;

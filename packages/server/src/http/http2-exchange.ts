@@ -39,8 +39,8 @@ export class Http2Exchange implements HttpExchange {
   }
 
   /**
-   * The address without the port, as with HTTP/1.1, so that a client's connections are accounted
-   * together.
+   * The client's address. As with HTTP/1.1, the port is omitted, so that all connections from one
+   * client are accounted together.
    */
   get remoteAddress(): string {
     const { address } = this.#call.peer;

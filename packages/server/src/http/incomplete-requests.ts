@@ -1,6 +1,7 @@
 /**
- * Enforces one shared limit on the memory held for incomplete requests. Above the limit, requests
- * of the client that holds the most are evicted, so that no client can starve the others.
+ * Enforces a shared limit on the memory held for incomplete requests. If the limit is exceeded,
+ * requests are evicted from the client that uses the most memory, so that no client can starve the
+ * others.
  */
 
 export interface IncompleteRequest {
@@ -27,8 +28,8 @@ export class IncompleteRequests {
   }
 
   /**
-   * Records how many bytes a request currently holds. This may synchronously evict it or other
-   * requests.
+   * Records how many bytes a request currently holds. The call may synchronously evict this request
+   * or others.
    */
   book(request: IncompleteRequest, bytes: number): void {
     this.#set(request, bytes);

@@ -9,7 +9,7 @@ export interface MemberProbe {
   clusterVersion(): string | null;
   /** Version of the stored data, such as `3.7.0`; null when it has none. */
   storageVersion(): string | null;
-  /** Kinds of the active alarms, of all members. */
+  /** Returns the kinds of the alarms that are active on any member. */
   alarms(): readonly AlarmKind[];
   hasLeader(): boolean;
   isLearner(): boolean;

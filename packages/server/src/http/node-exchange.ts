@@ -18,7 +18,9 @@ export class NodeExchange implements HttpExchange {
   /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
 
-  /** @param maxQueuedBytes - unsent output above which write() returns false */
+  /**
+   * @param maxQueuedBytes - write() returns false if more than this many bytes of output are unsent
+   */
   constructor(request: IncomingMessage, response: ServerResponse, maxQueuedBytes: number) {
     this.#request = request;
     this.#response = response;

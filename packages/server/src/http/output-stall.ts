@@ -19,7 +19,10 @@ export class OutputStall {
     this.#options = options;
   }
 
-  /** Starts the stall timer. The client must read some of the pending output before it expires. */
+  /**
+   * Starts the stall timer. The client must read some of the pending output before the timer
+   * expires.
+   */
   watch(): void {
     if (this.#timer !== null) return;
     const { exchange, timers, limitMs } = this.#options;

@@ -19,8 +19,8 @@ export function parseTarget(target: string): RequestPath | null {
 }
 
 /**
- * Returns the decoded path as bytes, one per character, for callers that accept names that are not
- * UTF-8.
+ * Returns the decoded path as a binary string with one character per byte. Intended for callers
+ * that accept non-UTF-8 names.
  * @param target - a target that `parseTarget` accepts.
  */
 export function pathBytesOf(target: string): string {
@@ -44,7 +44,10 @@ function splitTarget(target: string): { readonly rawPath: string; readonly query
   return { rawPath: rest.slice(0, mark), query: rest.slice(mark + 1) };
 }
 
-/** Decodes already validated percent escapes to bytes, one per character. */
+/**
+ * Decodes percent escapes into a binary string with one character per byte. The escapes must
+ * already have been validated.
+ */
 function unescapePath(text: string): string {
   return text.replaceAll(/%([0-9a-fA-F]{2})/g, (_all, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 16)),

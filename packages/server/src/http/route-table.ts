@@ -13,8 +13,9 @@ export interface RouteOptions {
    */
   readonly isRaw?: boolean;
   /**
-   * Sends the error response, instead of etcd's plain text, for a request that does not reach the
-   * handler because its path is malformed or `--host-whitelist` rejects it.
+   * Sends a custom error response in place of etcd's plain-text error. Called if a request is
+   * rejected before it reaches the handler, either because its path is malformed or because of
+   * `--host-whitelist`.
    */
   readonly reject?: (exchange: HttpExchange, reason: "target" | "host") => void;
 }
@@ -42,7 +43,7 @@ export class RouteTable {
     return this.#routes.get(this.#routes.has(path) ? path : this.#prefixOf(path));
   }
 
-  /** Whether `path` is a registered prefix without its trailing slash. */
+  /** Whether appending a slash to `path` yields a registered prefix. */
   lacksTrailingSlash(path: string): boolean {
     return this.#routes.has(`${path}/`);
   }

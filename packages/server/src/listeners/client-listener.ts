@@ -41,7 +41,7 @@ export interface ListenAddress {
   readonly url: string;
   readonly host: string;
   readonly port: number;
-  /** A Unix socket's path instead of host and port. */
+  /** The path of a Unix socket. If set, it is used instead of the host and port. */
   readonly path: string | null;
 }
 
@@ -78,7 +78,10 @@ export class ClientListener {
   readonly #isPortShared: boolean;
   #servers: ProtocolServers | null = null;
   #terminator: TlsTerminator | null = null;
-  /** Clients that connect together also send their first requests together. */
+  /**
+   * Schedules the first request of each connection, because clients that connect at the same time
+   * also send their first requests at the same time.
+   */
   readonly #firstRequests: ConnectionStarts;
   readonly #server: net.Server;
   readonly #undecided = new Set<net.Socket>();
@@ -203,7 +206,10 @@ export class ClientListener {
     }
   }
 
-  /** @param terminator - handles a TLS handshake that starts here, or null if none is allowed */
+  /**
+   * @param terminator - handles the TLS handshake if the client starts one, or null if TLS is not
+   *   allowed
+   */
   #sniff(socket: net.Socket, terminator: TlsTerminator | null): void {
     const { http, http2 } = this.#servers!;
     this.#undecided.add(socket);
@@ -229,8 +235,8 @@ export class ClientListener {
       timer.cancel();
       socket.off("data", onData);
       socket.pause();
-      // Unshift immediately. A socket with an empty buffer ends when the client half-closes, even
-      // without a reader.
+      // Put the bytes back immediately. If its buffer is empty, a socket ends as soon as the client
+      // half-closes, even if nothing is reading from it.
       socket.unshift(seen);
       this.#firstRequests.run(() => {
         done();

@@ -1,7 +1,8 @@
 /**
- * Connections that arrived on any listener before the member was ready. They are not read, so a client
- * that disconnects goes unnoticed, and a member that waits long for a quorum would run out of file
- * descriptors. Above the limit the oldest connection is closed, since its client has most likely left.
+ * Holds the connections that arrive on any listener before the member is ready. Held connections
+ * are not read, so client disconnects go unnoticed. Without a limit, a member that waits a long
+ * time for a quorum would run out of file descriptors. When the limit is exceeded, the oldest
+ * connection is closed, because its client has most likely disconnected.
  */
 
 import type { Socket } from "node:net";
@@ -26,7 +27,7 @@ export class HeldConnections {
     oldest!.destroy();
   }
 
-  /** Passes the listener's connections to `take`, oldest first and time-sliced. */
+  /** Passes the connections held for `owner` to `take`, oldest first. The work is time-sliced. */
   release(owner: object, take: (socket: Socket) => void): void {
     const entries = this.#owners.entries();
     this.#scheduler.run("connections", () => {

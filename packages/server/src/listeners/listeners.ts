@@ -18,7 +18,7 @@ import { HeldConnections } from "./held-connections.ts";
 
 const MAX_PORT = 65_535;
 /**
- * Maximum number of connections held until the member serves. The limit is lower if file
+ * Maximum number of connections held until the member starts serving. The limit is lower if file
  * descriptors are scarce.
  */
 const MAX_HELD = 1024;

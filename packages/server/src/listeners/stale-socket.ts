@@ -1,7 +1,7 @@
 /**
- * A killed process leaves its Unix socket file behind, which prevents listening on that path again.
- * etcd removes any file at the path. This module keeps sockets that have a listener, and files that
- * are not sockets.
+ * Removes stale Unix socket files. A killed process leaves its socket file behind, which prevents
+ * listening on that path again. etcd removes any file at the path, but this module removes only
+ * sockets that have no listener.
  */
 
 import { lstatSync, rmSync } from "node:fs";

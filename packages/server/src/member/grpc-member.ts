@@ -32,7 +32,10 @@ import type { ServedMember } from "../services/served-member.ts";
 
 export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
-  /** The store is on the heap, so every write needs heap admission. Off by default. */
+  /**
+   * Whether the store is kept on the heap, in which case every write must pass heap admission
+   * control. Defaults to false.
+   */
   readonly isInMemory?: boolean;
   /** Treats the common name of a verified client certificate as a user name. Off by default. */
   readonly trustsClientCertificates?: boolean;
@@ -42,7 +45,10 @@ export interface MemberEnvironment extends ReplicaWorld {
   readonly metrics: ServerMetrics;
   /** Unlimited by default. */
   readonly heap?: Heap;
-  /** Set unless --auth-token=simple. If absent, tokens come from the log. */
+  /**
+   * The token authority. Absent with --auth-token=simple, in which case tokens come from the Raft
+   * log.
+   */
   readonly tokens?: TokenAuthority | null;
   /** Lets interceptors observe the proposal of a call. */
   readonly wrapWaiter?: WrapWaiter | undefined;

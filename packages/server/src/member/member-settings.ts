@@ -1,4 +1,4 @@
-/** What a member gets of the server's configuration. */
+/** Extracts the member's settings from the server configuration. */
 
 import type { AutoCompactionPolicy } from "@kvorum/member";
 import { SERVER_VERSION } from "@kvorum/member";

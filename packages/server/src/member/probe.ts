@@ -1,4 +1,4 @@
-/** What the HTTP endpoints (health, version, debug) learn of a member. */
+/** Exposes a member's state to the health, version and debug HTTP endpoints. */
 
 import { etcdserverpb } from "@kvorum/proto";
 import { roleNames } from "@kvorum/raft";

@@ -1,29 +1,40 @@
 /**
- * Admission control for state that clients keep on the JavaScript heap. V8 aborts the process at its
- * heap limit, so requests that add such state are rejected well before that.
+ * Admission control for client state that is kept on the JavaScript heap. V8 aborts the process at
+ * its heap limit, so requests that add such state are rejected well before the limit is reached.
  *
  * The decision is local to this member. It is made before a request is proposed and never during
  * apply, so members with different limits stay consistent.
  *
- * Heap usage includes garbage, so the budget decides on an estimate of the live size: the usage after
- * the last collection that it requested, plus the cost of everything admitted since. It requests
- * collections only near a threshold. They also end the rejections once clients have released state.
+ * Heap usage includes garbage, so the budget uses an estimate of the live size instead. The
+ * estimate is the usage after the last requested garbage collection, plus the cost of everything
+ * admitted since. Collections are requested only near a threshold. Once clients have released
+ * state, a collection also allows requests to be admitted again.
  */
 
 import type { Clock } from "@kvorum/base";
 
 /**
- * The share of the heap limit above which each kind of state is rejected. The order ensures that a
- * flood of watchers cannot block writes, and that neither can block lease keep-alive streams.
+ * For each kind of state, the fraction of the heap limit above which new state is rejected. The
+ * thresholds are ordered so that a flood of watchers cannot block writes, and neither watchers nor
+ * writes can block lease keep-alive streams.
  */
 const THRESHOLDS = { watcher: 0.6, data: 0.7, stream: 0.8 } as const;
-/** Above this share, garbage included, everything is rejected until a collection has run. */
+/**
+ * If heap usage including garbage exceeds this fraction of the limit, everything is rejected until
+ * a garbage collection has run.
+ */
 const CRITICAL_SHARE = 0.9;
 /** Collections start this far below a threshold, so that garbage alone causes no rejections. */
 const COLLECTION_MARGIN = 0.05;
-/** Far from all thresholds, this much cost is admitted between two measurements. */
+/**
+ * Number of bytes that may be admitted between two heap measurements while usage is far below all
+ * thresholds.
+ */
 const UNMEASURED_BYTES = 256 * 1024;
-/** The delay between collections is this multiple of the last one's duration, or the minimum. */
+/**
+ * The delay between garbage collections is the duration of the last collection times this factor,
+ * but at least MIN_COLLECTION_DELAY_MS.
+ */
 const COLLECTION_DELAY_FACTOR = 5;
 const MIN_COLLECTION_DELAY_MS = 1000;
 
@@ -48,7 +59,10 @@ export interface Heap {
   collect(): Promise<void>;
 }
 
-/** Admits everything. For members that do not own their process's heap, such as test servers. */
+/**
+ * A heap with no limit, so that every request is admitted. Intended for members that do not own
+ * their process's heap, such as test servers.
+ */
 export const UNLIMITED_HEAP: Heap = {
   limitBytes: Number.POSITIVE_INFINITY,
   usedBytes: () => 0,
@@ -66,7 +80,7 @@ export class HeapBudget {
   readonly #options: HeapBudgetOptions;
   #liveBytes: number;
   #unmeasuredBytes = 0;
-  /** Infinity while a collection is running. */
+  /** Earliest time of the next garbage collection, or Infinity while one is running. */
   #nextCollectionMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: HeapBudgetOptions) {

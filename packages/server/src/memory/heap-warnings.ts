@@ -5,7 +5,7 @@ import type { Counter, Labelled, Logger } from "@kvorum/telemetry";
 import type { Heap, HeapUse } from "./heap-budget.ts";
 
 const WARNING_INTERVAL_MS = 60_000;
-/** A v2 store above this share of the heap limit may not finish loading. */
+/** A v2 store that is larger than this fraction of the heap limit might fail to load. */
 const OVERSIZED_V2_SHARE = 0.5;
 const REMEDY =
   "raise the container's memory limit, or set NODE_OPTIONS=--max-old-space-size=MIB to a larger heap";

@@ -26,13 +26,15 @@ export function v8FlagValue(options: readonly string[], name: string): number | 
 }
 
 /**
- * The limit of the old generation, which holds all long-lived state. V8 reports only the sum of both
- * generations, so the young one is subtracted. Without flags its size is a conservative guess.
+ * Returns the size limit of the old generation, which holds all long-lived state. V8 reports only
+ * the combined limit of both generations, so the size of the young generation is subtracted. If no
+ * flag sets that size, a conservative estimate is used.
  */
 export function oldGenerationBytes(heapSizeLimit: number, options: readonly string[]): number {
   const oldMib = v8FlagValue(options, "max-old-space-size");
   const semiMib = v8FlagValue(options, "max-semi-space-size");
-  // An application may have changed NODE_OPTIONS for its child processes, so V8's figure is a cap.
+  // An application may have changed NODE_OPTIONS for its child processes, so trust the flag only if
+  // it is below the limit that V8 reports.
   if (oldMib !== null && oldMib * MIB < heapSizeLimit) return oldMib * MIB;
   const youngBytes = SEMI_SPACES * (semiMib ?? MAX_DEFAULT_SEMI_SPACE_MIB) * MIB;
   return Math.max(heapSizeLimit - youngBytes, heapSizeLimit / 2);

@@ -1,9 +1,10 @@
 /**
- * The grpc_server_* metric families. Each method has one record of plain counters, which the code
- * that runs the calls looks up once and keeps. docs/spec/metrics.md 9.
+ * The grpc_server_* metric families. Each method has one record of plain counters. The code that
+ * runs the calls looks up the record once and caches it. docs/spec/metrics.md 9.
  *
  * A call is counted as started just before its handler runs, and as handled exactly once, when it
- * finishes. Calls to unknown methods are not counted. Calls through the JSON gateway are.
+ * finishes. Calls through the JSON gateway are counted too. Calls to unknown methods are not
+ * counted.
  */
 
 import {
@@ -38,7 +39,7 @@ export class GrpcMethodMetrics {
   messagesSent = 0;
   /** Counts of finished calls, indexed by status code. */
   readonly handled: Float64Array = new Float64Array(codeNames.length);
-  /** Null unless metrics are extensive. */
+  /** The latency histogram. Null unless --metrics=extensive is set. */
   readonly handlingSeconds: Histogram | null;
 
   constructor(options: {
@@ -99,8 +100,8 @@ export class GrpcMetrics {
   }
 
   /**
-   * Records the duration of a call that is counted elsewhere. Does nothing unless metrics are
-   * extensive.
+   * Records the duration of a call that is counted elsewhere. Does nothing unless
+   * --metrics=extensive is set.
    */
   observe(path: string, durationMs: number): void {
     this.#methods.get(path)?.handlingSeconds?.observe(durationMs / 1000);

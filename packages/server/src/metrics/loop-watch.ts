@@ -1,7 +1,7 @@
 /**
- * Detects event-loop stalls that no other code recorded. A late timer reveals the stall, and the
- * kernel reports how much of it this thread spent waiting for a CPU. Garbage collections are
- * recorded as they are reported.
+ * Detects event-loop stalls that no other code has recorded. A stall is detected when a timer fires
+ * late. The kernel reports how much of the stall this thread spent waiting for a CPU. Garbage
+ * collections are recorded when the runtime reports them.
  */
 
 import { PerformanceObserver } from "node:perf_hooks";
@@ -10,8 +10,8 @@ import type { LoopHolds } from "@kvorum/telemetry";
 import type { ProcessFiles } from "./process-metrics.ts";
 
 /**
- * Short enough to distinguish consecutive stalls, and long enough to be negligible on an idle
- * member.
+ * The polling interval. It is short enough to distinguish consecutive stalls, and long enough that
+ * its overhead is negligible on an idle member.
  */
 const INTERVAL_MS = 100;
 

@@ -88,7 +88,10 @@ export function readOpenFilesLimit(files: ProcessFiles): number {
 
 export type MemoryUsage = Omit<NodeJS.MemoryUsage, "arrayBuffers">;
 
-/** Like `process.memoryUsage()`, which throws without /proc. The resident size is 0 in that case. */
+/**
+ * Like `process.memoryUsage()`, but does not throw if /proc is unavailable. In that case, the
+ * resident size is reported as 0.
+ */
 export function memoryUsage(): MemoryUsage {
   try {
     return process.memoryUsage();

@@ -20,8 +20,8 @@ class Library {
   readonly #library: ReturnType<Koffi["load"]>;
 
   /**
-   * @param what - names the operation in the error for platforms on which the constants below are
-   *   not valid.
+   * @param what - the name of the operation, used in the error message if the platform is not
+   *   supported.
    */
   constructor(what: string) {
     if (process.platform !== "linux") {
@@ -111,8 +111,9 @@ export function shortenTimeSlice(sliceNs: number): boolean {
 const F_SETFD = 2;
 
 /**
- * Replaces this process with `argv[0]`, keeping the process ID and the standard streams. Returns only
- * if that is not possible. Node.js has `process.execve` since 22.15; older versions need koffi.
+ * Replaces this process with `argv[0]`, keeping the process ID and the standard streams. Returns
+ * only if the process cannot be replaced. Node.js 22.15 and later provide `process.execve`. Older
+ * versions need koffi.
  */
 export function replaceProcess(argv: readonly string[], environment: NodeJS.ProcessEnv): void {
   const { execve } = process as { execve?: (...values: readonly unknown[]) => never };
@@ -181,7 +182,8 @@ function socketAddress(host: string, port: number): Buffer {
 }
 
 function ipv6Bytes(host: string): Buffer {
-  // URL accepts every IPv6 notation, including embedded IPv4, and normalizes it to the shortest.
+  // URL accepts every IPv6 notation, including embedded IPv4, and normalizes the address to its
+  // shortest form.
   const text = new URL(`http://[${host}]`).hostname.slice(1, -1);
   const [head = "", tail = ""] = text.split("::");
   const groups = (part: string): number[] =>

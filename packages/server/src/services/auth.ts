@@ -1,7 +1,7 @@
 /**
  * The Auth service. docs/spec/api.md 8. Everything except password handling is decided at apply
- * time. This module hashes passwords before they enter the log, and verifies them before it
- * requests a token.
+ * time. This module hashes passwords before they enter the log, and verifies a password before
+ * requesting a token.
  */
 
 import { bytesToUtf8 } from "@kvorum/base";
@@ -22,8 +22,8 @@ export interface AuthServiceOptions {
   /** Generates the unguessable letters before the dot of a new token. */
   readonly tokenPrefix: () => string;
   /**
-   * Set unless --auth-token=simple. Issues the token that Authenticate returns instead of the one
-   * from the log.
+   * The token authority, which is absent with --auth-token=simple. If it is set, Authenticate
+   * returns a token that it issues instead of the token from the log.
    */
   readonly tokens?: TokenAuthority | null;
 }
@@ -89,8 +89,9 @@ export function registerAuth(
   );
 
   /**
-   * Hashes a new password and proposes it. The entry contains only the hash, unless etcd 3.4
-   * members, which understand only the plaintext password, must read it too.
+   * Hashes a new password and proposes the change. The entry normally contains only the hash. If
+   * etcd 3.4 members must read the entry, it also contains the plaintext password, because they do
+   * not understand the hash field.
    */
   const proposePassword = (
     password: string,

@@ -543,7 +543,9 @@ const restOfTable: readonly (readonly [path: string, request: Uint8Array, need: 
 ];
 for (const [path, request, need] of restOfTable) cell(path, request, need, "", true);
 
-/** Paths that need no authentication. They do not even validate a token. */
+/**
+ * RPC paths that need no authentication. These RPCs do not validate a token even if one is sent.
+ */
 const openPaths: ReadonlySet<string> = new Set([
   `${auth}/Authenticate`,
   "/grpc.health.v1.Health/Check",

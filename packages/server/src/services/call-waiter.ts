@@ -37,8 +37,8 @@ export class CallWaiter implements Waiter {
 
   settled(outcome: ApplyOutcome): void {
     const { error, compaction } = outcome;
-    // As in etcd, a request for an already compacted revision also waits, for the earlier
-    // compaction's deletions.
+    // As in etcd, a request for an already compacted revision also waits until the earlier
+    // compaction's deletions are committed.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
       this.#member.whenCompacted(compaction.revision, () => this.#respond(outcome));
     } else this.#respond(outcome);

@@ -64,8 +64,8 @@ function statusOf({ status }: LocalCallError | RequestError): number {
 }
 
 /**
- * Runs work that needs a lease. If the caller supplies none, grants a one-minute lease that is
- * never renewed and is revoked immediately if the work fails.
+ * Runs work that needs a lease. If the caller supplies no lease, a one-minute lease is granted.
+ * That lease is never renewed, and is revoked immediately if the work fails.
  */
 export async function withLease<Result>(
   calls: InnerCalls,

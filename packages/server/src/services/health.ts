@@ -23,7 +23,10 @@ const NOT_SERVING = new Uint8Array([0x08, 2]);
 
 /** The server's overall serving status and the streams that watch it. */
 export class HealthState {
-  /** A count, because interruptions can overlap. */
+  /**
+   * The number of interruptions in progress. This is not a boolean because interruptions can
+   * overlap.
+   */
   #interruptionsCount = 0;
   readonly #watching = new Set<StreamCall>();
 

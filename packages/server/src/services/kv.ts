@@ -38,7 +38,10 @@ const service = "/etcdserverpb.KV";
 export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
   const { store, headers } = member;
 
-  /** Records a range that arrived at `sinceMs` and started at `startMs`. Returns its time in the store. */
+  /**
+   * Records the latency of a range request that arrived at `sinceMs` and started executing at
+   * `startMs`. Returns the time spent in the store.
+   */
   const timeRange = (isSuccess: boolean, sinceMs: number, startMs: number): number => {
     const endMs = member.nowMs;
     member.timing.range(isSuccess, endMs - startMs, endMs - sinceMs);

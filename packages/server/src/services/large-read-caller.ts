@@ -7,8 +7,9 @@ import type { ServedMember } from "./served-member.ts";
 import { failCall } from "./unary.ts";
 
 /**
- * The caller's permissions must just have been checked.
- * @param output - receives the response; for a unary call, the call itself.
+ * Adapts a gRPC call for use by a large read. The client's permissions must have been checked
+ * immediately beforehand.
+ * @param output - receives the response. For a unary call, this is the call itself.
  */
 export function largeReadCaller(
   member: ServedMember,

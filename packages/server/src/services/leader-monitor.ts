@@ -1,7 +1,7 @@
 /**
- * Closes streams that require a leader (`hasleader: true`) when the cluster has none. They are all
- * closed after three consecutive checks, one election timeout apart, find no leader.
- * docs/spec/api.md 12.2.
+ * Closes streams that require a leader (`hasleader: true`) when the cluster has no leader. The
+ * monitor checks once per election timeout, and closes all such streams after three consecutive
+ * checks find no leader. docs/spec/api.md 12.2.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -29,7 +29,10 @@ export class LeaderMonitor {
     this.#intervalMs = options.intervalMs;
   }
 
-  /** Monitors the stream if it requires a leader. `ended` is called if the monitor closes it. */
+  /**
+   * Monitors the stream if it requires a leader. `ended` is called if the monitor closes the
+   * stream.
+   */
   guard(call: StreamCall, ended: () => void): void {
     if (call.metadata("hasleader") !== "true") return;
     this.#guarded.set(call, ended);

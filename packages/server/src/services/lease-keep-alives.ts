@@ -1,8 +1,8 @@
 /**
- * One LeaseKeepAlive stream, with one response per request, in order. On the leader a renewal is
- * synchronous. On other members, or for an unknown or expiring lease, it is asynchronous. Requests
- * that arrive during it are queued, because pausing reads only stops flow-control window updates.
- * docs/spec/api.md 5.
+ * Serves one LeaseKeepAlive stream, sending one response per request, in order. On the leader, a
+ * renewal is synchronous. It is asynchronous on other members, and for an unknown or expiring
+ * lease. Requests that arrive during an asynchronous renewal are queued, because pausing reads only
+ * stops flow-control window updates. docs/spec/api.md 5.
  */
 
 import type { StreamCall } from "@kvorum/http2";
@@ -48,9 +48,9 @@ export class LeaseKeepAlives {
       this.#renew(bytes);
       return;
     }
-    // Wait for a read index. The caller can be identified only once this member has applied the
-    // entry that its token depends on. After a process pause, the member must also confirm that it
-    // is still the leader.
+    // Wait for a read index, for two reasons. The caller can be identified only after this member
+    // has applied the entry that the caller's token depends on. Also, after a process pause, the
+    // member must confirm that it is still the leader.
     const kept = bytes.slice();
     this.#begin();
     member.afterReadIndex((error) => {
@@ -73,8 +73,8 @@ export class LeaseKeepAlives {
       if (caller !== null) store.auth.checkLeaseKeys(caller, ID, "write");
       // The revision is sampled before the renewal.
       const header = headers.field(store.revision, appliedTerm);
-      // If the log holds a checkpoint with a shorter TTL, it must be cleared first, or the next
-      // leader would resume from it.
+      // If the log holds a checkpoint with a shorter TTL, the checkpoint must be cleared first.
+      // Otherwise the next leader would restore the shorter TTL.
       const outcome = store.lessor.hasCheckpoint(ID)
         ? "checkpointed"
         : store.lessor.renew(ID, this.#nowMs());

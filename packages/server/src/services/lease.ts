@@ -41,7 +41,7 @@ export function registerLease(
     yield* visitPackedKeys(keys, store.readSizes.sliceKeys, (key) =>
       store.auth.checkRange(caller, { key, rangeEnd: EMPTY_BYTES }),
     );
-    // The permissions that allowed the earlier keys may have been revoked since.
+    // The permissions that were checked for the earlier keys may have been revoked since then.
     if (store.auth.revision !== revision) throw new RequestError("AuthOldRevision");
   }
 
@@ -87,7 +87,8 @@ export function registerLease(
     (request, call) => {
       const caller = member.callers.known(call);
       const { ID, keys } = request;
-      // A large lease's keys are checked only once, time-sliced, just before they are sent.
+      // The keys of a large lease are checked only once, in a time-sliced job just before they are
+      // sent.
       if (caller !== null && keys && store.lessor.keysCount(ID) <= store.readSizes.smallKeys) {
         store.auth.checkLeaseKeys(caller, ID, "read");
       }
@@ -111,8 +112,9 @@ export function registerLease(
               finish();
               return;
             }
-            // The leader may know of keys that are not attached locally yet, and the caller's
-            // permissions must not have changed while it waited.
+            // Check the permissions again. The leader may have returned keys that are not yet
+            // attached to the lease locally, and the caller's permissions must not have changed
+            // during the wait.
             const check = (): Generator<void, void> => checkKeys(caller, lease.packedKeys);
             call.onCancel(runRepeatable(options.runSliced, check, finish, fail));
           },
@@ -159,7 +161,7 @@ function* listLeases(member: ServedMember, caller: Caller | null): Generator<voi
     if (caller !== null) for (const id of part) store.auth.checkLeaseKeys(caller, id, "read");
     parts.push(etcdserverpb.encodeLeaseLeasesResponse({ leases: part.map((ID) => ({ ID })) }));
   }
-  // The permissions that allowed the earlier leases may have been revoked since.
+  // The permissions that were checked for the earlier leases may have been revoked since then.
   if (caller !== null && store.auth.revision !== revision) {
     throw new RequestError("AuthOldRevision");
   }

@@ -14,12 +14,13 @@ export const INNER_RETRY_PAUSE_MS = 100;
 export const WITHDRAW_ATTEMPTS = 5;
 
 /**
- * TTL of the lease granted to a lock or campaign request that supplies none. It is never renewed.
+ * TTL of the lease that is granted if a lock or campaign request supplies no lease. This lease is
+ * never renewed.
  */
 export const OWN_LEASE_TTL_SECONDS = 60;
 
 /**
- * Maximum number of successive leaders that a call tries before it fails, each for up to the
- * request timeout.
+ * Maximum number of successive leaders that a call tries before it fails. Each attempt can take up
+ * to the request timeout.
  */
 export const MAX_LEADERS_TRIED = 4;

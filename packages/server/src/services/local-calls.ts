@@ -1,8 +1,9 @@
 /**
- * Calls that one service makes to another on behalf of its caller: with the caller's identity, through
- * the same handlers, and only while the caller waits. They skip the gates, metrics and interceptors,
- * which the outer call has already passed. Cleanup runs as the system, because the caller's token may
- * have expired or its permissions may have been revoked.
+ * Calls that one service makes to another on behalf of a client. These inner calls use the client's
+ * identity and the regular handlers, and are canceled when the client's call is. They skip the
+ * gates, metrics and interceptors, which the outer call has already passed. Cleanup calls use the
+ * system identity, because the client's token may have expired or its permissions may have been
+ * revoked.
  */
 
 import { assert, type Timers } from "@kvorum/base";
@@ -20,7 +21,7 @@ export interface InnerCallsOptions {
   readonly timers: Timers;
   /** Whether reads wait for the next leader instead of failing when there is none. */
   readonly isPatient: boolean;
-  /** Grants the calls of a peer every permission. */
+  /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
 }
 
@@ -123,7 +124,8 @@ export class InnerCalls implements RecipeCalls {
         return;
       } catch (error) {
         if (!(error instanceof LocalCallError)) throw error;
-        // Users or roles changed between the proposal and its entry.
+        // AuthOldRevision means that users or roles changed after the request was proposed and
+        // before it was applied.
         const isOutdated = error.message === errorTable.AuthOldRevision.text;
         if (!isOutdated && !isRetryable(error)) return;
       }

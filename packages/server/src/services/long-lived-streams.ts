@@ -1,7 +1,7 @@
 /**
- * Tracks long-lived streams that only the client closes, such as watches and keep-alives. On
- * shutdown the server closes them, so that it only has to wait for pending responses. The status
- * code makes clients fail over to another member.
+ * Tracks long-lived streams, such as watches and keep-alives, which normally stay open until the
+ * client closes them. On shutdown the server closes these streams, so that it only has to wait for
+ * pending responses. The status code makes clients fail over to another member.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -10,7 +10,7 @@ import { RequestError } from "@kvorum/proto";
 
 /** How often closed streams are removed. */
 export const SWEEP_INTERVAL_MS = 5000;
-/** Below this number of tracked streams, adding one does not trigger an early sweep. */
+/** Adding a stream does not trigger an early sweep if fewer than this many streams are tracked. */
 const MIN_SWEPT = 64;
 
 export class LongLivedStreams {
@@ -30,7 +30,7 @@ export class LongLivedStreams {
     return this.#open.size;
   }
 
-  /** Tracks a stream. `ended` is called if this class closes it. */
+  /** Tracks a stream. `ended` is called if `stop` closes the stream. */
   add(call: StreamCall, ended: () => void): void {
     if (this.#isStopped) {
       end(call, ended);
@@ -66,8 +66,8 @@ export class LongLivedStreams {
   }
 
   /**
-   * Removes closed streams. The next early sweep is at twice the remaining size, which amortizes
-   * the cost.
+   * Removes closed streams. To amortize the cost, the next early sweep runs when the number of
+   * tracked streams has doubled.
    */
   #sweep(): void {
     for (const call of this.#open.keys()) if (!call.isOpen) this.#open.delete(call);

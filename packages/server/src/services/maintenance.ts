@@ -20,8 +20,8 @@ import {
 const service = "/etcdserverpb.Maintenance";
 
 /**
- * Runs a generator time-sliced, so that the member keeps working between slices. Returns a function
- * that cancels the job. See member/sliced-jobs.ts.
+ * Runs a generator in time slices, so that the member can do other work in between. Returns a
+ * function that cancels the job. See member/sliced-jobs.ts.
  */
 export type RunSliced = <Result>(
   job: Generator<void, Result>,
@@ -37,7 +37,10 @@ export function registerMaintenance(
     health,
   }: {
     readonly runSliced: RunSliced;
-    /** Notified of defragmentations. If null, they do not affect the health status. */
+    /**
+     * The health state to notify during defragmentation. If null, defragmentation does not affect
+     * the health status.
+     */
     readonly health: HealthState | null;
   },
 ): void {

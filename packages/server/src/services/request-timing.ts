@@ -10,7 +10,7 @@ import type { ServerMetrics } from "../metrics/families.ts";
 export class RequestTiming {
   readonly #metrics: ServerMetrics;
   readonly #holds: LoopHolds;
-  /** By field number and success. */
+  /** Proposal latency histograms, keyed by the request's field number and whether it succeeded. */
   readonly #proposals = new Map<number, Histogram>();
   readonly #ranges: { readonly [Success in "true" | "false"]: readonly [Histogram, Histogram] };
 

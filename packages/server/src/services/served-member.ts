@@ -25,7 +25,10 @@ export interface ServedMember {
   readonly logger: Pick<Logger, "error" | "warn" | "info">;
   /** Identifies and authorizes callers. */
   readonly callers: Callers;
-  /** Must admit every request that adds long-lived state to the heap. */
+  /**
+   * The heap budget. Every request that adds long-lived state to the heap must be admitted by it
+   * first.
+   */
   readonly heap: Pick<HeapBudget, "admits" | "limitBytes">;
   /** The current monotonic time. */
   readonly nowMs: number;
@@ -55,7 +58,7 @@ export interface ServedMember {
 
   /**
    * Proposes an internal request and calls back once. If the request has to wait for a leader, it
-   * is proposed only if it is still wanted.
+   * is proposed only if the caller still needs it by then.
    */
   propose(
     field: number,
@@ -72,8 +75,8 @@ export interface ServedMember {
    */
   readonly canReadNow: boolean;
   /**
-   * Calls back once, either when everything committed at the time of the call has been applied or
-   * with an error.
+   * Calls back once everything that was committed at the time of the call has been applied. On
+   * failure, calls back with the error instead. The callback runs exactly once.
    */
   afterReadIndex(callback: (error: RequestError | null) => void): void;
 
@@ -90,7 +93,10 @@ export interface ServedMember {
   wakeCatchUp(): void;
 
   nextLeaseId(): bigint;
-  /** Lease operations that only the leader can serve, whichever member that is. */
+  /**
+   * Lease operations that only the leader can serve. They are forwarded if this member is not the
+   * leader.
+   */
   readonly leases: Pick<Leases, "renew" | "timeToLive">;
 
   /**
@@ -122,7 +128,7 @@ export interface ServedMember {
   status(): MemberStatus;
   members(): readonly etcdserverpb.Member[];
 
-  /** Server version, cluster version or null, storage version. */
+  /** The server, cluster and storage versions. The cluster version may be null. */
   readonly versions: {
     readonly server: string;
     readonly cluster: string | null;

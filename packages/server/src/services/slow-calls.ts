@@ -96,7 +96,8 @@ function firstField(bytes: Uint8Array, number: number): number {
 }
 
 /**
- * Calls `visit` for each field, with the reader positioned at its value, until it returns false.
+ * Calls `visit` for each field, with the reader positioned at the field's value. Stops if `visit`
+ * returns false.
  */
 function walk(bytes: Uint8Array, visit: (number: number, reader: Reader) => boolean): void {
   const reader = new Reader(bytes);

@@ -12,7 +12,10 @@ import type { ServedMember } from "./served-member.ts";
 
 export interface Gate {
   readonly type: "unary" | "stream";
-  /** Whether a learner may serve the request. `"system"`: only if the member itself makes it. */
+  /**
+   * Whether a learner may serve the request. `"system"` allows only requests that the member itself
+   * makes.
+   */
   readonly learner: boolean | "system";
 }
 
@@ -49,8 +52,8 @@ export function gateError(
 }
 
 /**
- * Calls back after a read index, retrying with the next leader if the leader changes. For calls
- * that Go clients do not retry and that have had no effect yet.
+ * Calls back after a read index, retrying with the next leader if the leader changes. Intended for
+ * calls that have had no effect yet and that Go clients do not retry.
  */
 export function readIndexWithRetry(
   member: Pick<ServedMember, "afterReadIndex">,
@@ -66,9 +69,9 @@ export function readIndexWithRetry(
 }
 
 /**
- * Runs a unary call's work immediately or, if the caller's token is not known locally yet, after
- * this member has applied the entry that the token depends on. The bytes passed to `run` are valid
- * only until it returns.
+ * Runs the handler of a unary call. If the caller's token is not yet known locally, first waits
+ * until this member has applied the entry that the token depends on. The bytes passed to `run` are
+ * valid only until `run` returns.
  */
 export function afterTokenApplied(
   member: ServedMember,
@@ -134,8 +137,8 @@ export function failCall(
 }
 
 /**
- * Like `failCall`, for streaming requests, for which grpc-go reports a malformed message
- * differently.
+ * Like `failCall`, but for client-streaming calls. grpc-go reports a malformed message differently
+ * on those calls.
  */
 export function failStream(
   member: Pick<ServedMember, "fail">,

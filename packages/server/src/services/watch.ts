@@ -1,13 +1,13 @@
 /**
  * The Watch service. One stream carries many watchers. docs/spec/api.md 4.
  *
- * The hub decides which events a watcher sees, and this file turns its batches into responses. A
- * batch's events are encoded once for all watchers that share a view. Each delivery is then a short
- * prefix plus the shared events, joined in the connection's output buffer.
+ * The watch hub decides which events a watcher sees, and this file turns the hub's batches into
+ * responses. A batch's events are encoded once for all watchers that share a view. Each delivery is
+ * then a short prefix plus the shared events, joined in the connection's output buffer.
  *
- * When that buffer is full, the stream rejects deliveries until it drains. The hub then catches the
- * watchers up from where they stopped, so a slow reader uses no memory here. A blocked stream also
- * stops reading requests, which bounds the responses to them.
+ * When that buffer is full, the stream rejects deliveries until the buffer drains. The hub then
+ * resumes each watcher from where it stopped, so a slow reader uses no memory here. A blocked
+ * stream also stops reading requests, which limits the number of responses that can queue up.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -30,19 +30,22 @@ import { failStream, gateError, streamGate } from "./unary.ts";
 
 const PATH = "/etcdserverpb.Watch/Watch";
 /**
- * Added to the request size limit to get the size at which responses are fragmented, for watchers
- * that request it.
+ * Responses are fragmented at the request size limit plus this many bytes, if the watcher requested
+ * fragmentation.
  */
 const FRAGMENT_OVERHEAD_BYTES = 512 * 1024;
-/** A header field takes at most 46 bytes, an id field 11, a flag 2. */
+/**
+ * Upper bound on the size of a response prefix. The header field takes at most 46 bytes, the ID
+ * field 11 bytes, and a flag 2 bytes.
+ */
 const HEAD_BYTES_MAX = 64;
 const NO_WATCH_ID = -1n;
 /**
- * Maximum number of requests queued for a pending token. The client's flow-control window allows
- * only a few hundred.
+ * Maximum number of requests that are queued until the caller's token is known. The client's
+ * flow-control window allows only a few hundred.
  */
 const MAX_EARLY_REQUESTS = 20_000;
-/** The key that an empty request key is treated as. */
+/** The key to use if a request's key is empty. */
 const FIRST_KEY = new Uint8Array(1);
 
 export interface WatchServiceOptions {
@@ -125,7 +128,9 @@ class WatchStream {
     return this.#isBlocked;
   }
 
-  /** Responses of at least this many bytes are fragmented for watchers that request it. */
+  /**
+   * Responses of at least this many bytes are fragmented if the watcher requested fragmentation.
+   */
   get fragmentBytes(): number {
     return this.#member.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES;
   }
@@ -169,8 +174,8 @@ class WatchStream {
   }
 
   /**
-   * Waits for a read index. The caller can be identified only once this member has applied the
-   * entry that its token depends on.
+   * Waits for a read index. The caller can be identified only after this member has applied the
+   * entry that the caller's token depends on.
    */
   #waitForToken(bytes: Uint8Array): void {
     this.#early = [bytes.slice()];
@@ -223,7 +228,10 @@ class WatchStream {
     }
   }
 
-  /** Rejects only the new watcher, so that the stream's other watchers keep working. */
+  /**
+   * Returns the rejection reason if the heap has no capacity for a new watcher, or null otherwise.
+   * Only the new watcher is rejected, so the stream's other watchers keep working.
+   */
   #memoryRefusal({ key, rangeEnd }: etcdserverpb.WatchCreateRequest): string | null {
     const costBytes = HEAP_COSTS.watcher + key.length + rangeEnd.length;
     if (this.#member.heap.admits("watcher", costBytes)) return null;
@@ -309,11 +317,11 @@ class WatchStream {
   }
 }
 
-/** One watch id of a stream, and the sink of its watcher. */
+/** Represents one watch ID on a stream, and receives the events of the corresponding watcher. */
 class StreamWatcher implements WatchSink {
   /**
-   * Null once the hub has dropped the watcher after a compaction. The ID stays in use until it is
-   * cancelled.
+   * The hub's watcher, or null once the hub has dropped it after a compaction. The watch ID stays
+   * in use until the client cancels it.
    */
   watcher: Watcher | null = null;
   readonly wantsProgress: boolean;

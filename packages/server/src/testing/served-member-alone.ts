@@ -78,8 +78,8 @@ export class ServedMemberAlone implements ServedMember {
   /** A hook that runs once, after the next proposal and before its entry is applied. */
   beforeApply: (() => void) | null = null;
   /**
-   * The number of requests that executed without an error, including defragmentation and similar
-   * operations.
+   * The number of requests that executed without an error. Defragmentation and similar operations
+   * are counted too.
    */
   effects = 0;
   readonly #ids = new RequestIds(1n, 0);

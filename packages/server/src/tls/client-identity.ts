@@ -1,11 +1,14 @@
 /**
  * Checks a verified certificate against the allowed names, the remote address and the CRL. The
- * order and the messages are etcd's (docs/spec/peer-protocol.md 11).
+ * order of the checks and the error messages match etcd's (docs/spec/peer-protocol.md 11).
  *
- * A certificate without IP or DNS names may connect from anywhere. Otherwise it must list the remote
- * address, or a DNS name that belongs to it: a name of the address in the hosts file or by reverse
- * lookup (`*.` covers any number of labels), or a name that resolves to it. DNS is queried even if
- * the hosts file has an entry, because that may list only one of a host's networks, or 127.0.1.1.
+ * A certificate without IP or DNS names may be used from any address. Any other certificate must
+ * list either the remote address or a DNS name that belongs to that address. A name belongs to the
+ * address if it resolves to the address, or if the hosts file or a reverse lookup maps the address
+ * to the name. In the latter case, `*.` matches any number of labels.
+ *
+ * DNS is queried even if the hosts file has an entry, because the entry may list only one of the
+ * host's networks, or 127.0.1.1.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -13,14 +16,20 @@ import { type Certificate, canonicalIp, formatIp, matchesHost } from "@kvorum/ne
 import type { RevocationList } from "./revocation-list.ts";
 import type { SerialNumbers } from "./revoked-serials.ts";
 
-/** The client is rejected. The message is for the log. */
+/** The client's identity was rejected. The error message is intended for the log. */
 export class IdentityRefused extends Error {
   override readonly name = "IdentityRefused";
 }
 
-/** The asynchronous lookups reject if they find nothing or the signal is aborted. */
+/**
+ * Name lookups for certificate checks. The asynchronous methods reject if they find nothing or the
+ * signal is aborted.
+ */
 export interface NameResolver {
-  /** The names of an address in the hosts file. DNS is queried only if none of them matches. */
+  /**
+   * Returns the names of an address in the hosts file. DNS is queried only if none of these names
+   * matches the certificate.
+   */
   listed(address: string): readonly string[];
   /** The names of an address in DNS. */
   reverse(address: string, signal: AbortSignal): Promise<readonly string[]>;
@@ -50,8 +59,9 @@ export function checkAllowedNames(
 }
 
 /**
- * Returns true if the certificate may connect from the address, or null if that requires lookups.
- * @throws IdentityRefused if it may not, whatever a lookup would return
+ * Returns true if the certificate may be used from the address, or null if name lookups are needed
+ * to decide.
+ * @throws IdentityRefused if the certificate is rejected regardless of any lookup
  */
 export function fitsAddress(leaf: Certificate, address: string): true | null {
   const { dnsNames, ipAddresses } = leaf.extensions.alternativeNames;
@@ -120,7 +130,10 @@ export function checkRevocation(
   }
 }
 
-/** Removes the zone, and the IPv6 prefix of an IPv4 client on a dual-stack socket. */
+/**
+ * Normalizes an IP address by removing its zone. For an IPv4 client on a dual-stack socket, also
+ * removes the IPv6 prefix.
+ */
 export function plainAddress(address: string): string {
   return canonicalIp(address) ?? address;
 }

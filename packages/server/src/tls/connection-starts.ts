@@ -1,7 +1,8 @@
 /**
- * Starts TLS handshakes, or the first requests of plain connections, in arrival order as the scheduler's
- * budget allows. Nothing is rejected here: the limits on connections and unfinished handshakes bound the
- * queue. See docs/spec/reliability.md, section 8.
+ * Queues TLS handshakes, or the first requests of plaintext connections, and starts them in arrival
+ * order as the scheduler's budget allows. The queue never rejects anything, because the limits on
+ * connections and unfinished handshakes already bound its length. See docs/spec/reliability.md,
+ * section 8.
  */
 
 import { nextTick } from "node:process";
@@ -10,15 +11,19 @@ import { type EventLoop, Scheduler, WorkQueue } from "@kvorum/base";
 export class ConnectionStarts {
   readonly #queue: WorkQueue<() => void>;
 
-  /** @param minCostMs - the least time to charge per start; it also covers the I/O that follows. */
+  /**
+   * @param minCostMs - the minimum time to charge for starting a connection. It also covers the I/O
+   *   that follows.
+   */
   constructor(loop: EventLoop, minCostMs: number) {
     const { clock } = loop;
     const scheduler = Scheduler.of(loop);
     let costMs = 0;
     let tickStartMs = 0;
     this.#queue = new WorkQueue(scheduler, "connections", (start) => {
-      // Node.js processes the buffered bytes in a later tick, which the scheduler cannot measure. Ticks
-      // run in order, so these two enclose that work and provide the estimate for later starts.
+      // Node.js processes the buffered bytes in a later tick, which the scheduler cannot measure.
+      // Ticks run in order, so the two callbacks below run just before and just after that work.
+      // The measured time is used as the cost estimate for later connections.
       nextTick(() => {
         tickStartMs = clock.monotonicMs();
       });

@@ -26,13 +26,21 @@ import { selfSignedFiles } from "./self-signed.ts";
 import { ServerSide } from "./server-side.ts";
 
 export interface MemberTls {
-  /** For the https and unixs URLs of clients and metrics; null if there are none. */
+  /**
+   * TLS settings for the client and metrics listeners, or null if they have no https or unixs URLs.
+   */
   readonly client: ServerSide | null;
-  /** Returns the client settings for further listen URLs, or null if none of them uses TLS. */
+  /**
+   * Returns the client TLS settings for additional listen URLs, or null if none of the URLs uses
+   * TLS.
+   */
   clientFor(urls: readonly ServerUrl[]): Promise<ServerSide | null>;
-  /** For the https URLs of peers; null if there are none. */
+  /** TLS settings for the peer listeners, or null if they have no https URLs. */
   readonly peer: ServerSide | null;
-  /** Options for one new connection to a peer; throws while certificate files are unusable. */
+  /**
+   * Returns the TLS options for a new connection to a peer. Throws if the certificate files are
+   * currently unusable.
+   */
   readonly dialPeer: () => TlsSettings;
 }
 
@@ -133,7 +141,10 @@ interface Sided {
   readonly isSelfSigned: boolean;
 }
 
-/** Returns the files of one side, after generating a certificate if auto-TLS is enabled. */
+/**
+ * Returns the TLS files for the client or peer side. If auto-TLS is enabled, generates a
+ * certificate first.
+ */
 async function resolveFiles(
   name: "client" | "peer",
   config: TlsConfig,

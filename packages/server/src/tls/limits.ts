@@ -3,13 +3,13 @@
 /** Timeout from accept to handshake completion, in milliseconds. Slower connections are closed. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /**
- * Maximum number of unfinished handshakes per side (clients or peers). The slowest is evicted for a
- * new one.
+ * Maximum number of unfinished handshakes per side (clients or peers). At the limit, a new
+ * handshake evicts the slowest one.
  */
 export const MAX_UNFINISHED_HANDSHAKES = 2048;
 /**
- * Maximum number of unfinished handshakes per remote address, which may be a proxy for a thousand
- * clients.
+ * Maximum number of unfinished handshakes per remote address. The limit is high because one address
+ * may be a proxy for a thousand clients.
  */
 export const MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS = 1024;
 /**
@@ -25,7 +25,7 @@ export const MIN_HANDSHAKE_COST_MS = 1;
  */
 export const IDENTITY_TIMEOUT_MS = 10_000;
 /**
- * Maximum number of client certificates waiting for name lookups or the CRL. Further ones are
- * rejected.
+ * Maximum number of client certificates that can wait for name lookups or the CRL. Above this
+ * limit, clients are rejected.
  */
 export const MAX_PENDING_IDENTITIES = 256;

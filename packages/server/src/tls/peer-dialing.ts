@@ -35,9 +35,9 @@ export interface PeerDomain {
 }
 
 /**
- * Returns a function that provides the settings for one new connection. It throws TlsInputError
- * while a file is unusable.
- * @throws TlsInputError if a file is unusable now
+ * Returns a function that provides the TLS settings for each new connection. The returned function
+ * throws TlsInputError if a file has become unusable.
+ * @throws TlsInputError if a file is already unusable
  */
 export function peerDialing(options: PeerDialingOptions): () => TlsSettings {
   const { files, protocol, isSelfSigned } = options;

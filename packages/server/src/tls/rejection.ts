@@ -1,4 +1,7 @@
-/** Why a handshake was rejected: Go's messages, which operators search logs for, and the alerts. */
+/**
+ * Error messages and TLS alerts for rejected handshakes. The messages match Go's, because operators
+ * search the logs for them.
+ */
 
 import { Alert, CertificateError, remoteAlertText } from "@kvorum/net";
 

@@ -11,10 +11,12 @@ const BASE64_CHARACTERS_PER_STEP = 256 * 1024;
 /** A growing set rehashes all its entries without yielding, so each set is kept small. */
 const SERIALS_PER_SET = 8192;
 
-/** OpenSSL's label, and one that some other tools write. */
+/** The accepted PEM labels. OpenSSL writes the first, and some other tools write the second. */
 const PEM_LABELS = ["X509 CRL", "CRL"];
 
-/** Absolute values, which is how etcd compares serial numbers. */
+/**
+ * Serial numbers, stored as absolute values because etcd ignores the sign when it compares them.
+ */
 export type SerialNumbers = readonly ReadonlySet<bigint>[];
 
 /** Parses a DER or PEM list. @throws DerError */

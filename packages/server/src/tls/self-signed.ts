@@ -1,9 +1,9 @@
 /**
- * Generates the self-signed certificate for --auto-tls and --peer-auto-tls. It is stored in the
- * data directory and reused on restart. docs/spec/etcd-command.md 8.5.
+ * Generates the self-signed certificate for --auto-tls and --peer-auto-tls. The certificate is
+ * stored in the data directory and reused on restart. docs/spec/etcd-command.md 8.5.
  *
- * It protects against passive eavesdropping but provides no authentication. The library that
- * generates it is loaded only when needed.
+ * A self-signed certificate protects against passive eavesdropping but provides no authentication.
+ * The X.509 library is loaded only when a certificate must be generated.
  */
 
 import { KeyObject, randomBytes, webcrypto } from "node:crypto";
@@ -13,7 +13,7 @@ import { join } from "node:path";
 import type { Logger } from "@kvorum/telemetry";
 
 export interface SelfSignedOptions {
-  /** Created if missing, accessible only to its owner. */
+  /** The directory for the files. If it is missing, it is created with owner-only permissions. */
   readonly directory: string;
   /** The host names or addresses at which the listeners are reached. */
   readonly hosts: readonly string[];
@@ -47,7 +47,7 @@ export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfS
   });
   const { certificate, key } = await selfSignedPair(options);
   writeFileSync(files.certFile, certificate);
-  // Clients running as other users may need to read it, which the umask would prevent.
+  // Clients running as other users may need to read the certificate, which the umask would prevent.
   chmodSync(files.certFile, 0o644);
   logger.info("created cert file", { path: files.certFile });
   writeFileSync(files.keyFile, key, { mode: 0o600 });

@@ -1,9 +1,9 @@
 /**
- * The TLS state that a member's client listeners, or its peer listeners, share
+ * TLS state that is shared by all client listeners of a member, or by all of its peer listeners
  * (docs/spec/peer-protocol.md 11).
  *
  * The certificate, key, CA file and CRL are reloaded when they change. Sessions are never resumed,
- * so every connection passes every check.
+ * so every connection goes through all checks.
  */
 
 import { constants } from "node:crypto";
@@ -35,7 +35,7 @@ import { RevocationList } from "./revocation-list.ts";
 import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 
 export interface ServerSideOptions {
-  /** In log lines: `rejected connection on client endpoint`. */
+  /** The name used in log messages such as `rejected connection on client endpoint`. */
   readonly name: "client" | "peer";
   readonly files: TlsFiles;
   readonly protocol: TlsProtocol;
@@ -92,15 +92,15 @@ export class ServerSide {
   }
 
   /**
-   * The options for a handshake that starts now; the same object until a file changes.
-   * @throws TlsInputError while a file is unusable
+   * Returns the options for a new handshake. The same object is returned until a file changes.
+   * @throws TlsInputError if a file is currently unusable
    */
   context(): SecureContextOptions {
     return this.#load().context;
   }
 
   /**
-   * Verifies the client's chain against the current CAs, and returns it.
+   * Verifies the client's certificate chain against the current CAs, and returns the chain.
    * @throws CertificateError, IdentityRefused, TlsInputError
    */
   verifyClient(socket: TLSSocket): Chain {

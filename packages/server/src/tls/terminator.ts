@@ -43,11 +43,14 @@ interface Handshake {
   readonly raw: Socket;
   readonly remoteAddress: string;
   readonly remotePort: number | undefined;
-  /** Runs while waiting for the client, but not while the handshake is queued. */
+  /**
+   * The handshake timer. It runs while the server waits for the client, but not while the handshake
+   * is queued.
+   */
   timer: TimerHandle;
-  /** Why this side closed the connection, if it did. */
+  /** The reason why the server closed the connection, or null if it has not closed it. */
   reason: string | null;
-  /** For encrypting an alert; null before the TLS 1.3 key exchange. */
+  /** The TLS 1.3 traffic secret, used to encrypt an alert. Null before the key exchange. */
   trafficSecret: Buffer | null;
 }
 
@@ -63,7 +66,10 @@ export class TlsTerminator {
     this.#options = options;
   }
 
-  /** Takes over a connected socket. Bytes that were already read must be back in its buffer. */
+  /**
+   * Takes over a connected socket. The caller must first put any bytes that it has read back into
+   * the socket's buffer.
+   */
   accept(raw: Socket): void {
     const { side } = this.#options;
     raw.on("error", ignoreError);
@@ -85,7 +91,8 @@ export class TlsTerminator {
     });
     this.#pending.set(raw, handshake);
     side.handshakes.add(raw, side.clock.monotonicMs());
-    // Node usually reports the cause after this event. If it has not done so by then, log EOF.
+    // Node usually reports the cause after the close event, so wait one event-loop iteration. If no
+    // cause has been reported by then, log EOF.
     raw.once("close", () => {
       side.timers.soon(() => {
         if (this.#finish(raw) !== null) this.#log(handshake, "", handshake.reason ?? "EOF", null);
@@ -129,7 +136,8 @@ export class TlsTerminator {
     try {
       this.#currentServer().emit("connection", raw);
     } catch (error) {
-      // The files are unusable, perhaps halfway through a renewal. Only this connection fails.
+      // The TLS files are unusable, perhaps because a certificate renewal is in progress. Only this
+      // connection fails.
       handshake.reason = messageOf(error);
       raw.destroy();
     }
@@ -198,7 +206,8 @@ export class TlsTerminator {
     socket.on("error", ignoreError);
     const handshake = this.#finish(rawSocketOf(socket));
     if (handshake === null) {
-      // It timed out or is unknown, and must not be served unchecked.
+      // The handshake timed out or is unknown. The connection must not be served without its
+      // checks.
       socket.destroy();
       return;
     }
@@ -235,8 +244,9 @@ export class TlsTerminator {
   }
 
   /**
-   * A peer that rejects this member's certificate may disconnect without an alert, after the
-   * handshake has finished on this side. A peer that accepts it always sends a request.
+   * Logs if a peer appears to have rejected this member's certificate. Such a peer may disconnect
+   * without an alert after the handshake has finished on this side, whereas a peer that accepts the
+   * certificate always sends a request.
    */
   #watchForRejection(socket: TLSSocket, handshake: Handshake): void {
     // Members do not use ALPN.
@@ -249,7 +259,8 @@ export class TlsTerminator {
   }
 
   /**
-   * Checks the address and the CRL. Returns false if that needs a lookup or a CRL reload first.
+   * Checks the address and the CRL synchronously. Returns false if a name lookup or a CRL reload is
+   * needed first.
    * @throws IdentityRefused, TlsInputError
    */
   #passesWithoutWaiting(chain: Chain, handshake: Handshake): boolean {
@@ -271,7 +282,7 @@ export class TlsTerminator {
     );
   }
 
-  /** Checks the address by its DNS names, then the CRL. */
+  /** Checks the remote address against the certificate's DNS names, then checks the CRL. */
   async #checkSlowly(chain: Chain, handshake: Handshake, signal: AbortSignal): Promise<void> {
     const { identity, resolver } = this.#options.side;
     if (!this.#fitsWithoutLookup(chain[0], handshake)) {
@@ -351,5 +362,5 @@ function messageOf(error: unknown): string {
 }
 
 function ignoreError(): void {
-  // The close event that follows is handled instead.
+  // Errors are handled by the close event that follows.
 }

@@ -1,7 +1,7 @@
 /**
- * Tracks connections from accept until their TLS handshake completes. Legitimate clients may open
- * many in a burst, so the limits evict only handshakes that have been pending for a while. The
- * slowest one is evicted for the new one. docs/spec/reliability.md 8.
+ * Tracks connections from accept until their TLS handshake completes. At a limit, a new handshake
+ * evicts the slowest pending handshake. Legitimate clients may open many connections in a burst, so
+ * a handshake is evicted only if it has been pending for a while. docs/spec/reliability.md 8.
  *
  * Sockets without an address (Unix sockets) count toward the total limit but not the per-address
  * limit.

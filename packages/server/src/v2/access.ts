@@ -1,7 +1,8 @@
 /**
- * Authentication and authorization for the v2 API (docs/spec/v2-api.md 10). Every request carries its
- * own credentials: HTTP Basic or a client certificate. Verifying a password takes about 50 ms of CPU
- * time, so correct ones are cached, by a keyed hash, until the user's password changes.
+ * Authentication and authorization for the v2 API (docs/spec/v2-api.md 10). Every request carries
+ * its own credentials, either HTTP Basic or a client certificate. Verifying a password takes about
+ * 50 ms of CPU time, so a keyed hash of each correct password is cached until the user's password
+ * changes.
  */
 
 import { bytesToLatin1, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
@@ -39,7 +40,10 @@ export interface AccessOptions {
   readonly passwords: Passwords;
   /** --client-cert-auth: the common name of a client certificate is a user name. */
   readonly trustsCertificates: boolean;
-  /** --enable-v2=true was set explicitly: v3 authentication does not protect the v2 keys. */
+  /**
+   * Whether --enable-v2=true was set explicitly. If so, v3 authentication does not protect the v2
+   * keys.
+   */
   readonly isV2Explicit?: boolean;
 }
 
@@ -52,7 +56,10 @@ export class Access {
     this.#options = options;
   }
 
-  /** Returns the user whose password the checks have verified, or else the certificate's holder. */
+  /**
+   * Returns the user whose password was verified for this request. If there is no such user,
+   * returns the identity from the client certificate.
+   */
   principalOf(exchange: HttpExchange): Principal {
     const user = this.#verified.get(exchange);
     if (user !== undefined) return { user, auth: "basic" };
@@ -60,9 +67,10 @@ export class Access {
   }
 
   /**
-   * The check in front of every v2 route. Go etcd 3.6 and later have no v2 API, so an operator who
-   * relies on v3 authentication must not gain an anonymous one by replacing the binary.
-   * @param decided - receives null if the request may proceed, or else the reason for the 401.
+   * Checks access before any v2 route runs. Go etcd 3.6 and later have no v2 API, so replacing the
+   * binary must not expose an anonymous v2 API on a cluster that relies on v3 authentication.
+   * @param decided - receives null if the request may proceed, or otherwise the reason for the 401
+   *   response.
    */
   checkEntry(exchange: HttpExchange, decided: (denial: string | null) => void): void {
     const { accounts, member, isV2Explicit } = this.#options;
@@ -92,9 +100,10 @@ export class Access {
   }
 
   /**
-   * Checks for the root role. Membership and the log level also affect the v3 API, so v3
-   * authentication protects them even if v2 authentication is disabled. In that case a v3 root user is
-   * accepted as well, so that the v2 accounts can be set up.
+   * Checks that the caller has the root role. Membership and the log level also affect the v3 API,
+   * so v3 authentication protects them even if v2 authentication is disabled. While v2
+   * authentication is disabled, a v3 root user is also accepted, so that the v2 accounts can be set
+   * up.
    */
   checkRoot(exchange: HttpExchange, decided: (isAllowed: boolean) => void): void {
     const { accounts, member } = this.#options;
@@ -161,7 +170,7 @@ export class Access {
     this.#verify(exchange, sent, stored, (isRight) => done(isRight && rootPassword() === stored));
   }
 
-  /** @param hash - a bcrypt hash. No password matches an empty string. */
+  /** @param hash - a bcrypt hash. If it is empty, every password is rejected. */
   #verify(
     exchange: HttpExchange,
     { name, password }: { name: string; password: string },

@@ -1,7 +1,7 @@
 /**
- * Changes to v2 users and roles, each a single log entry. The state that a change depends on is
- * read after a read index and compared when the entry is applied, so that concurrent changes do not
- * overwrite each other. See docs/spec/v2-api.md 10.
+ * Changes to v2 users and roles. Each change is a single log entry. It reads the current state
+ * after a read index and then uses compare-and-swap, so that concurrent changes do not overwrite
+ * each other. See docs/spec/v2-api.md 10.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -261,8 +261,8 @@ function refuseRoot(name: string): void {
 }
 
 /**
- * Whether the outcome is a failure of this kind. Throws any other failure except compareFailed and
- * keyNotFound.
+ * Returns whether the outcome is a failure of the given kind. For a failure of another kind, throws
+ * unless it is compareFailed or keyNotFound.
  */
 function isFailure(outcome: KeyspaceOutcome, kind: KeyspaceError["kind"]): boolean {
   if (!(outcome instanceof KeyspaceError)) return false;

@@ -29,7 +29,7 @@ export const GUEST = "guest";
 const EVERYTHING: Permissions = { read: ["/*"], write: ["/*"] };
 /** The root role, which always exists and cannot be modified. */
 export const ROOT_ROLE: Role = { role: ROOT, permissions: EVERYTHING };
-/** The default role for anonymous requests, until it is changed. */
+/** The initial role for anonymous requests. It applies until the guest role is changed. */
 export const OPEN_GUEST_ROLE: Role = { role: GUEST, permissions: EVERYTHING };
 
 export class Accounts {

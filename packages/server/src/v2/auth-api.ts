@@ -44,7 +44,7 @@ export class AuthApi {
     this.#options = options;
   }
 
-  /** @param path - below `/v2/auth`. */
+  /** @param path - the part of the request path after `/v2/auth`. */
   handle(exchange: HttpExchange, path: string): void {
     const match = /^\/(users|roles)(?:\/(.*))?$/.exec(path);
     if (path === "/enable") this.#switch(exchange);

@@ -1,7 +1,7 @@
 /**
- * Errors of `/v2/keys`, with their codes, messages and HTTP statuses. The store defines the v2
- * store's own errors; these arise from request parsing, authorization and the cluster. See
- * docs/spec/v2-api.md 8.
+ * Errors of `/v2/keys`, with their codes, messages and HTTP statuses. The errors in this file arise
+ * from request parsing, authorization and the cluster. The v2 store defines its errors separately.
+ * See docs/spec/v2-api.md 8.
  */
 
 import { type ErrorCode, errorTable, type RequestError } from "@kvorum/proto";
@@ -36,7 +36,10 @@ const statuses: { readonly [code: number]: number } = {
   300: 500,
 };
 
-/** The v2 API has no error codes for limits, so only the status and the cause distinguish them. */
+/**
+ * HTTP statuses for exceeded limits. The v2 API has no error codes for these failures, so clients
+ * can distinguish them only by status and cause.
+ */
 export const limitStatuses: { readonly [Code in ErrorCode]?: number } = {
   RequestTooLarge: 413,
   MemoryExhausted: 503,

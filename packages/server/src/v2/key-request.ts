@@ -16,7 +16,7 @@ export interface KeyRequest {
   readonly isQuorum: boolean;
   readonly isWatch: boolean;
   readonly isStream: boolean;
-  /** The index to watch from; 0 means from now. */
+  /** The index at which the watch starts. If 0, the watch receives only future events. */
   readonly waitIndex: number;
   /** Whether the response to a write contains only the action. */
   readonly isBrief: boolean;

@@ -2,9 +2,9 @@
 
 /** The maximum number of form parameters, including empty ones. */
 export const MAX_FORM_PAIRS = 10_000;
-/** Longer forms are parsed incrementally. */
+/** Forms longer than this are parsed incrementally. */
 export const SHORT_FORM_CHARS = 64 * 1024;
-/** The connection is closed if the client reads nothing of a long listing for this long. */
+/** The connection is closed if the client stops reading a long listing for this amount of time. */
 export const OUTPUT_STALL_MS = 60_000;
 /** The maximum number of events queued for a slow watcher. At the limit its stream is closed. */
 export const MAX_WAITING_EVENTS = 100;

@@ -1,7 +1,7 @@
 /**
- * Sends a long listing, or an event with long values, as a response. It is rendered incrementally,
- * and in full before the response starts, so that Content-Length is known. It is then sent as fast
- * as the client reads.
+ * Sends a long listing, or an event with long values, as a response. The body is rendered
+ * incrementally. Rendering finishes before the response starts, so that Content-Length is known.
+ * The body is then sent as fast as the client reads it.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -18,13 +18,16 @@ export interface ListingResponseOptions {
   /** The HTTP status. Defaults to 200. */
   readonly status?: number;
   /**
-   * Returns null if the response is short, or else a generator that has written all chunks by its
-   * last step.
+   * Returns a generator that renders the response and passes each chunk to `write`, or null if the
+   * response is short.
    */
   readonly render: (write: (chunk: string) => void) => Generator<void, void> | null;
-  /** Returns the headers. Called once, at the point in time that the listing reflects. */
+  /** Returns the response headers. Called once, at the moment the listing's state is captured. */
   readonly headers: () => readonly (readonly [name: string, value: string])[];
-  /** Whether there is memory for the next chunk. If not, the request fails. Defaults to true. */
+  /**
+   * Returns whether there is enough memory for the next chunk. If not, the request fails. By
+   * default, every chunk is admitted.
+   */
   readonly admits?: (sizeBytes: number) => boolean;
 }
 

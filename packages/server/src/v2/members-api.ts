@@ -42,7 +42,10 @@ export class MembersApi {
     this.#options = options;
   }
 
-  /** @param name - what follows `/v2/members/`; empty for the list. */
+  /**
+   * @param name - the part of the path after `/v2/members/`. Empty for a request for the member
+   *   list.
+   */
   handle(exchange: HttpExchange, name: string): void {
     if (!allowsMethod(exchange, METHODS)) return;
     const { access, member } = this.#options;

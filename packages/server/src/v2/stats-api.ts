@@ -28,7 +28,7 @@ export class StatsApi {
     this.#startedMs = options.member.wallMs;
   }
 
-  /** @param path - below `/v2/stats`. */
+  /** @param path - the part of the request path after `/v2/stats`. */
   handle(exchange: HttpExchange, path: string): void {
     const response = { "/self": this.#self, "/leader": this.#followers, "/store": this.#store }[
       path

@@ -78,7 +78,7 @@ export class V2Api {
       respondLogLevel(exchange, { access, bodies, logger: options.logger });
   }
 
-  /** @param path - decoded and normalized. It matches one of `V2_ROUTES`. */
+  /** @param path - the decoded and normalized request path, which matches one of `V2_ROUTES`. */
   handle(exchange: HttpExchange, path: string, query: string): void {
     exchange.respondsAfterHalfClose = true;
     this.#access.checkEntry(exchange, (denial) => {
@@ -96,7 +96,8 @@ export class V2Api {
     this.#stats.noteLeader();
     const { target } = exchange;
     if (isKeysPath(path)) {
-      // Keys are bytes, but the router decoded the path as UTF-8, so it is decoded again here.
+      // Keys are bytes, but the router decoded the path as UTF-8, so decode the raw path again as
+      // bytes.
       const key = cleanPath(pathBytesOf(target)).slice("/v2/keys".length);
       this.#keys.handle(exchange, key, bytesOf(query));
     } else if (path === "/v2/members" || path.startsWith("/v2/members/")) {

@@ -1,7 +1,7 @@
 /**
  * The response to a v2 watch, which either streams indefinitely or ends after the first event.
- * Headers are sent immediately. If a client does not read its events, the stream is closed, and the
- * client must watch again from the index after the last one it saw.
+ * Headers are sent immediately. If a client does not read its events, the stream is closed. The
+ * client must then start a new watch at the index after the last event that it received.
  */
 
 import type { WorkQueue } from "@kvorum/base";
@@ -18,7 +18,9 @@ export interface WatchResponseOptions {
   readonly isStream: boolean;
   /** Renders an event as strings, incrementally if it is long. */
   readonly render: (event: KeyspaceEvent) => readonly string[] | Generator<void, readonly string[]>;
-  /** Shared by all watchers, since one change can have ten thousand of them. */
+  /**
+   * The delivery queue. All watchers share it, because one change can notify ten thousand watchers.
+   */
   readonly queue: WorkQueue<Delivery>;
   readonly ended: () => void;
 }

@@ -18,7 +18,9 @@ type Member = Pick<
 
 export class WriteAdmission {
   readonly #member: Member;
-  /** The growth of the writes that were admitted and have not completed yet. */
+  /**
+   * The number of bytes by which admitted writes that are still in flight will grow the v2 store.
+   */
   #pendingBytes = 0;
 
   constructor(member: Member) {

@@ -29,7 +29,8 @@ export class AppliedLog {
         return true;
       },
       compacted: () => {
-        // A snapshot made this member skip revisions, which other members applied.
+        // This member installed a snapshot and skipped some revisions. Other members applied those
+        // revisions.
         this.#watch(store, sink, store.revision + 1);
       },
     };

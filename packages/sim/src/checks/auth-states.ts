@@ -1,10 +1,12 @@
 /**
- * Records the auth state over time, as the members applied it, and checks that they enforce it.
+ * Records the history of the auth state as the members apply it, and checks that the members
+ * enforce it.
  *
  * Every entry with a key request is checked at apply time against the naive oracle from the
- * server's tests. An entry with an old auth revision, or without permission, must be rejected with
- * the matching error, and auth must reject no other entry. If two members, or two incarnations of
- * one member, differ in users, roles, permissions or auth revision, they violate P9.
+ * server's tests. An entry that has an old auth revision or lacks permission must be rejected with
+ * the matching error. No other entry may fail with an auth error. If two members, or two
+ * incarnations of one member, differ in users, roles, permissions or auth revision, they violate
+ * P9.
  */
 
 import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
@@ -35,7 +37,7 @@ const ofAuth: ReadonlySet<string> = new Set([
 ]);
 
 export class AuthStates {
-  /** All states in log order, starting with that of an empty store. */
+  /** All auth states in log order. The first is the state of an empty store. */
   readonly states: AuthState[] = [];
   readonly #nowMs: () => number;
   readonly #violation: (text: string) => void;
@@ -70,7 +72,9 @@ export class AuthStates {
     });
   }
 
-  /** Checks that the store has the last state recorded at or before its applied index. */
+  /**
+   * Checks that the store's auth state matches the state that was recorded for its applied index.
+   */
   compare(member: string, store: Store): void {
     this.#take(member, store.appliedIndex, store.auth);
   }
@@ -118,7 +122,7 @@ function decoded(data: Uint8Array): etcdserverpb.InternalRaftRequest | null {
     const request = etcdserverpb.decodeInternalRaftRequest(data);
     return request.header === null ? null : request;
   } catch (error) {
-    // Entries that set membership data in the older format do not decode.
+    // Entries that set membership data in the older format cannot be decoded here.
     if (error instanceof DecodeError) return null;
     throw error;
   }

@@ -8,7 +8,8 @@ import type { AuthState } from "./auth-states.ts";
 import { checkClientPermissions } from "./client-permissions.ts";
 
 /**
- * Returns a state, starting at `sinceMs`, in which user `u` may write `keys`. Null disables auth.
+ * Returns an auth state that starts at `sinceMs` and allows user `u` to write `keys`. If `keys` is
+ * null, auth is disabled.
  */
 function state(index: number, sinceMs: number, keys: readonly string[] | null): AuthState {
   const permissions = (keys ?? []).map((key) => ({ may: "both" as const, ...span(key) }));

@@ -1,7 +1,7 @@
 /**
- * Checks the cluster version in a mixed-release cluster when each entry that sets it is first
- * applied. The version must never exceed the release of a running member, and may decrease only to
- * the target of an enabled downgrade. See docs/spec/apply.md 7.
+ * Checks the cluster version in a mixed-release cluster. The check runs the first time that each
+ * version entry is applied. The version must never exceed the release of a running member, and may
+ * decrease only to the target of an enabled downgrade. See docs/spec/apply.md 7.
  */
 
 import type { Store } from "@kvorum/store";

@@ -12,7 +12,7 @@ export type KeyRequest =
 
 /**
  * Returns the required permissions. `isWhole` is false if the request also needs access to a
- * lease's keys, which it does not name.
+ * lease's keys, which are not listed in the request.
  */
 export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhole: boolean } {
   const accesses: Access[] = [];

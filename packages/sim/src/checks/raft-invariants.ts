@@ -34,8 +34,8 @@ interface LogRecord {
 interface CommitRecord {
   readonly term: number;
   /**
-   * Term of the first member seen with the entry committed, which is the term of the leader that
-   * committed it.
+   * The term in which the entry was committed. It is taken from the first member that is seen to
+   * have committed the entry, whose term equals the committing leader's term.
    */
   readonly committedIn: number;
 }
@@ -151,7 +151,8 @@ export class RaftInvariants {
     }
     this.#leaders.set(core.term, core.id);
     for (const [index, { term, committedIn }] of this.#committed) {
-      // A leader elected late in an older term need not have entries committed in a later term.
+      // A leader whose election completed late, in an older term, need not have the entries that
+      // were committed in a later term.
       if (committedIn >= core.term || index < core.log.firstIndex() - 1) continue;
       if (core.log.term(index) !== term) {
         fail("G4", `${hex(core.id)} leads in term ${core.term} without committed entry ${index}`);

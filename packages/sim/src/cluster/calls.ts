@@ -411,8 +411,8 @@ export class ServerStream extends ServerCall implements StreamCall {
 }
 
 /**
- * Passes a copy of `message` to `use` and then overwrites it, to expose handlers that keep the view
- * after the call.
+ * Passes a copy of `message` to `use` and then overwrites the copy, to expose handlers that keep
+ * the view after the call.
  */
 function lend(message: Uint8Array, use: (view: Uint8Array) => void): void {
   const view = message.slice();

@@ -149,7 +149,8 @@ export class ClientWatches {
       for (const watch of this.#watches) {
         if (!watch.isOnStream) continue;
         recorder.watchResponse(watch.record!, response, scheduler.nowMs);
-        // A progress notification does not cover watches that the member created after sending it.
+        // A progress notification does not apply to watches that the member created after it sent
+        // the notification.
         if (watch.isCreated) this.#mark(watch, response);
       }
       return;

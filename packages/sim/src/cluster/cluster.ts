@@ -21,7 +21,7 @@ export const CLUSTER_TOKEN = "simulated";
 const WALL_START_MS = 1_767_225_600_000;
 
 export interface ClockSettings {
-  /** Monotonic clock milliseconds per millisecond of true time. */
+  /** The speed of the member's monotonic clock relative to true time. */
   readonly rate: number;
   readonly monotonicStartMs: number;
 }
@@ -63,8 +63,8 @@ export class SimulatedMember {
   /** The release that the next incarnation runs. */
   release: string = SERVER_VERSION;
   /**
-   * If set, the member's release is older than the cluster version, so startup must fail. Called
-   * when it does.
+   * Set if the member's release is older than the cluster version, in which case startup must fail.
+   * The callback runs when startup fails.
    */
   refused: (() => void) | null = null;
   life: MemberIncarnation | null = null;
@@ -73,14 +73,14 @@ export class SimulatedMember {
   wallOffsetMs = 0;
   /** If set, the wall clock is frozen at this time. */
   wallFrozenAtMs: number | null = null;
-  /** Whether the member was removed from the cluster. It is never restarted. */
+  /** Whether the member was removed from the cluster. A removed member is never restarted. */
   isRemoved = false;
   /** Whether the member stays down until the fault phase is over. */
   isHeldDown = false;
   livesCount = 0;
   /**
-   * If set, returns the number of steps after which an incarnation runs out of memory, or null if
-   * it does not.
+   * If set, returns the number of steps after which an incarnation runs out of memory. A null
+   * result means that it never runs out.
    */
   stepsToLive: (() => number | null) | null = null;
   readonly connections = new Set<ClientConnection>();

@@ -178,7 +178,8 @@ test("Member rejects a database snapshot from the leader that was corrupted befo
 test("Member leaks no timer if it stops while applying its own removal", async () => {
   const undo = setWalDefaults(65_536);
   try {
-    // Cover the time from the request to the leader until well after the follower applies it.
+    // Vary the delay to cover the period from when the request is sent to the leader until well
+    // after the follower has applied it.
     for (let delayMs = 0; delayMs < 10; delayMs += 0.5) {
       const { cluster, scheduler } = makeCluster(3, { strictReconfigCheck: false });
       for (const member of cluster.members) cluster.start(member);
@@ -650,7 +651,8 @@ for (const end of ["dies", "vanishes"] as const) {
         );
         await scheduler.run(scheduler.nowMs + 20);
       };
-      // A lost write reveals a closed connection. Otherwise the follower must miss heartbeats.
+      // If the follower died, a failed write reveals the closed connection. Otherwise, wait until
+      // the follower has missed some heartbeats.
       if (end === "dies") await write();
       else await scheduler.run(scheduler.nowMs + 400);
       for (let i = 0; i < 5; i++) await write();

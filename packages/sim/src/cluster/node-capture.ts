@@ -1,6 +1,6 @@
 /**
- * Exposes a member's private Raft node to the per-step checks. `raftStatus()` calls a method of the
- * node, which is patched temporarily to capture it.
+ * Returns a member's private Raft node for the per-step checks. `raftStatus()` calls the node's
+ * `status` method, so that method is patched temporarily to capture the node.
  */
 
 import { RawNode } from "@kvorum/raft";

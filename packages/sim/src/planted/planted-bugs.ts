@@ -41,8 +41,8 @@ type Methods<T> = {
 }[keyof T];
 
 /**
- * Replaces a method with the result of `make`, which receives the original. Returns an undo
- * function.
+ * Replaces a method with the function that `make` returns. `make` receives the original method.
+ * Returns a function that undoes the patch.
  */
 function patch<T extends object, K extends Methods<T>>(
   prototype: T,

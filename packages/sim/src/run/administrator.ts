@@ -119,7 +119,7 @@ export class Administrator {
     this.#call(`${CLUSTER}/MemberRemove`, request, () => {});
   }
 
-  /** Adds a member on a host that previously ran one. */
+  /** Adds a member on a host that previously ran another member. */
   addAt(host: Host, { isLearner }: { isLearner: boolean }): void {
     if (!this.#prepared.includes(host)) this.#prepared.push(host);
     const request = etcdserverpb.encodeMemberAddRequest({ peerURLs: [host.url], isLearner });
@@ -196,7 +196,10 @@ export class Administrator {
     });
   }
 
-  /** Simulates a removed member dialing its peers' streams and being notified of its removal. */
+  /**
+   * Simulates a removed member that connects to a peer's streams and is notified of its own
+   * removal.
+   */
   #refuseStreams(member: SimulatedMember, by: SimulatedMember): void {
     if (!this.#cluster.isCut(member, by)) this.#cluster.refuse(member);
   }

@@ -25,8 +25,8 @@ export interface AuthPlan {
    */
   readonly hasSignedTokens: boolean;
   /**
-   * Whether auth is enabled when, or shortly after, the clients start. Otherwise a fault may enable
-   * it later.
+   * Whether auth is enabled at about the time that the clients start. If false, a fault may enable
+   * auth later.
    */
   readonly isOnFromStart: boolean;
 }
@@ -178,7 +178,8 @@ export class AuthOperator {
   }
 
   /**
-   * Generates a new password for `name`. Logins fail and are retried until the cluster applies it.
+   * Generates a new password for `name`. Logins fail and are retried until the cluster has applied
+   * the password change.
    */
   #newPassword(name: string): string {
     const password = `${name}/${this.#passwordsCount++}`;

@@ -8,8 +8,8 @@ import { runSeeds } from "./seeds-thread.ts";
 
 const SEEDS = 500;
 /**
- * Simulated milliseconds under faults. Finds most of what longer runs find, in a few minutes
- * overall.
+ * Duration of the fault phase in simulated milliseconds. This is long enough to find most of the
+ * bugs that longer runs find, while keeping the whole test to a few minutes.
  */
 const DURATION_MS = 2000;
 const TWICE_EVERY = 100;

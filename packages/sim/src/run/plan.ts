@@ -54,7 +54,10 @@ export interface PlanShares {
   readonly withoutFaults?: ReadonlySet<number>;
 }
 
-/** Settings that make even a two-key range a large read that takes many event-loop iterations. */
+/**
+ * Settings that turn even a two-key range into a large read, which takes many event-loop
+ * iterations.
+ */
 export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   readSizes: {
     smallKeys: 1,
@@ -66,7 +69,9 @@ export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   jobSliceMs: 0,
 };
 
-/** Flow limits that a few entries exceed, so that members are constantly overloaded. */
+/**
+ * Flow limits that are exceeded by just a few entries, so that members are constantly overloaded.
+ */
 const tinyFlow: Pick<Plan["settings"], "flowLimits"> = {
   flowLimits: {
     unappliedEntries: 20,

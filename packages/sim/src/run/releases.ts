@@ -91,7 +91,7 @@ export class Releases {
     this.#look();
   }
 
-  /** Starts no new steps until `finish()` is called. */
+  /** Pauses the rollout. No new step starts until `finish()` is called. */
   pause(): void {
     this.#isPaused = true;
   }
@@ -156,7 +156,8 @@ export class Releases {
 
   #goUp(): void {
     // Members can be upgraded while a downgrade is enabled, but the cluster version would not
-    // follow. A cancel request always appears to succeed, so check the cluster's state instead.
+    // increase. A cancel request always appears to succeed, so check the cluster's state instead of
+    // the response.
     if (this.#seesDowngrade()) {
       this.#cancel();
       return;
@@ -219,7 +220,10 @@ export class Releases {
     });
   }
 
-  /** Cancels the downgrade. No further member gets the older release, even if the request fails. */
+  /**
+   * Cancels the downgrade. No more members are moved to the older release, even if the request
+   * fails.
+   */
   #cancel(): void {
     if (this.#direction === "down") this.#direction = "up";
     this.#isDowngradeEnabled = false;
@@ -264,8 +268,8 @@ export class Releases {
   // Mistakes ---------------------------------------------------------------------------------
 
   /**
-   * Restarts a member on a release below the cluster version, without a downgrade. Its startup must
-   * fail.
+   * Restarts a member on a release below the cluster version, without enabling a downgrade. The
+   * member must fail to start.
    */
   #mistake(random: SeededRandom): void {
     if (this.#current !== null || this.#direction === "down") return;

@@ -64,8 +64,8 @@ export class Replacements {
     const voters = known.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
     const unwell = new Set([...this.#unwell(), member].map(({ id }) => id));
     const lost = voters.filter((id) => unwell.has(id));
-    // A learner that has lost its disk can still be promoted, because the leader finds out too
-    // late.
+    // A learner that has lost its disk can still be promoted, because the leader detects the loss
+    // too late.
     const learners = known.filter(({ id, isLearner }) => isLearner && unwell.has(id));
     const lostCount = lost.length + learners.length;
     if (lostCount > Math.floor((voters.length + learners.length - 1) / 2)) return false;

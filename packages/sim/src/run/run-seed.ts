@@ -1,7 +1,7 @@
 /**
- * Runs one seed: clients under faults, then progress of a healed majority (P12), then agreement of
- * all members, and finally every checker on the recorded history. See docs/spec/reliability.md 3 to
- * 5.
+ * Runs one seed in four phases. First, clients run under faults. Next, a majority is healed and
+ * must make progress (P12). Then all members must reach agreement. Finally, every checker runs on
+ * the recorded history. See docs/spec/reliability.md 3 to 5.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -39,7 +39,8 @@ const REPLACEMENT_MS = 10_000;
 const DELIVERY_MS = 1500;
 /**
  * Time allowed for progress in addition to the election timeouts. A starting member serves only
- * after it has published its attributes, and it retries that only after its request timeout.
+ * after it has published its attributes, and it waits a full request timeout before retrying a
+ * failed publish.
  */
 const PROGRESS_SLACK_MS = 9000;
 const PROBE_TIMEOUT_MS = 1000;
@@ -350,7 +351,8 @@ class Run {
             state.isDone = true;
             this.#note("the probe's write succeeded");
           }, null),
-        // A write over the quota is rejected permanently, but that response also shows progress.
+        // A write that exceeds the quota is rejected permanently, but the rejection also counts as
+        // progress.
         failed: (error) =>
           end(() => {
             credentials?.refused(error.message);
@@ -416,8 +418,8 @@ class Run {
       const { store } = one.member!;
       this.#authStates?.compare(one.name, store);
       try {
-        // Pass 0, because naming the compaction revision explicitly yields a hash that does not
-        // survive a restart.
+        // Pass revision 0, because specifying the compaction revision explicitly yields a hash that
+        // changes after a restart.
         const { hash, compactRevision, hashRevision } = finish(store.hashKv(0));
         this.#recorder.hash({ member: one.name, revision: hashRevision, compactRevision, hash });
         expected.set(one.name, { revision: store.revision, hash });
@@ -449,8 +451,8 @@ class Run {
     const reopened = new Set<SimulatedMember>();
     this.#onReopened = (member) => reopened.add(member);
     for (const member of members) this.#cluster.start(member);
-    // A member with a corrupt disk may instead fail with an error that names the location. That
-    // error is validated when the member fails.
+    // A member with a corrupt disk may fail to reopen, with an error that names the location of the
+    // corruption. That error is validated when the member fails.
     const isSettled = (): boolean =>
       members.every((member) => reopened.has(member) || member.disk.damage.hasShown);
     await this.#until(this.#scheduler.nowMs + 20_000, isSettled);

@@ -1,6 +1,7 @@
 /**
- * Runs many seeds on a worker thread. Node's test runner tracks every promise created on the test
- * thread. The simulator creates millions, so it takes a third longer there.
+ * Runs many seeds on a worker thread. Node's test runner tracks every promise that is created on
+ * the test thread. The simulator creates millions of promises, so it would take a third longer on
+ * the test thread.
  */
 
 import { once } from "node:events";

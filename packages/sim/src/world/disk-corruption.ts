@@ -35,8 +35,8 @@ export class DiskDamage {
   readonly #files = new Set<string>();
   readonly #unreadable: BadRange[] = [];
   /**
-   * Maps the value that the engine wrote to the bytes now on disk, or to null if they are
-   * unreadable.
+   * Maps each value that the engine wrote to the bytes that are now on disk, or to null if the
+   * record is unreadable.
    */
   readonly #records = new Map<Uint8Array, Uint8Array | null>();
 

@@ -1,11 +1,11 @@
 /**
- * The disk of one member, which outlives its processes. It holds the store's commits, and files
- * with a page cache from which a power loss can drop individual sectors (`SimulatedDisk` in the
- * storage package).
+ * The disk of one member, which outlives the member's processes. It holds the store's commits and
+ * the member's files. Files have a page cache, from which a power loss can drop individual sectors
+ * (`SimulatedDisk` in the storage package).
  *
  * Each process accesses the disk through its own file system object, so a dead process cannot
- * write. Syncs, blocking or asynchronous, take simulated time. There is a crash point before and
- * after every operation.
+ * write. Both blocking and asynchronous syncs take simulated time. There is a crash point before
+ * and after every operation.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -47,7 +47,10 @@ export interface ArmedFault {
 /** Returns whether to crash at a point, such as `before sync .wal`. */
 export type CrashPoints = (point: string) => boolean;
 
-/** With `power`, unsynced data survives at random. With `exit`, the page cache is preserved. */
+/**
+ * The kind of crash. After a `power` crash, a random part of the unsynced data survives. After an
+ * `exit` crash, the whole page cache is preserved.
+ */
 export type CrashKind = "power" | "exit";
 
 export class MemberDisk {
@@ -56,7 +59,7 @@ export class MemberDisk {
   readonly armed: ArmedFault[] = [];
   /** The number of injected faults that have triggered. */
   faultsCount = 0;
-  /** Every write fails until space is freed. */
+  /** Whether the disk is full. If so, every write fails. */
   isFull = false;
   readonly damage = new DiskDamage();
   /** How often each crash point was reached. */

@@ -136,7 +136,7 @@ export class ProcessBackend implements Backend {
     return this.#inner.pendingOperations;
   }
   get pendingBytes(): number {
-    // The engine does not count writes that the disk has falsely acknowledged as pending.
+    // If the disk has falsely acknowledged the writes, the engine does not report them as pending.
     const isConfirmed = this.#disk.damage.losesStoreWrites && this.#visible === this.#durable;
     return isConfirmed ? 0 : this.#inner.pendingBytes;
   }

@@ -135,7 +135,10 @@ export class Network {
     this.#link(b, a).healedMs = this.scheduler.nowMs;
   }
 
-  /** Reports to the member on `observer` that the streams to `down` closed and dials are refused. */
+  /**
+   * Notifies the member on `observer` that its streams to `down` have closed and that new
+   * connections are refused.
+   */
   reportDown(observer: Host, down: Station): void {
     const { station } = observer;
     if (station === null || station === down) return;
@@ -145,7 +148,10 @@ export class Network {
     });
   }
 
-  /** The member's process exits while its host stays up, so reachable peers see resets. */
+  /**
+   * Simulates a member's process exiting while its host stays up. Reachable peers see connection
+   * resets.
+   */
   processExits(host: Host): void {
     if (host.station === null) return;
     for (const peer of this.#hosts.values()) {
@@ -161,8 +167,8 @@ export class Network {
   // Transmission -----------------------------------------------------------------------------
 
   /**
-   * Returns the true time since which both hosts have been up and connected, or null if they are
-   * not.
+   * Returns the true time since which both hosts have been up and connected, or null if either host
+   * is down or they are disconnected.
    */
   connectedSinceMs(a: Host, b: Host): number | null {
     if (a.station === null || b.station === null || b.station.process.isPaused) return null;
@@ -206,7 +212,8 @@ export class Network {
       const bytes = raftpb.encodeMessage(message);
       if (settings.reorders) this.#deliver(from, to, [bytes], sentMs + this.delayMs(), null);
       else group.push(bytes);
-      // No transport may duplicate a proposal, because it would be applied twice, in etcd too.
+      // A transport must never duplicate a proposal, because the proposal would be applied twice.
+      // The same is true in etcd.
       const mayDouble = message.type !== MessageType.MsgProp;
       if (mayDouble && this.#happens(settings.doublePermille)) {
         this.counts.doubled++;

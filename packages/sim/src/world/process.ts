@@ -73,7 +73,10 @@ export class Process implements Clock, Timers {
     return this.#isPaused;
   }
 
-  /** True time as seen by this thread, which is ahead of the scheduler while the thread is busy. */
+  /**
+   * The current true time as seen by this thread. It is ahead of the scheduler's time while the
+   * thread is busy.
+   */
   get nowMs(): number {
     return Math.max(this.#options.scheduler.nowMs, this.#busyUntilMs);
   }
@@ -153,8 +156,8 @@ export class Process implements Clock, Timers {
   }
 
   /**
-   * Runs `action` on the member's thread as soon as the thread is free. Drops it if the process is
-   * dead.
+   * Runs `action` on the member's thread as soon as the thread is free. The action is dropped if
+   * the process is dead.
    */
   deliver(action: () => void): void {
     if (!this.#isAlive) return;

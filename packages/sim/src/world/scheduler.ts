@@ -48,7 +48,7 @@ export class Scheduler {
     return this.#heap.length;
   }
 
-  /** Schedules `action` at `timeMs`, or at the current time if that is in the past. */
+  /** Schedules `action` at `timeMs`, or at the current time if `timeMs` is in the past. */
   at(timeMs: number, action: () => void): TimerHandle {
     if (!Number.isFinite(timeMs)) assert(false, `an event at ${timeMs}`);
     const event = new ScheduledEvent(Math.max(timeMs, this.#nowMs), this.#sequence++, action);

@@ -8,9 +8,9 @@ import type { StorageError } from "../errors.ts";
 import type { BucketName } from "./buckets.ts";
 
 export interface ScanRange {
-  /** Inclusive; empty for the first key. */
+  /** The inclusive start key. If empty, the scan starts at the first key. */
   readonly start: Uint8Array;
-  /** Exclusive; null for the end of the bucket. */
+  /** The exclusive end key. If null, the scan continues to the end of the bucket. */
   readonly end: Uint8Array | null;
 }
 
@@ -51,11 +51,13 @@ export interface RecordCopies {
   /** Looks up a record for `copyFound`. Returns its length, or -1 if it does not exist. */
   find(main: number, sub: number): number;
   /**
-   * Copies the record just found to `target[at...]`. The bytes before `at` must not change
-   * afterwards.
+   * Copies the record from the last `find` call to `target[at...]`. The bytes before `at` must not
+   * change afterwards.
    */
   copyFound(target: Uint8Array, at: number): void;
-  /** Whether all copies since the last call match their checksums. */
+  /**
+   * Returns whether all records copied since the previous `areRight` call match their checksums.
+   */
   areRight(): boolean;
 }
 
@@ -78,28 +80,33 @@ export interface Backend {
   delete(bucket: BucketName, key: Uint8Array): void;
   /** Scans in ascending byte order, including the open batch. `visit` must not call the backend. */
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
-  /** The put or tombstone record of bucket `key` at the revision. */
+  /** Returns the put or tombstone record at the given revision in the `key` bucket. */
   getRevision(main: number, sub: number): Uint8Array | undefined;
   /**
-   * Calls `read` with bulk access to the committed put records; those of the open batch are not found.
-   * `read` must not write or keep `copies`. Present if this is faster than `getRevision` for many records.
+   * Calls `read` with bulk access to the committed put records. Records in the open batch are not
+   * visible. `read` must not write to the backend or retain `copies`. A backend provides this
+   * method only if it is faster than calling `getRevision` for many records.
    */
   copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
   /** Puts a record into the `key` bucket. Retains `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
-  /** Written into the same transaction as everything put so far. */
+  /**
+   * Sets the applied marker. It is committed in the same transaction as all earlier writes in the
+   * batch.
+   */
   setApplied(marker: AppliedMarker): void;
   /** Closes the open batch and commits it as one transaction. */
   commit(): void;
   /**
-   * Defers commits until `releaseCommits`, so that an entry is not split across batches. If the
-   * backend is closed in the meantime, it discards the open batch.
+   * Defers commits until `releaseCommits` is called, so that an entry is not split across batches.
+   * If the backend is closed while commits are deferred, the open batch is discarded.
    */
   holdCommits(): void;
   releaseCommits(): void;
   /**
-   * Abandons the open batch after a fatal error, which may have interrupted an entry. The batch is
-   * never committed, even by `close`, and callers waiting for it receive an error. Never throws.
+   * Abandons the open batch after a fatal error, which may have left an entry partially applied.
+   * The batch is never committed, even by `close`, and callers that are waiting for the commit
+   * receive an error. Never throws.
    */
   giveUpBatch(): void;
   readonly pendingOperations: number;
@@ -110,7 +117,7 @@ export interface Backend {
   readonly sizeInUseBytes: number;
   /** Reclaims unused space and resolves when done. Reads and writes continue concurrently. */
   defragment(): Promise<void>;
-  /** Commits what is pending and closes; resolves when that is done. */
+  /** Commits pending changes and closes the backend. Resolves when the backend is closed. */
   close(): Promise<void>;
 
   /** Bytes of the keys and values in batches that are not durable yet. */
@@ -131,7 +138,7 @@ export interface Backend {
    * the backend.
    */
   replace(built: BuiltStore, done: (error: StorageError | null) => void): void;
-  /** A view of what the last flush made durable. */
+  /** Opens a view of the data that the last flush made durable. */
   openView(): BackendView;
 
   /**
@@ -140,7 +147,10 @@ export interface Backend {
    */
   readonly firstPendingRevision: number;
   openRevisions(): RevisionsView;
-  /** Null if there is no file for `LmdbRevisions`, or if another file is waiting to replace it. */
+  /**
+   * Lends the store's file to `LmdbRevisions` readers. Returns null if the backend has no file, or
+   * if the file is about to be replaced.
+   */
   lendFile(): LentFile | null;
 }
 
@@ -154,8 +164,9 @@ export interface ImportResult {
 }
 
 /**
- * A hook that inspects and may modify a newly built store before it is installed. If it throws, the
- * build is aborted and cleaned up. Its writes become durable with the rest of the store.
+ * A hook that inspects and may modify a newly built store before the store is installed. If the
+ * hook throws, the build is aborted and cleaned up. The hook's writes become durable with the rest
+ * of the store.
  */
 export type Amendment = (backend: Backend, imported: ImportResult) => void | Promise<void>;
 
@@ -182,8 +193,8 @@ export interface StoreCopy {
    */
   read(offset: number, length: number): Uint8Array;
   /**
-   * Releases the copy. While it is open the store's file may grow, and `read` fails if it grows too
-   * much.
+   * Releases the copy. While the copy is open, the store's file may grow, and `read` fails if the
+   * file grows too much.
    */
   close(): void;
 }

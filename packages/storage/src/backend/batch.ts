@@ -126,7 +126,7 @@ export class Batch {
     );
   }
 
-  /** Returns the revision's put record, or else its tombstone. */
+  /** Returns the put record of the revision, or its tombstone if there is no put record. */
   getRevision(main: number, sub: number): Uint8Array | null | undefined {
     const { revisions } = this;
     const exceptions = this.#changes.key;

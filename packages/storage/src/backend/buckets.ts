@@ -1,12 +1,15 @@
 /**
- * The buckets of etcd's schema (docs/spec/disk-format.md 6), plus `kvorum` for Kvorum-only data.
- * Also the encoding of revision keys: main (8, BE) `_` sub (8, BE), then `t` for a tombstone.
+ * The buckets of etcd's schema (docs/spec/disk-format.md 6), plus the `kvorum` bucket for
+ * Kvorum-only data. This file also encodes revision keys, which consist of the main revision, `_`,
+ * the sub revision, and a trailing `t` for a tombstone. Both revisions are 8-byte big-endian
+ * integers.
  */
 
 import { assert } from "@kvorum/base";
 
 /**
- * Sorted by name, the order that the snapshot status hash uses, except that `kvorum` comes last.
+ * The bucket names in alphabetical order, which is the order that the snapshot status hash uses.
+ * The exception is `kvorum`, which comes last.
  */
 export const bucketNames = [
   "alarm",
@@ -75,7 +78,7 @@ export function isRevisionKey(key: Uint8Array): boolean {
   );
 }
 
-/** Big-endian, 8 bytes; the value must be a non-negative safe integer. */
+/** Writes an 8-byte big-endian integer. The value must be a non-negative safe integer. */
 export function putUint64(target: Uint8Array, at: number, value: number): void {
   if (value < 0 || !Number.isSafeInteger(value)) assert(false, `counter ${value} is out of range`);
   const high = Math.floor(value / TWO_32);
@@ -96,7 +99,7 @@ export function uint64Bytes(value: number): Uint8Array {
   return bytes;
 }
 
-/** Reads what putUint64 wrote; rounds beyond 2^53. */
+/** Reads an 8-byte big-endian integer. Values above 2^53 are rounded. */
 export function readUint64(bytes: Uint8Array, at: number): number {
   const high =
     ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;

@@ -1,13 +1,13 @@
 /**
- * Verifies consecutive copies of stored records in one pass, even with short caller-written fields
- * between them. The checksum of the whole run is derived from the records' checksums. A native call
- * per record would cost more than computing the checksum.
+ * Verifies a run of consecutively copied records with a single checksum call, because a native call
+ * per record would cost more than computing the checksum. The expected checksum of the run is
+ * derived from the records' checksums. The caller may write short fields between the records.
  */
 
 import { carryCrc32c, crc32cRange, EMPTY_BYTES } from "@kvorum/base";
 import { fastCrc32cRange } from "../checksum.ts";
 
-/** A larger gap between two copies starts a new run. */
+/** If the gap between two copies is larger than this, a new run starts. */
 const GAP_BYTES = 32;
 
 export class CheckedCopies {
@@ -19,8 +19,9 @@ export class CheckedCopies {
   #areRight = true;
 
   /**
-   * Adds the copy at `target[at..end]`, whose checksum, continued from `seed`, should equal
-   * `checksum`. The preceding bytes must not change until they are verified.
+   * Adds the record that was copied to `target[at..end]`. Its checksum is expected to equal
+   * `checksum` when computed with `seed` as the initial value. The preceding bytes must not change
+   * until they have been verified.
    */
   add(target: Uint8Array, at: number, end: number, seed: number, checksum: number): void {
     const gap = at - this.#end;

@@ -1,7 +1,7 @@
 /**
- * Transfers a batch to a worker thread that writes it, because passing hundreds of thousands of
+ * Transfers a batch to a worker thread for writing, because passing hundreds of thousands of
  * changes to LMDB would block the event loop for too long. The batch is sent in parts of a few
- * thousand changes and committed there as one transaction.
+ * thousand changes each, and the worker commits all parts as one transaction.
  */
 
 import { latin1ToBytes, type Timers } from "@kvorum/base";
@@ -31,8 +31,8 @@ export interface CommitThread {
 }
 
 /**
- * Sends the batch to the thread in parts, yielding to the event loop before each, and commits it.
- * Resolves when the batch is durable. Rejects with LMDB's error.
+ * Sends the batch to the thread in parts, then commits the batch. Yields to the event loop before
+ * each part. Resolves when the batch is durable, or rejects with LMDB's error.
  */
 export async function writeOnThread(
   batch: Batch,

@@ -1,4 +1,6 @@
-/** Reads the revision records of one commit, in bulk from LMDB's pages if they are adjacent. */
+/**
+ * Reads the revision records of one commit. Adjacent records are read in bulk from LMDB's pages.
+ */
 
 import { crc32cRange, EMPTY_BYTES } from "@kvorum/base";
 import type { RecordCopies, RevisionsView } from "./backend-port.ts";

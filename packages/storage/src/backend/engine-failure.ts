@@ -35,12 +35,15 @@ export function engineFailure(action: string, path: string, error: unknown): Sto
   return new StorageError("engine-failed", { action, path, cause: error });
 }
 
-/** A compacting copy fails with this error, which has no code, if used and free pages do not add up. */
+/**
+ * Returns whether a compacting copy failed because the used and free page counts do not add up.
+ * LMDB reports this error without a code.
+ */
 export function isPageLeak(error: unknown): boolean {
   return error instanceof Error && error.message.startsWith("MDB_INCOMPATIBLE");
 }
 
-/** Like `engineFailure`, but names the cause of errors that LMDB reports vaguely when it opens a file. */
+/** Like `engineFailure`, but for opening a file. Adds the cause if LMDB's error is vague. */
 export function openFailure(path: string, error: unknown, expectedBytes?: number): Error {
   if (error instanceof CorruptionError) return error;
   const code = isEngineError(error) ? error.code : 0;

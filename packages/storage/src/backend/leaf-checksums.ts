@@ -5,14 +5,15 @@ import { CheckedCopies } from "./checked-copies.ts";
 import { LARGE_VALUE, NODE_HEADER_BYTES, nodeOffset } from "./lmdb-format.ts";
 import { CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
 
-/** Bytes of a large value's reference that hold its page number. */
+/** Size of the page number in a reference to a large value, in bytes. */
 const PAGE_NUMBER_BYTES = 8;
 
 const checks = new CheckedCopies();
 
 /**
  * Checks nodes `from..to` of the leaf at `bytes[start..end]`, except for values in overflow pages.
- * "unverified" means that the records must be checked one by one: one is corrupt or has a long key.
+ * Returns "unverified" if a record is corrupt or has a long key. The caller must then check the
+ * records individually.
  * @param seed - the bucket's checksum seed.
  */
 export function checkLeaf(

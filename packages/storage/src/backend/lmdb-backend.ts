@@ -113,7 +113,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Opens a store file read-only. It may be at any path and open in other processes.
+   * Opens a store file read-only. The file may be at any path, and other processes may have it
+   * open.
    * @throws StorageError `engine-failed`; CorruptionError
    */
   static openToRead(options: {
@@ -307,7 +308,8 @@ export class LmdbBackend implements Backend {
   }
 
   lendFile(): LentFile | null {
-    // Overlapping loans would delay a defragmentation or a snapshot indefinitely.
+    // Do not lend the file while a rename is pending, because overlapping borrowers could delay a
+    // defragmentation or a snapshot indefinitely.
     return this.#store.isRenamePending ? null : this.#store.lendFile();
   }
 
@@ -325,16 +327,17 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Commits, then opens the whole store as one file. This is the live file, with its pages pinned
-   * by a read transaction. If much of that file is free space, a compact copy is written instead to
-   * `path`, which must not exist. Reads and writes continue, but commits wait while a copy is
-   * written. On failure, rejects with a StorageError and leaves no file.
+   * Commits, then opens the whole store for reading as one file. Normally this is the live file,
+   * with its pages pinned by a read transaction. If much of the live file is free space, a compact
+   * copy is written to `path` instead. `path` must not exist. Reads and writes continue, but
+   * commits wait while a copy is written. On failure, rejects with a StorageError and leaves no
+   * file.
    */
   copy(path: string): Promise<StoreCopy> {
     return this.#fileWork.copy(path);
   }
 
-  /** Commits what is pending and closes; resolves when the files are closed. */
+  /** Commits pending changes and closes the backend. Resolves when the files are closed. */
   async close(): Promise<void> {
     if (this.#lifetime.isOver) return;
     await this.#fileWork.finished();

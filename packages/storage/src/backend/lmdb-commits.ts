@@ -2,13 +2,16 @@
  * Manages a backend's two batches: the open batch, which accepts changes, and the in-flight batch
  * that LMDB is writing. Both stay readable until they are durable.
  *
- * Only one batch is in flight at a time. Changes requested during a commit go into the next one,
- * and an entry is never split. LMDB's writer thread writes the batch and its applied marker as one
+ * Only one batch is in flight at a time. Changes made during a commit go into the next batch, and
+ * an entry is never split. LMDB's writer thread writes the batch and its applied marker as one
  * transaction and syncs it. The calling thread spends about 0.3 us per change and never waits for
- * the disk. A batch that has grown very large, from a single entry or while commits were paused,
- * goes through a worker thread (commit-parts.ts), which blocks instead of the caller.
+ * the disk.
  *
- * A commit that times out is an error. Time during which the process is suspended is excluded.
+ * A batch can grow very large because of a single entry or because commits were paused. Such a
+ * batch is written by a worker thread (commit-parts.ts), so that the calling thread is not blocked.
+ *
+ * A commit that times out is an error. The timeout excludes time during which the process is
+ * suspended.
  */
 
 import { setSuspendAwareTimeout, type TimerHandle, type Timers } from "@kvorum/base";
@@ -25,7 +28,10 @@ import { ValueArena } from "./value-arena.ts";
 export interface LmdbCommitsOptions {
   readonly timers: Timers;
   readonly commitTimeoutMs?: number;
-  /** Starts a thread for very large batches. If unset, the calling thread passes them to LMDB. */
+  /**
+   * Starts a thread that writes a very large batch. If unset, the calling thread passes such
+   * batches to LMDB itself.
+   */
   readonly openCommitThread?: (() => CommitThread) | undefined;
   /** Monotonic milliseconds, to measure commits; performance.now() by default. */
   readonly nowMs?: () => number;
@@ -43,7 +49,7 @@ export class LmdbCommits {
   readonly arena = new ValueArena();
   /** The batch that LMDB is writing. */
   inFlight: Batch | null = null;
-  /** Prevents commits from starting. Call `beginWanted` after clearing it. */
+  /** While true, no commit starts. Call `beginWanted` after setting it back to false. */
   isPaused = false;
   /** The number of durable commits, and the duration of the last one in milliseconds. */
   count = 0;
@@ -73,7 +79,7 @@ export class LmdbCommits {
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
 
-  /** Commits the open batch as soon as nothing blocks it. */
+  /** Commits the open batch as soon as nothing blocks the commit. */
   request(): void {
     this.#store.lifetime.assertUsable();
     if (this.batch.isEmpty) return;
@@ -160,8 +166,8 @@ export class LmdbCommits {
   }
 
   /**
-   * Commits pending changes and rejects further ones. A partially applied entry is not committed;
-   * the log still has all of it.
+   * Commits pending changes and rejects further changes. A partially applied entry is not
+   * committed, which is safe because the log still has the whole entry.
    */
   async close(): Promise<void> {
     if (this.#store.lifetime.failure !== null) {

@@ -1,6 +1,7 @@
 /**
- * Scans the `key` bucket directly in the pages of an LMDB file. LMDB's cursor takes a native call per
- * record, and so does a checksum; here both are paid once per page. See lmdb-format.ts for the layout.
+ * Scans the `key` bucket by reading the pages of an LMDB file directly. LMDB's cursor needs one
+ * native call to read each record and another to verify its checksum. This cursor makes those calls
+ * once per page. See lmdb-format.ts for the layout.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -38,20 +39,29 @@ interface Level {
 const DONE = { done: true, value: undefined } as const;
 const MAX_DEPTH = 32;
 
-/** Valid while a read transaction pins the tree's pages. The caller must call `return`. */
+/**
+ * A cursor over the `key` bucket. It is valid only while a read transaction pins the tree's pages.
+ * The caller must call `return` when finished.
+ */
 export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined> {
   readonly #file: PagesFile;
   readonly #pageBytes: number;
   readonly #range: ScanRange;
   readonly #depth: number;
-  /** The root page, until the first record is read. */
+  /** The root page number, or null once the first record has been read. */
   #root: number | null;
   readonly #levels: Level[] = [];
-  /** Adjacent leaves that were read together: `#leavesCount` pages from page `#firstLeaf` on. */
+  /**
+   * A buffer of adjacent leaves that were read together. It holds `#leavesCount` pages, starting at
+   * page `#firstLeaf`.
+   */
   #leaves: Block | null;
   #firstLeaf = 0;
   #leavesCount = 0;
-  /** The current leaf's offset in `#leaves`, and its nodes that remain to be visited. */
+  /**
+   * The current leaf's offset in `#leaves`, and the range of its nodes that have not been visited
+   * yet.
+   */
   #leafStart = 0;
   #node = 0;
   #nodesEnd = 0;
@@ -117,7 +127,10 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     return false;
   }
 
-  /** Opens the leaf under `top` that would contain `start`, or its first leaf if `start` is null. */
+  /**
+   * Opens the leaf under `top` that would contain `start`. If `start` is null, opens the first leaf
+   * under `top`.
+   */
   #descend(topHeight: number, top: number, start: Uint8Array | null): void {
     let page = top;
     for (let height = topHeight; height < this.#depth - 1; height++) {
@@ -126,7 +139,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       const { bytes } = level.block;
       this.#file.read(bytes.subarray(0, this.#pageBytes), page * this.#pageBytes);
       level.nodesCount = this.#nodesCountOf(bytes, 0, page, BRANCH_PAGE);
-      // The first child holds all keys below the second child's.
+      // The first child holds all keys that are less than the second child's first key.
       level.node = start === null ? 0 : Math.max(0, lastUpTo(bytes, 0, level.nodesCount, start));
       page = childOf(bytes, level.node);
     }
@@ -159,7 +172,10 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.#isVerified = result === "verified";
   }
 
-  /** Reads a leaf and the siblings that follow it in the file, twice as many as the last time at most. */
+  /**
+   * Reads a leaf together with the sibling leaves that follow it in the file. The number of leaves
+   * at most doubles from one read to the next.
+   */
   #readLeaves(page: number): void {
     const parent = this.#levels.at(-1);
     const most = Math.min(Math.max(2, 2 * this.#leavesCount), PAGES_BLOCK_BYTES / this.#pageBytes);

@@ -61,7 +61,10 @@ export class LmdbEngine {
   readonly path: string;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
-  /** Opened with the environment, because another file may take its path later. */
+  /**
+   * Direct access to the file's pages. The file is opened together with the environment, because it
+   * may later be replaced by another file at the same path.
+   */
   readonly #pages: PagesFile;
   readonly #pageBytes: number;
   /** Scratch buffers for the two revision key formats, 17 and 18 bytes. */
@@ -84,10 +87,12 @@ export class LmdbEngine {
     const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
     // These options are missing from the package's type declarations.
     const untypedOptions = {
-      // Start the writer thread only when the whole batch is queued. It would busy-wait for the rest.
+      // Start the writer thread only after the whole batch is queued. Otherwise the thread would
+      // busy-wait for the remaining writes.
       batchStartThreshold: Number.MAX_SAFE_INTEGER,
-      // Reload the free list in every transaction. The package saves only the parts of a cached list
-      // that it believes have changed, and misses some: it then lists a page twice or aborts.
+      // Reload the free list in every transaction. If the list is cached, the `lmdb` package saves
+      // only the parts that it has marked as changed, and it misses some changes. It then lists a
+      // page twice or aborts.
       maxFreeSpaceToRetain: 0,
       maxFreeSpaceToLoad: ENGINE_FREE_PAGES_LOADED,
     };
@@ -130,10 +135,12 @@ export class LmdbEngine {
   }
 
   /**
-   * Iterates in ascending order from the first stored key at or after `start`. Values are copies,
-   * except in the `key` bucket, where scans read millions of them: those are views, valid until the
-   * next call. The caller must call `return` on the iterator, and without `transaction` must do so
-   * before it yields to the event loop or renews reads.
+   * Iterates in ascending order from the first stored key at or after `start`. Values in the `key`
+   * bucket are views that are valid until the next call, because scans read millions of them.
+   * Values in other buckets are copies.
+   *
+   * The caller must call `return` on the iterator. If `transaction` is null, the caller must do so
+   * before yielding to the event loop or calling `renewReads`.
    */
   pairs(
     bucket: BucketName,
@@ -151,24 +158,30 @@ export class LmdbEngine {
     return iterable[Symbol.iterator]();
   }
 
-  /** The pages of the `key` bucket. Valid until the caller yields to the event loop or renews reads. */
+  /**
+   * Returns the pages of the `key` bucket. They are valid until the caller yields to the event loop
+   * or calls `renewReads`.
+   */
   revisionPages(): LmdbPages {
     return new LmdbPages(this.#pages, this.#revisionsTree(null));
   }
 
-  /** Begins the shared read transaction if necessary, which pins the tree's pages. */
+  /**
+   * Looks up the tree of the `key` bucket. If necessary, this starts the shared read transaction,
+   * which pins the tree's pages.
+   */
   #revisionsTree(transaction: ReadTransaction | null): { pageBytes: number; tree: Uint8Array } {
     const tree = getView(this.#root, REVISIONS_TREE_NAME, transaction)!;
     return { pageBytes: this.#pageBytes, tree };
   }
 
   /**
-   * Writes the batch as one transaction and resolves when it is durable. Allow only one write per
-   * file at a time.
+   * Writes the batch as one transaction and resolves when it is durable. The caller must not run
+   * concurrent writes on the same file.
    */
   write(batch: Batch): Promise<unknown> {
-    // A reader process that was killed would prevent any page from being reused. The package itself
-    // checks for stale readers only every ten minutes.
+    // Clear stale readers. A reader process that was killed would prevent all page reuse, and the
+    // `lmdb` package checks for stale readers only every ten minutes.
     this.#root.readerCheck();
     return this.#lacksFreeList
       ? this.#beginFreeList().then(() => this.#write(batch))
@@ -176,9 +189,10 @@ export class LmdbEngine {
   }
 
   /**
-   * A compacted file has an empty free list. If its first transaction frees so many pages that the list
-   * needs overflow pages, the package searches the list that it is still creating, reads past a page
-   * and crashes. So first commit a transaction that frees only two or three pages.
+   * Initializes the free list by committing a transaction that frees only two or three pages. This
+   * works around a crash in the `lmdb` package. A compacted file has an empty free list. If the
+   * first transaction frees so many pages that the list needs overflow pages, the package searches
+   * the list while still creating it, and reads past the end of a page.
    */
   async #beginFreeList(): Promise<void> {
     const { meta } = this.#buckets;
@@ -201,8 +215,9 @@ export class LmdbEngine {
         const tombstone = records.isTombstone(i);
         const key = this.#revisionKeys[tombstone ? 1 : 0];
         putRevisionKey(key, records.main(i), records.sub(i), tombstone);
-        // Never write and free overflow pages in one transaction, as a compaction right after a put
-        // would: the package adds them to its free list without marking the list as changed.
+        // Never write and free the same overflow pages in one transaction, as a compaction right
+        // after a put would. The `lmdb` package would add the pages to its free list without
+        // marking the list as changed.
         if (overrides.size > 0 && overrides.has(bytesToLatin1(key))) continue;
         const value = records.value(i);
         const isAppended = mayAppend && value.length >= APPENDED_FROM_BYTES;
@@ -221,13 +236,14 @@ export class LmdbEngine {
   }
 
   /**
-   * Whether the batch's revisions, which ascend, all sort after the stored ones. Long records are then
-   * appended, which fills each page; plain puts leave a third of it empty with records of a kilobyte.
-   * The result must be exact, because LMDB drops an appended key that is not the last.
+   * Returns whether all of the batch's revisions, which are in ascending order, sort after the
+   * stored revisions. If so, long records are written in append mode, which fills each page. With 1
+   * kB records, plain puts leave a third of each page empty. The result must be exact, because LMDB
+   * drops an appended key that does not sort last.
    */
   #isBehindAll(records: RevisionRecords): boolean {
     const start = records.key(0);
-    // The last commit may be another thread's.
+    // Another thread may have made the last commit.
     this.renewReads();
     const later = this.pairs("key", { start, end: null }, null);
     try {
@@ -286,8 +302,9 @@ export class LmdbEngine {
   }
 
   close(): Promise<void> {
-    // The package registers every database under its file name and never removes it. Each copy of
-    // the store has a new name, so each defragmentation or snapshot would leak about 100 kB.
+    // The `lmdb` package registers every database under its file name and never unregisters it.
+    // Each copy of the store has a new name, so without this cleanup each defragmentation or
+    // snapshot would leak about 100 kB.
     const databases = new Set<unknown>([this.#root, ...Object.values(this.#buckets)]);
     for (const [name, database] of allDbs) if (databases.has(database)) allDbs.delete(name);
     this.#pages.close();
@@ -296,8 +313,8 @@ export class LmdbEngine {
 }
 
 /**
- * The lowest possible key, since keys are never empty. The package's default depends on the
- * encoding.
+ * The lowest possible key, since keys are never empty. It is passed explicitly because the `lmdb`
+ * package's default start key depends on the encoding.
  */
 const FIRST_KEY = new Uint8Array([0]);
 
@@ -324,7 +341,10 @@ function pagesOf(stats: EngineStats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
 }
 
-/** The cause of a failed commit. The package reports it in a separate promise, which may never settle. */
+/**
+ * Returns the cause of a failed commit. The `lmdb` package reports the cause through a separate
+ * promise, which may never settle.
+ */
 async function commitReason(error: unknown): Promise<unknown> {
   const reported = (error as { commitError?: Promise<unknown> }).commitError;
   const reason = await reported?.catch((rejection: unknown) => rejection);
@@ -334,7 +354,10 @@ async function commitReason(error: unknown): Promise<unknown> {
 /** The package's types declare this option only for synchronous puts. */
 const APPEND = { append: true } as unknown as number;
 
-/** An append returns a separate promise. A failed commit also rejects the batch's, which is handled. */
+/**
+ * Ignores the rejection of an append's promise. A failed commit also rejects the batch's promise,
+ * and the error is handled there.
+ */
 function reportedByBatch(): void {}
 
 /** Inside a batch, writes return a shared, settled promise. The batch's promise reports the outcome. */

@@ -15,14 +15,15 @@ import { readLmdbFile } from "./lmdb-file.ts";
 import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 
 /**
- * If a smaller fraction of the file is in use, send a compact copy instead, disk space permitting.
+ * If less than this fraction of the file is in use, a compact copy is sent instead of the live
+ * file, provided that there is enough disk space.
  */
 const MIN_SHARE_IN_USE = 0.8;
 
 /**
- * Keeps LMDB from reusing pages while the live file is read. The pin expires if that makes the file
- * grow too much, so a slow receiver cannot fill the disk. The next attempt then gets a compact copy,
- * which pins nothing.
+ * Prevents LMDB from reusing pages while the live file is being read. The pin expires if the file
+ * grows too much as a result, so that a slow receiver cannot fill the disk. The next attempt then
+ * uses a compact copy, which needs no pin.
  */
 class PagesPin {
   readonly close: () => void;
@@ -158,7 +159,8 @@ export class LmdbFileWork {
     try {
       files.syncNames();
     } catch (error) {
-      // After a crash the path may refer to either file, so neither can accept another commit.
+      // After a crash, the path could refer to either the old or the new file, so it is not safe to
+      // commit to either one.
       const failure = engineFailure("replace", files.path, error);
       lifetime.fail(failure);
       oldFile.close();
@@ -217,7 +219,10 @@ export class LmdbFileWork {
     }
   }
 
-  /** Returns false if LMDB cannot compact the store, which must not keep it from being sent. */
+  /**
+   * Tries to write a compact copy. Returns false if LMDB cannot compact the store, because that
+   * failure must not prevent the store from being sent.
+   */
   async #tryCopyCompact(path: string): Promise<boolean> {
     try {
       await this.#store.records.engine.copyCompact(path);

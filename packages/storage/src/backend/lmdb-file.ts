@@ -7,11 +7,13 @@ import { type ReadableFile, readMeta } from "./lmdb-format.ts";
 import { type VerificationLevel, verifyLmdbFile } from "./lmdb-verifier.ts";
 
 /**
- * Verifies a file without writing to it. Level `directory` is raised to `pages` if that is cheap, or
- * if the file ends before its last page, which is harmless only if the missing pages are free.
+ * Verifies a file without writing to it. Level `directory` is raised to `pages` if the extra checks
+ * are cheap. It is also raised if the file ends before its last page, because a short file is valid
+ * only if the missing pages are free.
  *
- * The file may belong to a running member. Its commits reuse the pages that are being verified, so
- * a mismatch is ignored if there was a commit in the meantime. Reads still verify each record.
+ * The file may belong to a running member, whose commits can reuse the pages that are being
+ * verified. A mismatch is therefore ignored if a commit happened during verification. Later reads
+ * still verify each record.
  * @throws CorruptionError with file and offset; StorageError
  */
 export function checkLmdbFile(
@@ -28,7 +30,7 @@ export function checkLmdbFile(
       (sizeBytes <= ALWAYS_VERIFIED_BYTES || sizeBytes < pagesCount * pageBytes);
     try {
       for (const _slice of verifyLmdbFile(file, isRaised ? "pages" : level)) {
-        // Nothing else runs before the store is open.
+        // There is no need to yield, because nothing else runs before the store is open.
       }
     } catch (error) {
       const isLive =
@@ -41,9 +43,9 @@ export function checkLmdbFile(
 }
 
 /**
- * The file as of its last commit, which must be complete. Valid while a read transaction pins that
- * commit: later commits write only to other pages and to the two meta pages, so the current meta
- * page is kept in memory and served as both.
+ * Returns a view of the file as of its last commit, which must be complete. The view is valid while
+ * a read transaction pins that commit. Later commits write only to other pages and to the two meta
+ * pages, so the view keeps the current meta page in memory and returns it in place of both.
  * @throws CorruptionError with file and offset; StorageError
  */
 export function readLmdbFile(file: OpenFile): ReadableFile {

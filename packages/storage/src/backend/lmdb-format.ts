@@ -53,7 +53,10 @@ export interface LmdbMeta {
   readonly page: Uint8Array;
   readonly offset: number;
   readonly pageBytes: number;
-  /** Allocated pages. Free pages at the end may never have been written, so the file can be shorter. */
+  /**
+   * The number of allocated pages. The file can be shorter, because free pages at the end may never
+   * have been written.
+   */
   readonly pagesCount: number;
   readonly transactionId: number;
 }
@@ -80,7 +83,7 @@ export function readMeta(file: ReadableFile): LmdbMeta {
   const page = file.read(offset, pageBytes);
   const transactionId = readUint64(page, 152);
   const pagesCount = readUint64(page, 144) + 1;
-  // Commits alternate between the two pages, and LMDB relies on that to find the last one.
+  // Commits alternate between the two meta pages, and LMDB relies on this to find the last commit.
   const isInItsPage = firstId === secondId || transactionId % 2 === offset / pageBytes;
   if (!isInItsPage || readUint32(page, FREE_LIST_OFFSET) !== pageBytes) {
     throw storeCorruption(file.path, "the meta pages do not match", offset);

@@ -31,7 +31,10 @@ export interface Block {
 /** The file and a pool of page buffers, shared by all views on one thread. */
 export class PagesFile {
   readonly path: string;
-  /** -1 after `close`, so that a late call fails instead of using another file's descriptor. */
+  /**
+   * The file descriptor. It is set to -1 by `close`, so that a late call fails instead of using
+   * another file's descriptor.
+   */
   #descriptor: number;
   readonly #free: Block[] = [];
 
@@ -117,7 +120,8 @@ export class LmdbPages {
     }
     this.#branchNodes = this.#nodesCount = 0;
     this.#misses++;
-    // Back off on every second miss: it takes two lookups in a row to detect adjacent records.
+    // Back off only on every second miss, because detecting adjacent records takes two consecutive
+    // lookups.
     if (this.#misses % 2 === 0) this.#passes = Math.min(2 ** this.#misses, MOST_PASSES);
     return false;
   }
@@ -171,14 +175,14 @@ export class LmdbPages {
       if (!isPage(branch, 0, page, BRANCH_PAGE)) return false;
       this.#branch = branch;
       this.#branchNodes = readUint16(branch, 20) >>> 1;
-      // The first child holds all keys below the second child's.
+      // The first child holds all keys that are less than the second child's first key.
       this.#branchNode = Math.max(0, lastUpTo(branch, 0, this.#branchNodes, key));
       page = childOf(branch, this.#branchNode);
     }
     return this.#lookInto(page);
   }
 
-  /** Moves to another leaf of the same branch. Returns false if the branch has no more. */
+  /** Moves to another leaf of the same branch. Returns false if the branch has no more leaves. */
   #openLeaf(node: number): boolean {
     if (node >= this.#branchNodes) return false;
     this.#branchNode = node;
@@ -241,7 +245,10 @@ export function childOf(branch: Uint8Array, node: number): number {
   return childPage(branch, nodeOffset(branch, 0, node));
 }
 
-/** Compares backwards, because adjacent keys differ in their last bytes. */
+/**
+ * Returns whether the node's key equals `key`. Compares from the end, because adjacent keys differ
+ * in their last bytes.
+ */
 function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array): boolean {
   const at = nodeOffset(bytes, start, node);
   let i = readUint16(bytes, at + 6);
@@ -251,7 +258,8 @@ function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array)
 }
 
 /**
- * Compares a node's key with `key`. Returns NaN, which is unordered, if the key is out of bounds.
+ * Compares a node's key with `key`. Returns NaN if the node's key is out of bounds, so that every
+ * ordering test on the result is false.
  */
 export function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
   const at = nodeOffset(bytes, start, node);

@@ -1,6 +1,6 @@
 /**
- * The records of an open LMDB environment as callers wrote them: with their full keys, in full-key
- * order. Every read verifies the checksum.
+ * Reads the records of an open LMDB environment as callers wrote them. Long keys are restored to
+ * their full length, and scans are ordered by the full key. Every read verifies the checksum.
  */
 
 import { assert, CorruptionError, compareBytes } from "@kvorum/base";
@@ -71,7 +71,8 @@ export class LmdbRecords {
     let previous: Uint8Array | null = null;
     const stored = engine.pairs(bucket, { start: from, end: to }, transaction);
     /**
-     * Adjacent records that share a long-key prefix. LMDB's order for them is not full-key order.
+     * Adjacent records whose long keys share a prefix. They must be sorted, because LMDB does not
+     * order them by their full keys.
      */
     let group: StoredPair[] = [];
     try {
@@ -148,7 +149,7 @@ export class LmdbRecords {
   }
 
   #wholePair(bucket: BucketName, pair: StoredPair): StoredPair {
-    // The pair is kept while the cursor moves on.
+    // Copy the value, because the pair is retained after the cursor moves.
     const value = Uint8Array.from(pair.value);
     const key = isLongKey(pair.key) ? unwrapLongKey(value).key : pair.key;
     checkedContent(this.#file, bucket, key, value);

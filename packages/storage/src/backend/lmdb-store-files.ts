@@ -57,7 +57,7 @@ export class LmdbStoreFiles {
       writeAgain(fileSystem, path);
       fileSystem.remove(path + SUSPECT_SUFFIX);
     }
-    // Not synced: it only has to outlive the process.
+    // The marker is not synced, because it only has to survive a process crash.
     if (!wasLeftOpen) fileSystem.open(path + OPEN_SUFFIX, "create").close();
   }
 
@@ -72,7 +72,8 @@ export class LmdbStoreFiles {
     try {
       this.fileSystem.open(this.path + SUSPECT_SUFFIX, "create").close();
     } catch {
-      // Either it exists, or the disk rejects writes and the next startup fails anyway.
+      // Either the marker already exists, or the disk rejects writes and the next startup will fail
+      // anyway.
     }
   }
 
@@ -99,8 +100,9 @@ export class LmdbStoreFiles {
   }
 
   /**
-   * Renames the open file at `path` and its lock file, which lists readers, to the store's path.
-   * Until `syncNames`, a crash may leave either file at that path.
+   * Renames the open file at `path` to the store's path, together with its lock file, which lists
+   * the readers. Until `syncNames` completes, a crash may leave either the old or the new file at
+   * the store's path.
    */
   takeName(path: string): void {
     this.fileSystem.rename({ from: path, to: this.path });

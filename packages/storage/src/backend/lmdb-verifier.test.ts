@@ -55,7 +55,8 @@ async function fill(path: string): Promise<void> {
     if (main % 150 === 0) await flush(backend);
   }
   await flush(backend);
-  // If the last meta page is corrupt, LMDB may use the previous commit. It has the same revisions.
+  // If the last meta page is corrupt, LMDB may fall back to the previous commit, so both commits
+  // must contain the same revisions.
   backend.put("authUsers", utf8ToBytes("u".repeat(5000)), utf8ToBytes("long key"));
   await backend.close();
 }
@@ -85,7 +86,7 @@ function corrupt(intact: Buffer, random: SeededRandom): Buffer {
   const kind = random.below(10);
   if (kind === 0) return content.subarray(0, 1 + random.below(content.length));
   if (kind === 1) return content.fill(0, start, start + pageBytes);
-  // The header and the node offsets, the last nodes, or anywhere.
+  // Corrupt the header and node offsets, the nodes at the end of the page, or any byte of the page.
   const at =
     kind < 5
       ? random.below(160)
@@ -135,7 +136,7 @@ test("the pages of a large store are verified if it was not closed cleanly", asy
   fs.writeFileSync(path, content);
   fs.truncateSync(path, ALWAYS_VERIFIED_BYTES + pageBytes);
   const backend = open(path);
-  // A copy of the open store is what a crash would leave.
+  // Simulate a crash by copying the store while it is open.
   const crashed = newStorePath();
   fs.cpSync(join(path, ".."), join(crashed, ".."), { recursive: true });
   await backend.close();

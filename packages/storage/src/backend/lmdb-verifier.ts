@@ -1,10 +1,11 @@
 /**
- * Verifies the last commit of an LMDB file with ordinary reads. LMDB trusts the pages that it maps: a
- * corrupt one kills the process with SIGBUS, SIGSEGV or a failed assertion, or makes a commit
- * overwrite live data. A file that passes here can do none of that.
+ * Verifies the last commit of an LMDB file using ordinary reads. LMDB trusts the pages that it
+ * maps. A corrupt page can kill the process with SIGBUS, SIGSEGV or a failed assertion, or cause a
+ * commit to overwrite live data. A file that passes verification cannot cause any of these
+ * failures.
  *
- * The commit must not be overwritten during verification: either nothing writes to the file, or a
- * read transaction pins the commit.
+ * The commit must not be overwritten during verification. Either nothing may write to the file, or
+ * a read transaction must pin the commit.
  */
 
 import type { CorruptionError } from "@kvorum/base";
@@ -40,18 +41,21 @@ import { bucketSeeds, checkedContent, isLongKey, unwrapLongKey } from "./stored-
  */
 export type VerificationLevel = "directory" | "pages" | "records";
 
-/** What the pages of a file are used for. Meaningless at level `directory`. */
+/** Page counts of a file, by use. The counts are meaningless at level `directory`. */
 export interface PageAccounts {
   readonly used: number;
   readonly free: number;
-  /** Neither used nor free. No data is lost, but LMDB cannot compact such a file. */
+  /**
+   * The number of pages that are neither used nor free. No data is lost, but LMDB cannot compact a
+   * file with leaked pages.
+   */
   readonly leaked: number;
-  /** Extra entries of the free list for a page that it already lists. Also prevents compaction. */
+  /** The number of duplicate entries in the free list. Duplicates also prevent compaction. */
   readonly listedTwice: number;
 }
 
 /**
- * Yields after about every millisecond of work. Never writes to the file.
+ * Verifies an LMDB file without writing to it. Yields about once per millisecond of work.
  * @throws CorruptionError with file and offset; StorageError
  */
 export function* verifyLmdbFile(
@@ -65,7 +69,10 @@ const USED = 1;
 const FREE = 2;
 const MAX_DEPTH = 32;
 const OVERFLOW_REFERENCE_BYTES = 24;
-/** The flags of a tree that select its key order and duplicate handling, and the free list's value. */
+/**
+ * TREE_FLAGS masks the flags that select a tree's key order and duplicate handling. The free list
+ * has the value INTEGER_KEYS.
+ */
 const TREE_FLAGS = 0x7e;
 const INTEGER_KEYS = 0x08;
 
@@ -75,7 +82,7 @@ interface Tree {
   /** The flags that a leaf node may have. */
   readonly nodeFlags: number;
   readonly hasIntegerKeys: boolean;
-  /** Null: values are not read. `offset` is that of the record's page. */
+  /** Called for each record, with the offset of the record's page. If null, values are not read. */
   readonly visit: ((key: Uint8Array, value: Uint8Array, offset: number) => void) | null;
   /** If set, `visit` only verifies checksums with this seed, so it is skipped for verified leaves. */
   readonly seed: number | null;
@@ -84,7 +91,7 @@ interface Tree {
   previous: Uint8Array | null;
   previousStart: number;
   previousEnd: number;
-  /** The previous key came from a branch, so the next one may equal it. */
+  /** Whether the previous key came from a branch page. If so, the next key may be equal to it. */
   isAfterBranchKey: boolean;
 }
 
@@ -107,10 +114,10 @@ class Verifier {
     this.#file = file;
     this.#level = level;
     this.#meta = readMeta(file);
-    // A commit writes its meta page last, so the size must be read after it.
+    // A commit writes its meta page last, so read the file size after reading the meta page.
     this.#sizeBytes = file.sizeBytes();
     const allocatedBytes = this.#meta.pagesCount * this.#meta.pageBytes;
-    // Unwritten free pages at the end explain a small difference only.
+    // Unwritten free pages at the end of the file can account for only a small difference in size.
     if (allocatedBytes > 2 * this.#sizeBytes + (1 << 20)) throw this.#truncated(allocatedBytes);
     this.#states = new Uint8Array(this.#meta.pagesCount);
   }
@@ -133,7 +140,10 @@ class Verifier {
     return { used: this.#used, free: this.#free, leaked, listedTwice: this.#listedTwice };
   }
 
-  /** The tree record of each bucket. LMDB would silently recreate a missing bucket, empty. */
+  /**
+   * Returns the tree record of each bucket. A missing bucket is an error, because LMDB would
+   * silently recreate it as an empty bucket.
+   */
   *#readDirectory(): Generator<void, Map<BucketName, { record: Uint8Array; offset: number }>> {
     const { page, offset: metaOffset } = this.#meta;
     const buckets = new Map<BucketName, { record: Uint8Array; offset: number }>();
@@ -163,7 +173,7 @@ class Verifier {
     };
   }
 
-  /** @param offset - of the page that holds `record` */
+  /** @param offset - the offset of the page that holds `record` */
   *#walkTree(record: Uint8Array, offset: number, tree: Tree): Generator<void, void> {
     const depth = readUint16(record, 6);
     const hasRoot = !record.subarray(40, TREE_BYTES).every((byte) => byte === 0xff);
@@ -261,8 +271,9 @@ class Verifier {
   }
 
   /**
-   * A record of the free list is a count followed by that many signed 64-bit entries: a page, 0 for
-   * an unused entry, or the negated length of a run that starts at the page in the next entry.
+   * Marks the pages in a free-list record as free. The record is a count followed by that many
+   * signed 64-bit entries. Each entry is a page number, 0 if unused, or the negated length of a run
+   * of pages. For a run, the next entry is its first page.
    */
   #markFree(list: Uint8Array, offset: number): void {
     const entries = new DataView(list.buffer, list.byteOffset, list.length);
@@ -315,7 +326,8 @@ class Verifier {
     this.#bytesSinceYield += Math.max(length, this.#meta.pageBytes);
     const start = offset - this.#windowOffset;
     const page = this.#window.subarray(start, start + length);
-    // LMDB would take a page of a later transaction for a dirty one and write to the read-only map.
+    // LMDB would mistake a page from a later transaction for a dirty page, and would write to the
+    // read-only map.
     const isCommitted = readUint64(page, 8) <= this.#meta.transactionId;
     if (readUint64(page, 0) !== number || readUint16(page, 18) !== kind || !isCommitted) {
       throw this.#corrupt(`invalid header in page ${number}`, offset);

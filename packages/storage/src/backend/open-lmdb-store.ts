@@ -86,7 +86,10 @@ export class OpenLmdbStore {
     };
   }
 
-  /** Resolves when all loans of the file are released. This holds only until other code runs. */
+  /**
+   * Resolves when all borrowers have released the file. The caller must act synchronously, because
+   * other code can borrow the file again.
+   */
   async returned(): Promise<void> {
     this.isRenamePending = true;
     while (this.#lentCount > 0) {
@@ -107,15 +110,18 @@ export class OpenLmdbStore {
     }
   }
 
-  /** Opens the current file for `switchTo`. Call it before renaming another file over it. */
+  /**
+   * Opens the current file so that it can be passed to `switchTo`. Call this method before another
+   * file is renamed to the store's path.
+   */
   holdFile(): OpenFile {
     return this.files.fileSystem.open(this.files.path, "read");
   }
 
   /**
-   * Directs further reads and writes to `engine`. Open views keep using the old one.
-   * @param oldFile - closed after the old engine, whose close would otherwise free gigabytes on
-   *   this thread.
+   * Directs further reads and writes to `engine`. Open views keep using the old engine.
+   * @param oldFile - a handle to the old file, which is closed after the old engine. Without this
+   *   handle, closing the engine would free gigabytes of disk space on this thread.
    */
   switchTo(engine: LmdbEngine, oldFile: OpenFile): void {
     const old = this.records;

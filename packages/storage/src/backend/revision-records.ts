@@ -1,14 +1,14 @@
 /**
- * A batch's revision records in ascending order, stored as rows of numbers in small blocks. With
- * one object per record, garbage collection would block the event loop during a large deletion, and
- * so would growing a single long array.
+ * A batch's revision records in ascending order, stored as rows of numbers in small blocks. Using
+ * one object per record would make garbage collection block the event loop during a large deletion.
+ * Growing a single long array would also block it.
  */
 
 import { revisionKey } from "./buckets.ts";
 
 /**
- * Column offsets in a row. ORDER sorts within a main revision: twice the sub revision, plus 1 for a
- * tombstone.
+ * Column offsets in a row. ORDER is the sort key within a main revision. It is twice the sub
+ * revision, plus 1 for a tombstone.
  */
 const MAIN = 0;
 const ORDER = 1;
@@ -32,8 +32,8 @@ export class RevisionRecords {
   #lastOrder = 0;
 
   /**
-   * Appends a record without copying its value. Returns false and adds nothing unless it sorts
-   * after all others.
+   * Appends a record without copying its value. If the record does not sort after all existing
+   * records, adds nothing and returns false.
    */
   append(main: number, sub: number, tombstone: boolean, value: Uint8Array): boolean {
     const order = orderOf(sub, tombstone);

@@ -1,4 +1,7 @@
-/** A note for operators whose runbook copies `member/snap/db` and fails, because there is none. */
+/**
+ * A README for operators whose runbook tries to copy `member/snap/db`, a file that Kvorum does not
+ * create.
+ */
 
 import { join } from "node:path";
 import { utf8ToBytes } from "@kvorum/base";
@@ -17,7 +20,9 @@ To get a db for Go etcd:      etcdutl hand-back --data-dir DIR --output-dir NEW
 db.imported, if present, is the state before the migration from Go etcd. It is not updated.
 `;
 
-/** Writes the note into member/snap unless it is there. Does nothing if the disk is full. */
+/**
+ * Writes the README into member/snap if it does not exist yet. Does nothing if the disk is full.
+ */
 export function writeStoreReadme(fileSystem: FileSystem, directory: string): void {
   const path = join(directory, README_FILE);
   if (fileSystem.status(path)?.sizeBytes === README.length) return;

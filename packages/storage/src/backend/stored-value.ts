@@ -1,10 +1,10 @@
 /**
- * The format of values in LMDB: the value, then a CRC-32C (4 bytes, LE) of the bucket name, key and
- * value. LMDB pages have no checksums. This one is verified on every read, and because it covers
- * the bucket and key, it also detects a misplaced record.
+ * The format of values in LMDB. Each value is followed by a 4-byte little-endian CRC-32C of the
+ * bucket name, key and value, because LMDB pages have no checksums. The checksum is verified on
+ * every read. Since it covers the bucket and key, it also detects a misplaced record.
  *
- * A key too long for LMDB is stored as its prefix and its SHA-256. The value then starts with the
- * key's length (4 bytes, LE) and the full key.
+ * A key that is too long for LMDB is stored as its prefix followed by its SHA-256. The value then
+ * starts with the key's length (4 bytes, LE) and the full key.
  */
 
 import { createHash } from "node:crypto";
@@ -19,8 +19,8 @@ const DIGEST_BYTES = 32;
 export const LONG_KEY_PREFIX_BYTES = ENGINE_KEY_BYTES - DIGEST_BYTES;
 
 /**
- * The checksum of each bucket's name and a zero byte. It seeds the checksums of the bucket's
- * records.
+ * For each bucket, the checksum of its name followed by a zero byte. This value seeds the checksums
+ * of the bucket's records.
  */
 export const bucketSeeds: { readonly [bucket in BucketName]: number } = (() => {
   const seeds = {} as { [bucket in BucketName]: number };

@@ -45,7 +45,7 @@ export class ValueArena {
     return chunks;
   }
 
-  /** Returns chunks that are no longer read to the pool. */
+  /** Puts chunks back into the pool. The chunks must no longer be in use. */
   reclaim(chunks: Uint8Array[]): void {
     for (const chunk of chunks) if (this.#spare.length < SPARE_CHUNKS) this.#spare.push(chunk);
   }

@@ -23,8 +23,8 @@ import {
 const TXID = 2;
 const OUTPUT_BYTES = 256 << 10;
 /**
- * Parent pages are written once this many pages of a level are pending, so that a large tree does
- * not defer them all to the end.
+ * Parent pages are written as soon as this many pages are pending at one level, so that a large
+ * tree does not defer all of its parent pages to the end.
  */
 const WAITING_CHILDREN = 512;
 
@@ -49,7 +49,10 @@ export class BboltEncoder {
   #name: Uint8Array | null = null;
   #tree: Tree | null = null;
 
-  /** @param sink - null computes only the size and the meta pages, and copies no values. */
+  /**
+   * @param sink - receives the pages. If null, the encoder computes only the size and the meta
+   *   pages, and copies no values.
+   */
   constructor(sink: PageSink | null, pageBytes = 4096) {
     this.#sink = sink;
     this.#pageBytes = pageBytes;
@@ -60,7 +63,7 @@ export class BboltEncoder {
     return this.#nextId * this.#pageBytes;
   }
 
-  /** Buckets may come in any order; each name once. */
+  /** Starts a bucket. Buckets may be added in any order, but each name may be used only once. */
   beginBucket(name: Uint8Array): void {
     assert(this.#tree === null, "nested buckets are not supported");
     this.#name = name;
@@ -147,7 +150,7 @@ export class BboltEncoder {
     }
   }
 
-  /** Packs children into pages of at least two each. */
+  /** Groups children into branch pages, with at least two children per page. */
   #groups(children: readonly Child[]): Child[][] {
     const groups: Child[][] = [];
     let group: Child[] = [];
@@ -215,8 +218,8 @@ export class BboltEncoder {
 }
 
 /**
- * A tree under construction: the current leaf, and the written pages that have no parent yet, by
- * level from the leaves up.
+ * A tree under construction. It holds the current leaf and the written pages that have no parent
+ * yet. Those pages are grouped by level, starting with the leaves.
  */
 class Tree {
   readonly levels: Child[][] = [];
@@ -230,7 +233,7 @@ class Tree {
   readonly #lengths: number[] = [];
   #lastKey: Uint8Array = EMPTY_BYTES;
 
-  /** @param flags - of every leaf element. */
+  /** @param flags - the flags to set on every leaf element. */
   constructor(flags: number) {
     this.#flags = flags;
   }

@@ -33,7 +33,10 @@ const NO_FREELIST = 0xffff_ffff_ffff_ffffn;
 export interface Meta {
   readonly pageBytes: number;
   readonly rootId: number;
-  /** Null if no freelist is stored. All unreachable pages are then free. */
+  /**
+   * The freelist's page ID, or null if no freelist is stored. Without a freelist, all unreachable
+   * pages are free.
+   */
   readonly freelistId: number | null;
   /** The first page id that was never allocated. */
   readonly highWaterMark: number;
@@ -119,7 +122,10 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** Rounded beyond 2^53, which no page id reaches. */
+/**
+ * Reads a little-endian 64-bit integer. Values above 2^53 are rounded, but no page ID is that
+ * large.
+ */
 export function readUint64(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at + 4) * TWO_32 + readUint32(bytes, at);
 }

@@ -30,8 +30,8 @@ import {
 const MAX_DEPTH = 60;
 
 /**
- * A page and its overflow pages, with a validated header. For an inline bucket, the page image in
- * its value.
+ * A page and its overflow pages, with a validated header. For an inline bucket, this is the page
+ * image stored in the bucket's value.
  */
 export interface Page {
   readonly id: number;
@@ -248,8 +248,8 @@ export class BboltReader {
   }
 
   /**
-   * For a leaf, returns the first element at or after `start`. For a branch, the child that would
-   * contain it.
+   * For a leaf, returns the index of the first element at or after `start`. For a branch, returns
+   * the index of the child that would contain `start`.
    */
   #seek(page: Page, start: Uint8Array): number {
     let low = 0;
@@ -281,7 +281,8 @@ function readMeta(file: OpenFile): Meta {
   const zero = consider(first);
   if (zero !== null) consider(file.read(zero.pageBytes, META_BYTES));
   else {
-    // Without a valid first meta page, the page size and thus the second one's offset are unknown.
+    // If the first meta page is invalid, the page size is unknown, so try every possible offset of
+    // the second meta page.
     for (let offset = MIN_PAGE_BYTES; offset <= MAX_PAGE_BYTES; offset *= 2) {
       const meta = consider(file.read(offset, META_BYTES));
       if (meta !== null && meta.pageBytes === offset) break;

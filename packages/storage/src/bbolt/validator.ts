@@ -103,7 +103,10 @@ export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummar
   };
 }
 
-/** A count of 0xffff means that the first entry is the true count. */
+/**
+ * Reads the IDs of the free pages. If the count in the page header is 0xffff, the first entry holds
+ * the actual count.
+ */
 function readFreelist(
   reader: BboltReader,
   id: number,

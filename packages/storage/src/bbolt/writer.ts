@@ -10,7 +10,7 @@ export class BboltWriter extends BboltEncoder {
   readonly #file: OpenFile;
   #syncedBytes = 0;
 
-  /** @param options.file - empty and writable. */
+  /** @param options.file - an empty file that is open for writing. */
   constructor({ file, pageBytes }: { file: OpenFile; pageBytes?: number }) {
     super((offset, pages) => file.write(offset, pages), pageBytes);
     this.#file = file;

@@ -22,7 +22,7 @@ interface ExportOptions {
   /** The file to create. A stream uses it only in error messages. */
   readonly path: string;
   readonly timers: Timers;
-  /** Aborts the export at its next yield point. It then rejects with the abort reason. */
+  /** Aborts the export at its next yield point. The export then rejects with the abort reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -54,9 +54,9 @@ export async function exportBbolt(
 }
 
 /**
- * The bytes of `exportBbolt`, produced on demand. A bbolt file starts with its size and the position
- * of its root, so `open` reads the view once to compute the layout, and `read` reads it again. The
- * view must stay open until the last byte has been read.
+ * Produces the same bytes as `exportBbolt`, but on demand. A bbolt file starts with its size and
+ * the position of its root, so the view is read twice. `open` reads it to compute the layout, and
+ * `read` reads it to produce the data. The view must stay open until the last byte has been read.
  */
 export class BboltStream {
   readonly sizeBytes: number;
@@ -76,7 +76,10 @@ export class BboltStream {
     this.#slices = addBuckets(this.#encoder, options);
   }
 
-  /** Rejects with a CorruptionError if a record is corrupt, so that none of the store is sent. */
+  /**
+   * Opens the stream. Rejects with a CorruptionError if any record is corrupt, so that no part of a
+   * corrupt store is sent.
+   */
   static async open(options: ExportOptions): Promise<BboltStream> {
     const layout = new BboltEncoder(null);
     for (const _ of addBuckets(layout, options)) await giveWay(options);
@@ -85,7 +88,10 @@ export class BboltStream {
     return new BboltStream(options, metaPages, layout.sizeBytes);
   }
 
-  /** Fills `target` with the next bytes and returns their count, which is smaller only at the end. */
+  /**
+   * Fills `target` with the next bytes and returns the number of bytes read. The count is less than
+   * `target.length` only at the end of the stream.
+   */
   read(target: Uint8Array): number {
     let count = 0;
     while (count < target.length) {
@@ -98,7 +104,10 @@ export class BboltStream {
     return count;
   }
 
-  /** Encodes one slice, which may complete no page. Returns false if none was left. */
+  /**
+   * Encodes one slice, which does not necessarily complete a page. Returns false if there was
+   * nothing left to encode.
+   */
   #encodeMore(): boolean {
     if (this.#isEncoded) return false;
     this.#start = this.#end = 0;
@@ -151,8 +160,8 @@ function* addBuckets(encoder: BboltEncoder, options: ExportOptions): Generator<v
 }
 
 /**
- * User and role names can exceed bbolt's key size limit. Kvorum's store accepts them, but etcd
- * crashes.
+ * Returns the error for a key that exceeds bbolt's key size limit, as user and role names can.
+ * Kvorum's store accepts such keys, but they crash etcd.
  */
 function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageError {
   const start = JSON.stringify(bytesToUtf8(key.subarray(0, 32)));

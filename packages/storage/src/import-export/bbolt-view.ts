@@ -14,7 +14,9 @@ export class BboltView implements BackendView {
   readonly #reader: BboltReader;
   readonly #buckets: ReadonlyMap<string, Bucket>;
 
-  /** @throws CorruptionError naming file and offset, here and on every read. */
+  /**
+   * @throws CorruptionError with the file and offset. Every later read can throw this error too.
+   */
   constructor(reader: BboltReader) {
     this.#reader = reader;
     this.#buckets = new Map(reader.buckets().map((bucket) => [bytesToUtf8(bucket.name), bucket]));

@@ -25,10 +25,11 @@ export interface BackendEngine {
   /** Opens the store in the member/snap directory, or creates an empty one. */
   open(options: { directory: string; onFailure: (error: unknown) => void }): Backend;
   /**
-   * Builds a store from the bbolt file at `path`, next to the store in `directory`. That store may be
-   * open while building, but must be closed for `install`. `amend` may change the new store before
-   * it is finished. Rejects with a CorruptionError if the file is corrupt, and with the signal's
-   * reason soon after an abort.
+   * Builds a new store from the bbolt file at `path`. The new store is created next to the existing
+   * store in `directory`. The existing store may be open during the build, but must be closed
+   * before `install`. `amend` may modify the new store before it is finished. Rejects with a
+   * CorruptionError if the file is corrupt. If the signal is aborted, rejects soon afterwards with
+   * the signal's reason.
    */
   build(options: {
     path: string;
@@ -49,15 +50,16 @@ export interface StoreCopies {
   /** Identifies the format, including the architecture. */
   readonly format: string;
   /**
-   * Commits, and opens the content of `backend`, which must be of this engine, as one file. Writes
-   * it to `path` unless the store's own file can be read. Verifies every page and record, so that
-   * corruption does not spread. Rejects with a StorageError, a CorruptionError or the signal's
-   * reason, and leaves no file then.
+   * Commits, then opens the contents of `backend` as one file. `backend` must have been opened by
+   * this engine. If the live store file cannot be used, a copy is written to `path`. Every page and
+   * record is verified, so that corruption does not spread. On failure, leaves no file and rejects
+   * with a StorageError, a CorruptionError or the signal's reason.
    */
   open(backend: Backend, path: string, signal?: AbortSignal): Promise<StoreCopy>;
   /**
-   * Verifies the copy at `path` in the same way and returns it as a built store: `install` and
-   * `discard` move and remove the file itself. Rejects with a CorruptionError or the signal's reason.
+   * Verifies every page and record of the copy at `path` and returns the copy as a built store.
+   * `install` moves the file at `path`, and `discard` removes it. Rejects with a CorruptionError or
+   * the signal's reason.
    */
   take(options: { path: string; directory: string; signal?: AbortSignal }): Promise<BuiltStore>;
 }
@@ -100,7 +102,7 @@ function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
       assert(backend instanceof LmdbBackend, "the backend uses a different storage engine");
       const copy = await backend.copy(path);
       try {
-        // Corruption is reported for the store: a temporary copy is deleted below.
+        // Report corruption with the store's path, because a temporary copy is deleted below.
         const { sizeBytes, read } = copy;
         await verify({ path: backend.path, sizeBytes: () => sizeBytes, read }, signal);
         return copy;

@@ -1,10 +1,11 @@
 /**
  * Imports bbolt files: a Go member's `db`, a received database or a saved snapshot. The work is
- * time-sliced. For the opposite direction, see bbolt-export.ts.
+ * time-sliced. For exports, see bbolt-export.ts.
  *
- * An import builds a new store next to the current one and replaces it with a single rename, so a
- * crash leaves either the old store or the complete new one. The `kvorum` bucket is never exported,
- * and an import leaves it empty, because its contents are derived from the other buckets.
+ * An import builds a new store next to the current store, then switches to it with a single rename.
+ * A crash therefore leaves either the old store or the complete new one. The contents of the
+ * `kvorum` bucket are derived from the other buckets, so it is never exported and an import leaves
+ * it empty.
  */
 
 import { join } from "node:path";
@@ -59,8 +60,8 @@ export interface ImportOptions {
   readonly timers: Timers;
   readonly amend?: Amendment;
   /**
-   * Aborts the import at its next yield point. It then rejects with the abort reason and changes
-   * nothing.
+   * Aborts the import at its next yield point. The import then rejects with the abort reason and
+   * changes nothing.
    */
   readonly signal?: AbortSignal | undefined;
 }
@@ -255,8 +256,8 @@ async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
 }
 
 /**
- * Key in the `kvorum` bucket that identifies the file, and its state, from which the store was
- * imported.
+ * Key of the record in the `kvorum` bucket that identifies the source of the import: the bbolt file
+ * and the state that the file was in.
  */
 const originKey = utf8ToBytes("origin");
 
@@ -274,7 +275,9 @@ function originOf(reader: BboltReader): Uint8Array {
   return utf8ToBytes(JSON.stringify({ txid, rootId, highWaterMark, pageBytes, state }));
 }
 
-/** Whether the store was imported from the bbolt file at `path` in its current state. */
+/**
+ * Whether the store was imported from the bbolt file at `path`, and the file has not changed since.
+ */
 export function isMadeFrom(backend: Backend, fileSystem: FileSystem, path: string): boolean {
   const file = fileSystem.open(path, "read");
   try {

@@ -1,7 +1,7 @@
 /**
  * A view of a store for export to Go members, with each lease's checkpointed remaining TTL removed.
- * With etcd's default flags, Go members start a lease from that value but do not clear it on
- * renewal, so the lease would expire despite being renewed.
+ * With etcd's default flags, Go members initialize a lease from the checkpoint but do not clear the
+ * checkpoint on renewal. The lease would then expire despite being renewed.
  */
 
 import { DecodeError, leasepb } from "@kvorum/proto";

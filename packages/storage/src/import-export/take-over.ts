@@ -1,10 +1,11 @@
 /**
  * Takes over a Go member's database. member/snap/db is imported into Kvorum's store and then
- * renamed to `db.imported`, so that it is never mistaken for the member's current state. The file
- * is never modified.
+ * renamed to `db.imported`, so that it is never mistaken for the member's current state. The file's
+ * contents are never modified.
  *
- * A crash leaves either the database alone or the finished store next to it. In the second case the
- * store's origin record identifies the source file, and the next startup only does the rename.
+ * A crash leaves either only the database, or both the database and the finished store. If both
+ * exist, the store's origin record identifies the source file, and the next startup only has to
+ * rename that file.
  */
 
 import { join } from "node:path";
@@ -25,15 +26,18 @@ export interface TakeOverOptions {
   readonly fileSystem: FileSystem;
   readonly timers: Timers;
   readonly engine: BackendEngine;
-  /** The file to import instead of `db`: a received database that was about to replace it. */
+  /**
+   * The file to import instead of `db`. Set if the Go member had received a database that was about
+   * to replace `db`.
+   */
   readonly source?: string;
   /** Runs once the new store is verified to match the file. */
   readonly amend?: Amendment;
 }
 
 /**
- * Imports `db` and renames it. No process may have it open for writing, and no backend may be open
- * on the directory.
+ * Imports `db` and renames it. No process may have `db` open for writing, and no backend may be
+ * open on the directory.
  * @throws CorruptionError if the file is corrupt, or StorageError `unusable` if it has buckets
  *   unknown to etcd. Nothing is changed in either case.
  */
@@ -90,9 +94,10 @@ export async function finishTakeOver(
 }
 
 /**
- * Builds the error for a directory on which Go etcd was started, or into which a database was
- * copied. Both stores follow the same log, so the newer one includes the older, but the operator
- * must decide which to keep.
+ * Builds the error for a directory that contains both a Kvorum store and a Go database. This
+ * happens if Go etcd was started on the directory, or if a database was copied into it. Both stores
+ * follow the same log, so the newer store includes the older one, but the operator must decide
+ * which to keep.
  */
 function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number): StorageError {
   const goIndex = appliedIndexOf(fileSystem, join(directory, BBOLT_FILE));

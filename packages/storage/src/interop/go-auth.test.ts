@@ -1,7 +1,7 @@
 /**
- * Auth interop with Go etcd 3.4. Applying the Go member's log to a Kvorum store must reproduce its
- * database byte for byte, except for password salts. Opening its database must show the same users,
- * roles, permissions and tokens.
+ * Auth interop with Go etcd 3.4. Applying the Go member's log to a Kvorum store must reproduce the
+ * Go member's database byte for byte, except for password salts. Opening that database in Kvorum
+ * must show the same users, roles, permissions and tokens.
  */
 
 import assert from "node:assert/strict";
@@ -62,8 +62,8 @@ const inHex = (pairs: Map<string, Uint8Array>): [string, string][] =>
   [...pairs].map(([key, value]) => [key, bytesToHex(value)]);
 
 /**
- * Replaces each user's password hash, which differs between members, with a marker of whether one
- * exists.
+ * Replaces each user's password hash with a marker that shows only whether the user has a password.
+ * The hashes differ between members.
  */
 const withoutSalts = (pairs: Map<string, Uint8Array>): [string, string][] =>
   [...pairs].map(([key, value]) => {

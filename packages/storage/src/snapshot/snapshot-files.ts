@@ -26,9 +26,15 @@ export interface SnapshotName {
 /** The snapshot from which a member starts. */
 export interface StartSnapshot {
   readonly marker: SnapshotMarker;
-  /** The configuration at that index; null only at index 0, where the log creates it. */
+  /**
+   * The Raft configuration at the snapshot's index. Null only at index 0, in which case the
+   * configuration is built from the log.
+   */
   readonly confState: raftpb.ConfState | null;
-  /** The snapshot file at that index, if a valid one exists. It contains the membership tree. */
+  /**
+   * The snapshot file for the marker's index, if a valid file exists. The file contains the
+   * membership tree.
+   */
   readonly file: raftpb.Snapshot | null;
 }
 
@@ -99,8 +105,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Like `save`, but syncs on the thread pool. Calls back when the file is durable, or with the
-   * error, but never synchronously. Only then may the snapshot record be written to the WAL.
+   * Like `save`, but syncs on the thread pool. Calls back when the file is durable or an error has
+   * occurred, and never synchronously. The snapshot record must not be written to the WAL until the
+   * file is durable.
    */
   saveAsync(snapshot: raftpb.Snapshot, callback: (error: Error | null) => void): void {
     const { file, path } = this.#writeTemporary(snapshot);
@@ -155,7 +162,10 @@ export class SnapshotFiles {
     return { marker: { index: 0, term: 0 }, confState: null, file: null };
   }
 
-  /** Removes the oldest `.snap` and `.snap.db` files beyond `keep` of each; returns their names. */
+  /**
+   * Keeps the newest `keep` `.snap` files and the newest `keep` `.snap.db` files, and removes the
+   * rest. Returns the names of the removed files.
+   */
   purge(keep: number): string[] {
     const snapshots = this.list().slice(keep);
     const databases = this.databases().slice(keep);
@@ -181,9 +191,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Saves a database's checksums (BlockChecksums) in a sidecar file. The contents are durable on
-   * return. The directory entry becomes durable with the next directory sync, which the database's
-   * own entry also needs.
+   * Saves a database's checksums (BlockChecksums) in a sidecar file. The contents are durable when
+   * this method returns. The sidecar's directory entry becomes durable with the next directory
+   * sync, which the caller must perform for the database file anyway.
    */
   saveChecksums(path: string, checksums: Uint8Array): void {
     this.#fileSystem.remove(path + CHECKSUMS_SUFFIX);
@@ -197,8 +207,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Verifies a database against its checksum file. A database without one, such as a Go member's,
-   * passes.
+   * Verifies a database against its checksum file. A database that has no checksum file, such as a
+   * Go member's, is accepted.
    * @throws CorruptionError with the file name and offset.
    */
   checkDatabase(path: string): void {

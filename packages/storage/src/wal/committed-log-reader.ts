@@ -17,7 +17,10 @@ import { parseEntry, parseHardState, parseSnapshotRecord } from "./record-data.t
 import { listSegments, type SegmentName } from "./segment-name.ts";
 import { SegmentReader, TornRecordError } from "./segment-reader.ts";
 
-/** A record that is being written can look corrupt, but not repeatedly. */
+/**
+ * Maximum number of read attempts. A record that is being written can appear corrupt, but not on
+ * repeated reads.
+ */
 const ATTEMPTS = 10;
 
 /** The WAL does not contain the entry: it was purged, or skipped by a snapshot from the leader. */
@@ -38,7 +41,7 @@ export class CommittedLogReader {
   #committedCount = 0;
   #committedBytes = 0;
   #nextIndex: number;
-  /** No entry after the committed ones can be read. */
+  /** Whether the log has a gap after the committed entries, so that no later entry can be read. */
   #hasGap = false;
 
   constructor(options: { fileSystem: FileSystem; directory: string; firstIndex: number }) {
@@ -48,7 +51,7 @@ export class CommittedLogReader {
   }
 
   /**
-   * Returns the next entries up to `limit`, which must be committed. Stops after the entry that
+   * Returns the next entries up to `limit`, which must be committed. Stops once the total size
    * reaches `maxBytes`. The result is empty if the member has not written the next entry yet.
    * @throws MissingEntryError; CorruptionError; StorageError
    */
@@ -78,9 +81,12 @@ export class CommittedLogReader {
     return this.#hasGap || hasLimit || this.#committedBytes >= maxBytes;
   }
 
-  /** Reads from the current segment. Returns true after moving on to the next one. */
+  /**
+   * Reads from the current segment. Returns true if the reader has advanced to the next segment.
+   */
   #readSegment(limit: SnapshotMarker, maxBytes: number): boolean {
-    // List first: a segment is complete only if its successor existed before it was read.
+    // List the segments before reading. A segment is known to be complete only if its successor
+    // already existed when the read started.
     const segments = listSegments(this.#fileSystem, this.#directory);
     const segment =
       this.#position?.segment ?? segments.findLast(({ index }) => index <= this.#nextIndex);
@@ -164,7 +170,10 @@ export class CommittedLogReader {
   }
 }
 
-/** Includes an allowance for the entry's other fields, so that empty entries count too. */
+/**
+ * Returns an entry's data size plus an allowance for its other fields, so that empty entries have a
+ * nonzero size.
+ */
 function sizeOf(entry: raftpb.Entry): number {
   return 16 + (entry.Data?.length ?? 0);
 }

@@ -1,12 +1,12 @@
 /**
- * Prepares the segment that is appended to after startup: the first segment of a new log, or the
- * last segment of an existing one. Zero-filling ahead of the writer saves the first syncs from
- * allocating blocks.
+ * Prepares the segment that receives appends after startup. This is the first segment of a new log,
+ * or the last segment of an existing log. The segment is zero-filled ahead of the writer, so that
+ * the first syncs do not have to allocate blocks.
  *
  * The records of an existing last segment are copied to a new file and synced
- * (docs/spec/reliability.md 4). After a failed sync they may exist only in the page cache, and
- * could be acknowledged and then lost. Any bytes after the last record are discarded with the old
- * file.
+ * (docs/spec/reliability.md 4). This is necessary because, after a failed sync, the records may
+ * exist only in the page cache, and could be acknowledged and then lost. Any bytes after the last
+ * record are discarded with the old file.
  */
 
 import { dirname, join } from "node:path";
@@ -63,8 +63,9 @@ export function addInitialSpace(
  * Copies the last segment to a new file that replaces the old one, then closes the old file.
  *
  * A full disk has no space for the copy, but the member must still start so that keys can be
- * deleted. In that case the old file is truncated after its records, which are rewritten in place.
- * If space is low, only part of the new file is preallocated, to leave some for the store.
+ * deleted. In that case, the old file is truncated after its last record and the records are
+ * rewritten in place. If disk space is low, only part of the new file is preallocated, to leave
+ * space for the store.
  */
 export function rewriteTail(old: OpenFile, options: TailOptions): FirstSegment {
   const { fileSystem, contents, segmentBytes } = options;
@@ -125,7 +126,8 @@ function writeRecords(
     to.write(at, from.read(at, Math.min(WAL_READ_WINDOW_BYTES, endOffset - at)));
   }
   if (endOffset > 0) return { offset: endOffset, crc };
-  // Nothing in the segment was readable. Without header records it would break the checksum chain.
+  // Nothing in the segment was readable. Write the header records, because a segment without them
+  // would break the checksum chain.
   const head = new RecordWriter({ crc, capacityBytes: 1024 });
   head.checksum();
   head.metadata(contents.metadata);

@@ -1,4 +1,4 @@
-/** Reads the WAL of a running member, without locking it, while it grows. */
+/** Reads the WAL of a running member while the member appends to it. Takes no lock. */
 
 import { CorruptionError } from "@kvorum/base";
 import { StorageError } from "../errors.ts";
@@ -10,8 +10,8 @@ import { listSegments } from "./segment-name.ts";
 import { TornRecordError } from "./segment-reader.ts";
 
 /**
- * A record being written or a segment being removed looks like corruption, but rarely twice in a
- * row.
+ * Maximum number of read attempts. A read can see false corruption if a record is being written or
+ * a segment is being removed, but this rarely happens twice in a row.
  */
 const ATTEMPTS = 10;
 

@@ -1,7 +1,7 @@
 /**
- * A WAL opened for reading rather than appending. Its last segment is locked, so that no Kvorum or
- * Go member can start on it, and a torn tail is repaired as at member startup. Nothing else is
- * written.
+ * A WAL opened for reading rather than appending. The last segment is locked, so that no Kvorum or
+ * Go member can start on this WAL. A torn tail is repaired, as it is at member startup. Nothing
+ * else is written.
  */
 
 import { join } from "node:path";

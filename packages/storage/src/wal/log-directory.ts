@@ -1,18 +1,18 @@
 /**
- * The directory of a new log. It may be a mount point or a symbolic link, or have a parent that this
- * user cannot write to, so it is never renamed or replaced.
+ * Prepares the directory of a new log. The directory is never renamed or replaced, because it may
+ * be a mount point or a symbolic link, or its parent may not be writable.
  */
 
 import { dirname } from "node:path";
 import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 
-/** The first segment until it is complete. */
+/** Temporary name of the first segment while it is being created. */
 export const FIRST_SEGMENT_DRAFT = "first.tmp";
 
 /**
- * Whether a directory holds nothing but what a new volume has (`lost+found`, `.snapshot`) or what an
- * interrupted attempt to create a log leaves.
+ * Whether a directory is effectively empty. It may contain only the entries found on a new volume
+ * (`lost+found`, `.snapshot`) and files left by an interrupted attempt to create a log.
  */
 export function isVacantLogDirectory(fileSystem: FileSystem, directory: string): boolean {
   if (fileSystem.status(directory)?.kind !== "directory") return false;
@@ -23,7 +23,8 @@ export function isVacantLogDirectory(fileSystem: FileSystem, directory: string):
 
 /**
  * Creates the directory if necessary and makes its name durable.
- * @throws StorageError `unusable` if it holds other files: the log deletes any `*.tmp` next to it.
+ * @throws StorageError `unusable` if the directory contains unrelated files, because the log
+ *   deletes every `*.tmp` file in its directory.
  */
 export function prepareLogDirectory(fileSystem: FileSystem, directory: string): void {
   const status = fileSystem.status(directory);
@@ -39,7 +40,8 @@ export function prepareLogDirectory(fileSystem: FileSystem, directory: string): 
     });
   }
   try {
-    // Even if it existed: an earlier attempt may have created it and crashed.
+    // Sync the parent even if the directory already existed, because an earlier attempt may have
+    // created the directory and then crashed.
     fileSystem.syncDirectory(dirname(directory));
   } catch (error) {
     const isParentUnreadable = error instanceof StorageError && error.code === "unusable";

@@ -55,9 +55,9 @@ export function readLog(options: {
       case RecordType.entry: {
         const entry = checks.entry(record);
         if (entry.Index <= marker.index) {
-          // This entry replaces all later ones, including those after the snapshot. etcd keeps
-          // those, which would make the member vote based on the older term of entries that it has
-          // discarded.
+          // This entry replaces all later entries, including those after the snapshot. etcd keeps
+          // the entries after the snapshot, but doing so would make the member vote based on the
+          // older term of entries that it has already discarded.
           entries.length = 0;
           termAtMarker = entry.Index === marker.index ? entry.Term : null;
           return;
@@ -105,7 +105,7 @@ export function readLog(options: {
 export interface SnapshotRecords {
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState | null;
-  /** In log order, excluding snapshots that never took effect. */
+  /** The snapshot records in log order, excluding snapshots that never took effect. */
   readonly snapshots: walpb.Snapshot[];
 }
 
@@ -123,9 +123,9 @@ export function readSnapshotRecords(options: {
       case RecordType.entry: {
         // Entries are fully parsed only by the pass that needs them.
         if (highest <= (checks.hardState?.commit ?? 0)) return;
-        // If the log continues below a snapshot, the member crashed before writing that snapshot's
-        // hard state. Drop the snapshot: the commit index will pass it, but the store was never
-        // replaced.
+        // If an entry at or below a snapshot's index follows the snapshot record, the member
+        // crashed before writing that snapshot's hard state. Drop the snapshot, because the store
+        // was never replaced, even though the commit index will eventually pass it.
         const index = parseEntry(record.data)?.Index ?? Number.POSITIVE_INFINITY;
         if (index > highest) return;
         snapshots = snapshots.filter((snapshot) => snapshot.index < index);

@@ -6,15 +6,18 @@ import { listSegments, type SegmentName } from "./segment-name.ts";
 
 /** Keeps the segments that a reader of the log still needs. */
 export interface LogRetention {
-  /** The first entry to keep. The owner advances it as it reads. */
+  /** Index of the first entry to keep. The reader advances this index as it reads. */
   firstIndex: number;
-  /** The oldest of these segments are removed anyway while their total size exceeds this limit. */
+  /**
+   * Maximum total size of the retained segments. Above this limit, the oldest segments are removed
+   * even if the reader still needs them.
+   */
   readonly maxBytes: number;
 }
 
 /**
- * Removes the oldest segments beyond `keep`, stopping at the first locked or retained one. Returns
- * the removed names.
+ * Removes the oldest segments until `keep` remain, stopping early at the first locked or retained
+ * segment. Returns the names of the removed segments.
  */
 export function purgeSegments(options: {
   fileSystem: FileSystem;

@@ -1,9 +1,10 @@
 /**
  * Strict parsers for WAL record data. A record's checksum does not cover its type, so a flipped bit
- * could turn an entry into a hard state, and only the content reveals that. The parsers accept
- * exactly the layouts that etcd writes: known fields only, in ascending order, each at most once,
- * with scalars either all present (3.4 to 3.6) or omitted when zero (3.7). Anything else yields
- * null, which the caller treats as corruption.
+ * could turn an entry into a hard state. Only the record's content can reveal such a change.
+ *
+ * The parsers accept exactly the layouts that etcd writes. Only known fields are allowed, in
+ * ascending order and at most once each. Scalar fields are either all present (etcd 3.4 to 3.6) or
+ * omitted when zero (3.7). Anything else yields null, which the caller treats as corruption.
  */
 
 import { DecodeError, raftpb, walpb } from "@kvorum/proto";

@@ -17,7 +17,10 @@ import { fastCrc32c } from "../checksum.ts";
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
-/** Four fields of at most ten bytes of varint each. */
+/**
+ * Upper bound on the size of an entry's header, which has four fields with a varint of at most ten
+ * bytes each.
+ */
 const ENTRY_HEAD_BYTES = 48;
 const SMALL_COPY_BYTES = 48;
 const TWO_32 = 0x1_0000_0000;

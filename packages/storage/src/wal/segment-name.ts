@@ -38,8 +38,8 @@ export function parseSegmentName(name: string): SegmentName | null {
 }
 
 /**
- * The segments of a directory in log order. Other names are ignored, as etcd does.
- * @throws CorruptionError when there is none.
+ * Returns the segments of a directory in log order. As in etcd, other files are ignored.
+ * @throws CorruptionError if the directory contains no segments.
  */
 export function listSegments(fileSystem: FileSystem, directory: string): SegmentName[] {
   const segments: SegmentName[] = [];
@@ -54,8 +54,8 @@ export function listSegments(fileSystem: FileSystem, directory: string): Segment
 }
 
 /**
- * Returns the segments needed to read from a snapshot at `index`: the last one that starts at or
- * before it, and all later ones.
+ * Returns the segments needed to read from a snapshot at `index`. These are the last segment that
+ * starts at or before `index`, and all later segments.
  */
 export function segmentsFrom(
   segments: readonly SegmentName[],

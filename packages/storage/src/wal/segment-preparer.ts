@@ -1,12 +1,14 @@
 /**
  * Preallocates the next segment as `0.tmp` or `1.tmp` in the WAL directory. The file is filled with
- * real zeros, so that later data syncs neither allocate blocks nor change its length. Such a sync
- * takes about two thirds as long as one that grows the file.
+ * real zeros, so that later data syncs neither allocate blocks nor change the file's length. Such a
+ * sync takes about two thirds as long as a sync that grows the file.
  *
- * The fill keeps pace with the log (see limits.ts): each advance() call allows more slices, and
- * only one is in flight at a time. A slice is not started if it would take more than half of the
- * free disk space. Failures here are harmless: take() returns null, and the cut creates its own
- * file or reports the error.
+ * The fill keeps pace with the log (see limits.ts). Each advance() call allows more slices to be
+ * written, and only one slice is in flight at a time. A slice is not started if it would take more
+ * than half of the free disk space.
+ *
+ * Failures here are harmless. take() returns null, and the segment cut then creates the file itself
+ * or reports the error.
  */
 
 import { join } from "node:path";
@@ -38,8 +40,9 @@ export class SegmentPreparer {
   }
 
   /**
-   * Allows the next segment to grow to `allowedBytes`, creating it if necessary. It is complete at
-   * `roomBytes`, which must be the same in every call for one segment.
+   * Allows the next segment to grow to `allowedBytes`, creating the segment if necessary. The
+   * segment is complete when it reaches `roomBytes`. All calls for one segment must pass the same
+   * `roomBytes`.
    */
   advance(next: { readonly allowedBytes: number; readonly roomBytes: number }): void {
     this.#allowedBytes = next.allowedBytes;
@@ -47,7 +50,10 @@ export class SegmentPreparer {
     if (!this.#isBusy && !this.#isComplete && !this.#hasFailed) this.#step();
   }
 
-  /** The finished segment, locked and at its temporary path, or null when it is not finished. */
+  /**
+   * Returns the preallocated segment, locked and still at its temporary path. Returns null if
+   * preallocation has not finished.
+   */
   take(): OpenFile | null {
     const file = this.#isComplete ? this.#file : null;
     if (file === null) this.#abandon();
@@ -93,7 +99,7 @@ export class SegmentPreparer {
     try {
       this.#file ??= this.#create();
     } catch {
-      // The cut retries and reports the error.
+      // The segment cut will try again, and report the error if it also fails.
       this.#hasFailed = true;
       return;
     }

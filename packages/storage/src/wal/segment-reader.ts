@@ -23,8 +23,8 @@ import { SECTOR_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import { RecordType } from "./record.ts";
 
 /**
- * An invalid record that is consistent with a crash during its write. The log may be truncated
- * before it.
+ * An invalid record that could have been caused by a crash while it was being written. The log may
+ * be truncated at the start of this record.
  */
 export class TornRecordError extends CorruptionError {}
 
@@ -210,8 +210,8 @@ export class SegmentReader {
   }
 
   /**
-   * Whether any sector overlapping the window range `from..to` is zero to its end, ignoring bytes
-   * before `from`.
+   * Whether any sector that overlaps the window range `from..to` contains only zeros. In the first
+   * sector, bytes before `from` are ignored.
    */
   #hasZeroSector(from: number, to: number): boolean {
     let start = from;

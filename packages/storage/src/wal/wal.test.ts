@@ -524,8 +524,8 @@ test("conflicting metadata records are rejected", () => {
   });
   save(foreign, entries(1, 14, 300), state(1));
   foreign.close();
-  // Without a running checksum the second segment's CRC is adopted, so only the metadata reveals
-  // the mismatch.
+  // Reading starts without a running checksum, so the reader adopts the second segment's CRC. Only
+  // the metadata reveals the mismatch.
   const second = "0000000000000001-000000000000000f.wal";
   const mixed = freshDisk();
   const fileSystem = mixed.fileSystem();
@@ -790,7 +790,7 @@ test("Wal.open() rejects a record whose last byte was zeroed if more data follow
   for (let fillerBytes = 200; fillerBytes < 800; fillerBytes += 8) {
     const disk = freshDisk();
     const wal = create(disk);
-    // The second frame has 80 bytes: the last eight hold one byte of data and padding.
+    // The second frame has 80 bytes. Its last eight bytes are one data byte followed by padding.
     save(wal, [entry(1, 1, fillerBytes), entry(2, 1, 47), entry(3)], state(1));
     wal.close();
     const { file, offset } = records(disk.fileSystem()).filter(({ type }) => type === 2)[1]!;

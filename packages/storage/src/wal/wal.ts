@@ -34,8 +34,8 @@ export interface WalOptions {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   /**
-   * Size in bytes at which a segment is cut, and up to which it is preallocated. Tests use a
-   * smaller size.
+   * The segment size in bytes. Segments are preallocated up to this size and cut when they reach
+   * it. Tests use a smaller size.
    */
   readonly segmentBytes?: number;
   /** Monotonic milliseconds, to measure syncs; performance.now() by default. */
@@ -85,7 +85,10 @@ export class Wal {
   #roomBytes: number;
   #lastIndex: number;
   #state: raftpb.HardState | null;
-  /** The state differs from the last state record only in its commit index. */
+  /**
+   * Whether writing the hard state has been deferred because it differs from the last state record
+   * only in its commit index.
+   */
   #isStateHeldBack = false;
   #needsSync = false;
   #isSyncing = false;
@@ -138,9 +141,10 @@ export class Wal {
   }
 
   /**
-   * Creates a log with a snapshot record of index 0. The first segment gets its name only when it is
-   * complete, so a crash leaves a whole log or none. Durable on return.
-   * @throws StorageError `exists` when the directory holds a log.
+   * Creates a log with a snapshot record at index 0. The log is durable when this method returns.
+   * The first segment is renamed into place only when it is complete, so a crash leaves either a
+   * complete log or no log.
+   * @throws StorageError `exists` if the directory already contains a log.
    */
   static create(options: WalOptions & { metadata: Uint8Array }): Wal {
     const { fileSystem, directory } = options;
@@ -197,7 +201,8 @@ export class Wal {
         held.push({ ...segment, file });
         lockOrThrow(file);
       }
-      // Do this only after locking: a running member's preallocated segment is also a .tmp file.
+      // Remove temporary files only after locking, because a running member's preallocated segment
+      // is also a .tmp file.
       for (const name of fileSystem.list(directory)) {
         if (name.endsWith(".tmp")) fileSystem.remove(join(directory, name));
       }
@@ -257,7 +262,10 @@ export class Wal {
     return this.#writer.length;
   }
 
-  /** Encodes the entries and then the state. No I/O; the bytes are copied. */
+  /**
+   * Encodes the entries and then the hard state into the write buffer. Copies the data and performs
+   * no I/O.
+   */
   append(batch: WalBatch): void {
     this.#assertUsable();
     const { entries, hardState } = batch;
@@ -291,11 +299,12 @@ export class Wal {
    * Records that a snapshot file covers the state up to the snapshot's index. The file must already
    * be durable. The record is durable after the next sync.
    *
-   * Startup ignores a snapshot record above the commit index that it reads. For a snapshot of
-   * entries in this log, the commit index is therefore written first. A snapshot that replaces the
-   * log comes with the hard state that follows it, `stateBehind`, which is written after the
-   * record. Otherwise a write torn between the two would leave a commit index that points past the
-   * end of the log.
+   * Startup ignores a snapshot record whose index is above the stored commit index. For a snapshot
+   * of entries in this log, the commit index is therefore written before the record.
+   *
+   * For a snapshot that replaces the log, the caller passes the new hard state as `stateBehind`,
+   * and it is written after the record. In the opposite order, a write torn between the two would
+   * leave a commit index that points past the end of the log.
    */
   saveSnapshot(snapshot: walpb.Snapshot, stateBehind: raftpb.HardState | null = null): void {
     this.#assertUsable();
@@ -345,7 +354,7 @@ export class Wal {
 
   /**
    * Unlocks the segments that are not needed to read from a snapshot at `index`, so that they can
-   * be purged. `index` must already be durable in the key-value store.
+   * be purged. All entries up to `index` must already be durable in the key-value store.
    */
   release(index: number): void {
     this.#assertUsable();
@@ -484,8 +493,8 @@ export class Wal {
       try {
         this.#closeFiles();
       } catch (closeError) {
-        // close() has already returned, so the error cannot be thrown to its caller. The awaited
-        // data is durable.
+        // close() has already returned, so the error cannot be thrown to its caller. The data that
+        // the callbacks are waiting for is durable.
         this.#fail(closeError);
       }
     }
@@ -498,8 +507,8 @@ export class Wal {
   }
 
   /**
-   * Encodes the next segment's header ahead of any further appends. This must happen as soon as the
-   * segment is full, because the header is part of the checksum chain.
+   * Encodes the next segment's header before any further records are appended. This must happen as
+   * soon as the current segment is full, because the header is part of the checksum chain.
    */
   #planCut(): void {
     this.#nextName = segmentName({

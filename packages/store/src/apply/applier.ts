@@ -3,17 +3,18 @@
  * 5).
  *
  * A request passes through these layers in order: corrupt alarm, no-space alarm, auth, quota,
- * store. An entry that the backend already contains (index at or below the stored consistent index)
- * is a replay: it changes nothing, except in-memory state for the three membership setters. After
- * every live entry the marker (index, term) is written to the batch that holds its changes, whether
- * the entry wrote, failed or was empty.
+ * store. An entry is a replay if its index is at or below the stored consistent index, which means
+ * that the backend already contains it. A replay changes nothing, except that the three membership
+ * setters update in-memory state. After every other entry, the applied marker (index, term) is
+ * written to the batch that holds the entry's changes. This happens even if the entry failed or was
+ * empty.
  *
  * A request that changes or reads many keys is applied incrementally. The store may be read between
  * steps, and the new revision becomes visible only when the request completes. Until then no other
  * entry is applied, no backend batch is committed and compaction deletes nothing.
  *
- * Request errors are returned as results. Any other failure (an undecodable entry, store
- * corruption) is thrown, and the member must stop because its state may be partially updated.
+ * Request errors are returned as results. Any other failure, such as an undecodable entry or store
+ * corruption, is thrown. The member must then stop, because its state may be partially updated.
  */
 
 import { assert, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
@@ -88,7 +89,10 @@ const REPLAYED: ApplyOutcome = {
 interface Unfinished {
   readonly entry: CommittedEntry;
   readonly steps: Generator<void, StoreResponse>;
-  /** Releases the holds acquired when the entry first yielded; null until then. */
+  /**
+   * Releases the holds that were acquired when the entry first yielded. Null if the entry has not
+   * yielded yet.
+   */
   release: (() => void) | null;
 }
 
@@ -131,8 +135,8 @@ export class Applier {
   }
 
   /**
-   * Applies an entry. Returns null if it yielded because `isOver` returned true; resume with
-   * `goOn`.
+   * Applies an entry. If `isOver` returns true before the entry is complete, this method yields and
+   * returns null. The caller must then resume with `goOn`.
    */
   apply(
     entry: CommittedEntry,
@@ -140,8 +144,9 @@ export class Applier {
     isOver: (() => boolean) | null,
   ): ApplyOutcome | null {
     assert(this.#unfinished === null, "an entry was applied before the previous one finished");
-    // The state already includes this entry and possibly later ones that overwrote its changes. It
-    // also includes the membership and conf state, so raft must not see those changes again.
+    // The state already includes this entry, and possibly later entries that overwrote its changes.
+    // The stored membership and conf state are also up to date, so raft must not see those changes
+    // again.
     if (entry.index <= this.#consistentIndex) return REPLAYED;
     if (entry.index !== this.#appliedIndex + 1 && this.#appliedIndex !== 0) {
       assert(false, `entry ${entry.index} follows ${this.#appliedIndex} in the log`);
@@ -224,8 +229,8 @@ export class Applier {
   }
 
   /**
-   * Abandons the write and returns the RequestError, which must precede any change. Rethrows other
-   * errors.
+   * Abandons the write and returns the RequestError. A RequestError may be thrown only before any
+   * change has been made. Other errors are rethrown.
    */
   #refusal(thrown: unknown): RequestError {
     if (!(thrown instanceof RequestError)) throw thrown;
@@ -363,8 +368,8 @@ export class Applier {
   #applyCompaction(request: etcdserverpb.CompactionRequest): StoreResponse {
     const { alarms, compactor } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
-    // Set even if the compaction fails: a caller waiting for deletions then waits for earlier
-    // compactions.
+    // Set this even if the compaction fails, so that a caller that waits for physical deletion
+    // still waits for earlier compactions.
     this.#compaction = { revision: request.revision, isPhysical: request.physical };
     compactor.schedule(request.revision);
     return this.#respond(EMPTY_BYTES);

@@ -56,8 +56,8 @@ export class ClusterChanges {
   }
 
   /**
-   * Returns the reason every member skips this cluster-related v2 Request, or null if it is not
-   * skipped.
+   * Returns the reason why all members skip this cluster-related v2 Request, or null if the request
+   * is not skipped.
    */
   faultOf(command: V2Command): string | null {
     if (command.kind === "badVersion") {

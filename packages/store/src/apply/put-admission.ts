@@ -8,13 +8,16 @@ import { parsePut } from "../log-entry/entry-parser.ts";
 import { PutFields } from "../mvcc/mvcc-store.ts";
 import { putCostOf } from "./quota.ts";
 
-/** Holds the most recently parsed put, so use one instance per service. */
+/**
+ * Parses and validates puts. An instance holds the most recently parsed put, so each service needs
+ * a separate instance.
+ */
 export class PutAdmission {
   readonly #put: PutFields = new PutFields();
 
   /**
-   * Parses a PutRequest, which can then go into an entry unchanged. Returns its quota cost in
-   * bytes. Validation is left to `check`, because the quota is checked first.
+   * Parses a PutRequest and returns its quota cost in bytes. The request bytes can then be put into
+   * a log entry unchanged. Validation is left to `check`, because the quota must be checked first.
    * @throws DecodeError if the bytes are not a valid PutRequest.
    */
   read(request: Uint8Array): number {

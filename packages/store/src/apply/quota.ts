@@ -1,7 +1,7 @@
 /**
- * The backend quota: what requests cost, and whether they still fit (docs/spec/api.md 11.4).
- * The size of the database is local, so it must not influence what an entry does to the state. It
- * only determines the caller's response, and whether the member raises NOSPACE.
+ * The backend quota. Computes the cost of a request and checks whether it fits (docs/spec/api.md
+ * 11.4). The database size differs between members, so it must not influence how an entry changes
+ * the state. It determines only the caller's response and whether the member raises NOSPACE.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -55,8 +55,9 @@ export class Quota {
   }
 
   /**
-   * Whether a request of this cost fits, given the size of the database at its last commit. The size
-   * cannot be predicted from costs: while a reader pins old pages, a small write adds whole pages.
+   * Whether a request of this cost fits, given the size of the database at its last commit. The
+   * size cannot be predicted from request costs, because even a small write adds whole pages while
+   * a reader pins the old pages.
    */
   allows(costBytes: number): boolean {
     return costBytes === 0 || this.#backend.sizeBytes + costBytes < this.limitBytes;

@@ -1,6 +1,7 @@
 /**
- * Classifies the v2 Requests in the log (docs/spec/apply.md 3). Releases up to 3.5 use them to
- * write member attributes and the cluster version. All others are v2 API requests for the v2 store.
+ * Classifies the v2 Requests in the log (docs/spec/apply.md 3). etcd releases up to 3.5 use v2
+ * Requests to write member attributes and the cluster version. All other v2 Requests come from the
+ * v2 API and operate on the v2 store.
  */
 
 import {
@@ -17,7 +18,10 @@ import { clusterVersionOf } from "../membership/cluster-version-text.ts";
 export type V2Command =
   | { readonly kind: "attributes"; readonly memberId: bigint; readonly value: V2Attributes }
   | { readonly kind: "version"; readonly version: string }
-  /** A version that no member would decide on. It consumes an index and changes nothing. */
+  /**
+   * An invalid cluster version that no member would propose. The request consumes an index and
+   * changes nothing.
+   */
   | { readonly kind: "badVersion"; readonly version: string }
   | { readonly kind: "badAttributes"; readonly reason: string }
   | { readonly kind: "nothing" }

@@ -37,7 +37,10 @@ const adminFields: ReadonlySet<number> = new Set([
   AuthField.ROLE_REVOKE_PERMISSION,
 ]);
 
-/** The permission reported for role `root`, whose stored record has none. */
+/**
+ * The permission that is reported for role `root`. The role's stored record contains no
+ * permissions.
+ */
 const ROOT_PERMISSION = {
   permType: authpb.PermissionType.READWRITE,
   key: EMPTY_BYTES,
@@ -140,7 +143,7 @@ export class AuthRequests {
     return EMPTY_BYTES;
   }
 
-  /** The proposer has verified the password. */
+  /** Applies an Authenticate request. The proposing member has already verified the password. */
   #authenticate(request: etcdserverpb.InternalAuthenticateRequest, place: EntryPlace): Uint8Array {
     const records = this.#records;
     if (!records.isEnabled) throw new RequestError("AuthNotEnabled");
@@ -262,8 +265,8 @@ export class AuthRequests {
     const first = keyPermission.findIndex((other) => compareBytes(other.key, key) >= 0);
     const at = first < 0 ? keyPermission.length : first;
     const found = keyPermission[at];
-    // Only the first permission with this key is compared. Later ones with the same range are kept
-    // alongside the new one.
+    // Only the first permission with this key is compared. If a later permission has the same
+    // range, it is kept alongside the new permission.
     if (
       found !== undefined &&
       equalBytes(found.key, key) &&
@@ -309,9 +312,9 @@ export class AuthRequests {
   }
 
   /**
-   * Returns the bcrypt hash to store. It comes from the proposer, or is computed here if the entry
-   * has a plaintext password. If the request has neither, the result is empty and the user cannot
-   * log in.
+   * Returns the bcrypt hash to store. The hash comes from the proposer, or is computed here if the
+   * entry has a plaintext password. If the request has neither a hash nor a password, the result is
+   * empty and the user cannot log in.
    */
   #passwordOf(request: { password: string; hashedPassword: string }): Uint8Array {
     const { password, hashedPassword } = request;

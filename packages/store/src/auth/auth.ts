@@ -1,7 +1,8 @@
 /**
- * A store's auth state: the replicated users, roles and permissions, and this member's tokens.
- * `apply` updates it from the log. The server checks it before reads, and before proposing requests
- * that only the proposer authorizes. This is the directory's only entry point.
+ * A store's auth state, which consists of the replicated users, roles and permissions, and this
+ * member's tokens. `apply` updates the state from the log. The server checks permissions against it
+ * before reads, and before proposing requests that are not authorized at apply time. This file is
+ * the only entry point to the auth directory.
  */
 
 import type { authpb, etcdserverpb } from "@kvorum/proto";

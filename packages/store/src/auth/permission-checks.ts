@@ -84,8 +84,8 @@ export class PermissionChecks {
 
   #checkPutOf(caller: Caller, put: { key: string; lease: bigint; wantsPrevious: boolean }): void {
     this.#checkKey(caller, "write", put.key);
-    // Revoking a lease deletes its keys, so attaching a key requires write permission on all of
-    // them.
+    // Revoking a lease deletes its keys, so attaching a key to a lease requires write permission on
+    // all of the lease's keys.
     if (put.lease !== 0n) this.checkLease(caller, put.lease, "write");
     if (put.wantsPrevious) this.#checkKey(caller, "read", put.key);
   }

@@ -54,8 +54,8 @@ test("the empty key, empty ranges and no ranges at all grant nothing", () => {
 });
 
 test("containsKey() and contains() agree with a model that tries every key", () => {
-  // Keys of up to two letters from a three-letter alphabet, and their successors: few enough to try
-  // them all.
+  // Use all keys of up to two letters from a three-letter alphabet, plus their successors. The set
+  // is small enough to test exhaustively.
   const letters = ["a", "b", "c"];
   const keys = letters.flatMap((first) => [
     first,

@@ -1,9 +1,9 @@
 /**
- * The union of permission ranges of one kind (read or write), for testing whether it contains a key
- * or a range. docs/spec/api.md 8.5: a key may be in any range, a range must be covered completely,
- * and adjacent ranges are merged.
+ * The union of the permission ranges of one kind (read or write). Used to test whether a key or a
+ * range is permitted. As specified in docs/spec/api.md 8.5, a key is permitted if any range
+ * contains it, a requested range must be covered completely, and adjacent ranges are merged.
  *
- * Keys are latin1 strings. An open end is OPEN_END, which sorts after every key.
+ * Keys are latin1 strings. An open end is represented by OPEN_END, which sorts after every key.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -55,8 +55,9 @@ export class PermittedRanges {
   }
 
   /**
-   * Whether the span is fully covered. As in etcd, an empty span is tested by its start key. If its
-   * end is below its start, etcd's result also depends on the shape of its permission tree.
+   * Whether the span is fully covered. As in etcd, an empty span is tested by its start key. If the
+   * span's end is less than its start, etcd's result also depends on the shape of etcd's permission
+   * tree.
    */
   contains({ begin, end }: KeySpan): boolean {
     if (begin >= end) return this.containsKey(begin);

@@ -1,7 +1,7 @@
 /**
- * Encodes byte strings as JSON strings, byte for byte as Go does. Each invalid UTF-8 byte becomes
- * an escaped U+FFFD, and HTML characters are escaped. A value may hold a megabyte of either, so
- * encoding is a single pass over the bytes.
+ * Encodes byte strings as JSON strings, with output that is byte-identical to Go's. Each invalid
+ * UTF-8 byte becomes an escaped U+FFFD, and HTML characters are escaped. A value may contain a
+ * megabyte of bytes that need escaping, so encoding makes only a single pass.
  */
 
 import { bytesToUtf8, latin1ToBytes, sequenceLength } from "@kvorum/base";
@@ -19,8 +19,8 @@ const REPLACEMENT = 0xfffd;
 const HEX = latin1ToBytes("0123456789abcdef");
 
 /**
- * Values in `forms`: write the ASCII character literally, or as a numeric escape. Any other value
- * is the character to write after a backslash.
+ * Special values in the `forms` table. AS_IT_IS writes the ASCII character literally, and BY_NUMBER
+ * writes it as a numeric escape. Any other value is the character to write after a backslash.
  */
 const AS_IT_IS = 0;
 const BY_NUMBER = 1;

@@ -1,7 +1,8 @@
 /**
- * The most recent events of the v2 store, one per index without gaps. Internal changes and refreshes
- * have events too. The history is bounded by count and by size: events keep overwritten and deleted
- * values alive, so without a size bound, deleting keys would not free memory or disk space.
+ * The most recent events of the v2 store, one per index without gaps. Internal changes and
+ * refreshes have events too. The history is limited by both count and size. The size limit is
+ * needed because events retain overwritten and deleted values, so deleting keys would otherwise not
+ * free memory or disk space.
  */
 
 import type { KeyspaceEvent } from "./keyspace-event.ts";
@@ -16,7 +17,10 @@ export class EventHistory {
     return this.#events[0]?.node.modifiedIndex ?? 0;
   }
 
-  /** Appends an event and evicts the oldest ones over the limits. The new event is always kept. */
+  /**
+   * Appends an event, then evicts the oldest events until the history is within its limits. The new
+   * event is always kept.
+   */
   add(event: KeyspaceEvent): void {
     const events = this.#events;
     events.push(event);

@@ -3,7 +3,8 @@
  * backend records, and backend records to part of a snapshot for Go members.
  *
  * Go members store the v2 store as JSON (docs/spec/disk-format.md 4.2), which cannot represent
- * values that are not valid UTF-8. Go members lose such values in the same way when they restart.
+ * invalid UTF-8. Such values are therefore not preserved, just as they are not when a Go member
+ * restarts.
  */
 
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
@@ -35,7 +36,8 @@ export const EMPTY_KEYSPACE: KeyspaceImage = { index: 0, isSettled: true, nodes:
 
 const NEVER = "0001-01-01T00:00:00Z";
 /**
- * Later than any expiration, so that no remaining TTL is written. Readers compute it themselves.
+ * A time that is later than any expiration. Using it as the current time omits the remaining TTLs
+ * from the JSON. Readers compute the TTLs themselves.
  */
 const END_OF_TIME = 2n ** 63n;
 

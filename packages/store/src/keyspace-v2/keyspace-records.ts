@@ -186,8 +186,8 @@ function removalKey(index: number): Uint8Array {
 }
 
 /**
- * Whether a node belongs to a removed tree. A directory created by a failed request has the index
- * of the next change.
+ * Whether a node belongs to a removed tree. Note that a directory created by a failed request has
+ * the same index as the next change.
  */
 function isOfRemoved(
   path: ByteText,

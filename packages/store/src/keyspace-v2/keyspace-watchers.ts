@@ -64,7 +64,7 @@ export class KeyspaceWatchers {
     this.#notifyAt(path, event, { isRemoved: false });
   }
 
-  /** Closes all watches, when changes they missed can no longer be delivered. */
+  /** Closes all watches. Called when the changes that they missed can no longer be delivered. */
   endAll(): void {
     const watchers = [...this.#byPath.values()].flatMap((some) => [...some]);
     this.#byPath.clear();

@@ -37,8 +37,8 @@ export const USER_ROOT = "/1";
 export const ACCOUNTS_ROOT = "/2";
 
 /**
- * Expirations before the year 2000 come from unset clocks and are treated as no TTL. In
- * nanoseconds.
+ * The start of the year 2000 in Unix nanoseconds. Earlier expirations come from unset clocks and
+ * are treated as having no TTL.
  */
 const EARLIEST_EXPIRATION = 946_684_800_000_000_000n;
 const IN_ORDER_DIGITS = 20;
@@ -72,13 +72,16 @@ export class Keyspace {
   #index: number;
   #isSettled: boolean;
   #sizeBytes = 0;
-  /** The index of the oldest event in the backend, or 0. It can be older than the history. */
+  /**
+   * The index of the oldest event in the backend, or 0 if there is none. That event can be older
+   * than the oldest event in the in-memory history.
+   */
   #firstStoredEvent = 0;
   readonly #onLoading: ((sizeBytes: number) => void) | undefined;
 
   /**
-   * Restores the tree from `records`. Nothing else may write to them.
-   * @param onLoading - called after each restored node with the size so far.
+   * Restores the tree from `records`. No other code may write to `records`.
+   * @param onLoading - called after each node is restored, with the total size so far.
    */
   constructor(records: KeyspaceRecords, onLoading?: (sizeBytes: number) => void) {
     this.#onLoading = onLoading;
@@ -91,9 +94,9 @@ export class Keyspace {
   }
 
   /**
-   * Reloads from new records, for example after a snapshot. If the history covers all changes this
-   * member missed, watchers receive them. Otherwise the watches are closed and clients must watch
-   * again.
+   * Reloads the store from new records, for example after a snapshot. If the history contains all
+   * changes that this member missed, those changes are delivered to the watchers. Otherwise the
+   * watches are closed and clients must watch again.
    */
   reload(records: KeyspaceRecords): void {
     const seenIndex = this.#index;
@@ -171,8 +174,8 @@ export class Keyspace {
   }
 
   /**
-   * Deletes up to `nodesCount` records of removed trees. This is not replicated, so members may
-   * differ in what remains.
+   * Deletes up to `nodesCount` records of removed trees. The deletion is not replicated, so the
+   * leftover records may differ between members.
    */
   deleteLeftovers(nodesCount: number): void {
     this.#removed.take(
@@ -229,7 +232,10 @@ export class Keyspace {
     return node === null || node.isDirectory ? null : node.value;
   }
 
-  /** Returns the live node of a user key or directory, for reading only. It counts as no request. */
+  /**
+   * Returns the live node of a user key or directory. The caller must not modify the node. The
+   * lookup is not counted in the operation statistics.
+   */
   userNode(key: ByteText): Readonly<TreeNode> | null {
     return this.#lookUp(cleanPath(USER_ROOT + cleanPath(key)));
   }
@@ -273,8 +279,8 @@ export class Keyspace {
   }
 
   /**
-   * Creates a node that must not exist yet. With `isInOrder`, creates a child of `path` named after
-   * its index.
+   * Creates a node that must not exist yet. With `isInOrder`, creates a child of `path` and uses
+   * the child's index as its name.
    */
   create(
     path: ByteText,
@@ -361,9 +367,10 @@ export class Keyspace {
   }
 
   /**
-   * Synchronizes the index across members. Called before the first user request is executed. A
-   * backend created without a v2 store has no record of how many indexes were used. The log entry's
-   * index is higher than all of them and is the same on all members.
+   * Synchronizes the v2 index across members by setting it to `entryIndex`. Called before the first
+   * user request is executed. A backend that was created without a v2 store does not record how
+   * many v2 indexes have been used. The log entry's index is higher than any used v2 index, and is
+   * the same on all members.
    */
   settle(entryIndex: number): void {
     if (this.#isSettled) return;

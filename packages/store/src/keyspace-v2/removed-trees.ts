@@ -1,7 +1,8 @@
 /**
- * Large trees removed by a log entry. They disappear for readers immediately, but their records,
- * which may be arbitrarily many, are deleted incrementally. Until then, a marker in the backend
- * records the index up to which nodes under the path are removed (KeyspaceRecords).
+ * Tracks large trees that a log entry has removed. Such a tree becomes invisible to readers
+ * immediately, but it can have any number of records, so they are deleted incrementally. Until
+ * deletion finishes, a marker in the backend stores the path and index of the removal. Nodes under
+ * that path that were created at or before that index are treated as removed (KeyspaceRecords).
  */
 
 import type { KeyspaceRecords } from "./keyspace-records.ts";

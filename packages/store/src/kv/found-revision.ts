@@ -1,6 +1,7 @@
 /**
- * The fields of one key at one revision. The index holds them for a key's newest revision; for
- * older revisions they are read from the record. One instance is reused for all keys of a request.
+ * The fields of one key at one revision. For a key's newest revision, the fields come from the key
+ * index. For older revisions, they are read from the record. One instance is reused for all keys of
+ * a request.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -23,12 +24,18 @@ export class FoundRevision {
   id = 0;
   main = 0;
   sub = 0;
-  /** Where records are read: the backend, or a view of it after the store was replaced. */
+  /**
+   * The source of the records. This is normally the backend, but after the store has been replaced
+   * it is a view of the old backend.
+   */
   source: RecordSource;
-  /** If set, `write` copies records through it, and the caller must verify the copies afterwards. */
+  /**
+   * If set, `write` uses this object to copy records, and the caller must verify the copies
+   * afterwards.
+   */
   copies: RecordCopies | null = null;
   readonly mvcc: MvccStore;
-  /** Charged for every record that is read or written. */
+  /** The slice budget, which is charged for every record that is read or written. */
   readonly budget: SliceBudget;
   readonly #index: KeyIndex;
 
@@ -46,7 +53,7 @@ export class FoundRevision {
     return this;
   }
 
-  /** Points at the revision of the key that the index has just found. */
+  /** Moves this object to the key and revision that the index has just found. */
   setFound(id: number): this {
     return this.set(id, this.#index.foundMain, this.#index.foundSub);
   }
@@ -63,7 +70,7 @@ export class FoundRevision {
     return this.#isNewest ? this.#index.lease(this.id) : this.#parse().lease;
   }
 
-  /** A view that is valid until the next call on the backend. */
+  /** The key's value, as a view that is valid until the next backend call. */
   get value(): Uint8Array {
     const { bytes, valueStart, valueEnd } = this.#parse();
     return valueStart === valueEnd ? EMPTY_BYTES : bytes.subarray(valueStart, valueEnd);

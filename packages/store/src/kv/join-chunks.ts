@@ -1,7 +1,10 @@
 /** Bytes copied between two yields. */
 const SLICE_BYTES = 1 << 20;
 
-/** A time-sliced `concatBytes` that returns a single chunk as it is. */
+/**
+ * A time-sliced version of `concatBytes`. If there is only one chunk, it is returned without
+ * copying.
+ */
 export function* joinChunks(chunks: readonly Uint8Array[]): Generator<void, Uint8Array> {
   if (chunks.length === 1) return chunks[0]!;
   let length = 0;

@@ -1,6 +1,7 @@
 /**
- * Resumable scans of the key index at a fixed revision. Between slices a scan keeps only the key to
- * resume from, so the store may be written. The caller must keep the revision from being compacted.
+ * Resumable scans of the key index at a fixed revision. Between slices, a scan keeps only the key
+ * at which to resume, so the store may be modified. The caller must prevent the revision from being
+ * compacted.
  */
 
 import type { KeyIndex, KeyRange } from "../mvcc/key-index.ts";
@@ -8,13 +9,16 @@ import { keyAfter } from "../mvcc/key-range.ts";
 import type { ResponseWriter } from "../mvcc/response-writer.ts";
 import type { SliceBudget } from "./slice-budget.ts";
 
-/** Key numbers that are prefetched together. Shared, because no scan keeps them across a yield. */
+/**
+ * A buffer for key numbers that are prefetched together. All scans can share it, because no scan
+ * uses its contents across a yield.
+ */
 const ids = new Int32Array(32);
 
 /**
- * Calls `visit` in key order for each key that exists at `revision`, until it returns false. During
- * the call, `index.foundMain` and `index.foundSub` identify the key's record. `visit` must not add
- * keys or start another scan.
+ * Calls `visit` in key order for each key that exists at `revision`, until `visit` returns false.
+ * During each call, `index.foundMain` and `index.foundSub` identify the key's record. `visit` must
+ * not add keys or start another scan.
  */
 export function* scanKeys(
   index: KeyIndex,

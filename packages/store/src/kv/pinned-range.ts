@@ -74,7 +74,8 @@ export class PinnedRange extends RangeScan {
     const { budget } = this.found;
     for (let row = start; row < this.finalRows; row++) {
       if (--budget.visits < 0 || budget.isSpent) yield budget.renew();
-      // The key number of a retained row may have been reused, so check for that first.
+      // Check whether the row is already retained first, because a retained row's key number may
+      // have been reused.
       if (this.#retained.has(row) || !isAtRisk(rows.id(row), rows.main(row), rows.sub(row)))
         continue;
       const element = this.#copy(row);
@@ -95,7 +96,10 @@ export class PinnedRange extends RangeScan {
     this.found.budget.bytes -= element.length;
   }
 
-  /** The encoded element in its own memory, which does not keep a shared slab alive. */
+  /**
+   * Returns the encoded element in a newly allocated array, so that it does not keep a shared slab
+   * alive.
+   */
   #copy(row: number): Uint8Array {
     this.writeRow(row);
     return this.found.mvcc.writer.finish().slice();

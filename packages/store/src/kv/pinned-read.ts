@@ -1,9 +1,9 @@
 /**
  * A Range or a read-only Txn whose response is too large to build in memory. `select` finds the
- * keys; the caller then fetches the records of each range as fast as its client accepts them.
+ * keys. The caller then fetches the records of each range as fast as its client accepts them.
  *
- * The read holds no backend transaction. It delays later compactions instead, until the caller runs
- * `retain` to copy the records that they would delete.
+ * The read holds no backend transaction. Instead, it delays later compactions until the caller runs
+ * `retain`, which copies the records that those compactions would delete.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -20,28 +20,37 @@ import { layOutTxn, type TxnResponse } from "./txn-response.ts";
 
 export type ReadRequest = etcdserverpb.RangeRequest | etcdserverpb.TxnRequest;
 
-/** A record of a response: the index of its range in `PinnedRead.ranges`, and its row. */
+/**
+ * The position of a record in a response. `range` is an index into `PinnedRead.ranges`, and `row`
+ * is the row within that range.
+ */
 export interface RecordPosition {
   readonly range: number;
   readonly row: number;
 }
 
-/** Approximate memory of a range apart from its rows, and of a row while it is being sorted. */
+/**
+ * RANGE_OVERHEAD_BYTES is the approximate memory used by a range, excluding its rows.
+ * SORTED_ROW_BYTES is the approximate memory used by a row during sorting.
+ */
 const RANGE_OVERHEAD_BYTES = 1024;
 const SORTED_ROW_BYTES = 2 * ROW_BYTES + 20;
 
 export class PinnedRead {
   /** For the response header. */
   readonly revision: number;
-  /** In response order. `select` appends to it. */
+  /** The ranges of the response, in response order. `select` appends to this array. */
   readonly ranges: PinnedRange[] = [];
   readonly #found: FoundRevision;
   readonly #request: ReadRequest;
   #txn: TxnResponse<PinnedRange> | null = null;
-  /** The compaction that the read has caught up with. Later compactions wait. */
+  /**
+   * The revision of the latest compaction that this read allows to proceed. Later compactions are
+   * delayed.
+   */
   #compactRevision: number;
   #releaseRevisions: () => void;
-  /** The contents of a store that has been replaced. */
+  /** A view of the old store's contents, if the store has been replaced. */
   #view: (RecordSource & { close(): void }) | null = null;
   #isDetached = false;
 
@@ -54,7 +63,10 @@ export class PinnedRead {
     this.#releaseRevisions = mvcc.holdRevisions();
   }
 
-  /** Must be started before the store changes. @throws RequestError FutureRev, Compacted. */
+  /**
+   * Finds the keys of the response. The caller must start this generator before the store changes.
+   * @throws RequestError FutureRev, Compacted.
+   */
   *select(): Generator<void, void> {
     const request = this.#request;
     const { budget, mvcc } = this.#found;
@@ -76,12 +88,15 @@ export class PinnedRead {
     const range = new PinnedRange(this.#found, request, revision);
     this.ranges.push(range);
     yield* range.select();
-    // A copy, so that a slow client does not keep a shared slab alive.
+    // Copy the trailer, so that a slow client does not keep a shared slab alive.
     range.trailer = range.trailer!.slice();
     return [range, range.trailer];
   }
 
-  /** The body of the response. Each range stands for its records, and must have its `length` set. */
+  /**
+   * Returns the parts of the response body. Each PinnedRange in the result is a placeholder for its
+   * records. The caller must set every range's `length` first.
+   */
   layOut(): (PinnedRange | Uint8Array)[] {
     if (this.#txn === null) return [this.ranges[0]!, this.ranges[0]!.trailer!];
     const parts: (PinnedRange | Uint8Array)[] = [];
@@ -97,9 +112,9 @@ export class PinnedRead {
 
   /**
    * Copies the records that would be lost, so that the read no longer pins the store. `select` must
-   * have finished. The generator may be abandoned, and must be if `detach` is called.
-   *
-   * @param start - earlier records are no longer needed.
+   * have finished. The caller may abandon the generator at any time, and must abandon it if
+   * `detach` is called.
+   * @param start - the first record that is still needed.
    * @param reserve - accounts for memory. If it returns false, the read still pins the store.
    */
   *retain(start: RecordPosition, reserve: (bytes: number) => boolean): Generator<void, void> {
@@ -152,7 +167,10 @@ export class PinnedRead {
   }
 }
 
-/** Estimates the memory that `select` needs. For a transaction, this is the larger branch. */
+/**
+ * Estimates the memory that `select` needs. For a transaction, returns the estimate for the larger
+ * branch.
+ */
 export function* estimateSelection(mvcc: MvccStore, request: ReadRequest): Generator<void, number> {
   if ("key" in request) {
     const plan = planRange(request);

@@ -1,6 +1,6 @@
 /**
- * etcd's rules for a Range request (docs/spec/api.md 3.2), decided once for every way of executing
- * it. The pipeline is fetch, filter, sort, truncate, strip.
+ * Turns a Range request into a plan that follows etcd's rules (docs/spec/api.md 3.2). Every code
+ * path that executes a range uses this plan. The steps are fetch, filter, sort, truncate and strip.
  */
 
 import { etcdserverpb, RequestError } from "@kvorum/proto";
@@ -26,18 +26,23 @@ export interface RangePlan {
   readonly range: KeyRange;
   readonly isCountOnly: boolean;
   readonly filter: RevisionFilter | null;
-  /** Null for ascending key order, which is the order of the scan. */
+  /** The sort to apply, or null for ascending key order, which the scan already produces. */
   readonly sort: RangeSort | null;
   /** The scan stops after this many keys have passed the filter. May be Infinity. */
   readonly fetchLimit: number;
-  /** Keys in the response, applied after the sort. May be Infinity. */
+  /**
+   * Maximum number of keys in the response. The limit is applied after sorting. May be Infinity.
+   */
   readonly limit: number;
   readonly isKeysOnly: boolean;
   /** Whether a keys_only response includes leases. */
   readonly keepsLease: boolean;
 }
 
-/** The checks that need no state. @throws RequestError EmptyKey, InvalidSortOption. */
+/**
+ * Runs the checks that do not depend on the store's state.
+ * @throws RequestError EmptyKey, InvalidSortOption.
+ */
 export function checkRange(request: RangeRequest): void {
   if (request.key.length === 0) throw new RequestError("EmptyKey");
   if (
@@ -58,7 +63,10 @@ export function checkRangeStream(request: RangeRequest): void {
   if (hasFilter(request)) throw new RequestError("RangeStreamFilter");
 }
 
-/** `checkRange` must have passed. The plan refers to the request. */
+/**
+ * Builds the plan for a request that has passed `checkRange`. The plan keeps references to the
+ * request.
+ */
 export function planRange(request: RangeRequest): RangePlan {
   const { sortOrder, sortTarget } = request;
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -80,12 +88,19 @@ export function planRange(request: RangeRequest): RangePlan {
   };
 }
 
-/** Whether the response is not in ascending key order. A target without an order sorts ascending. */
+/**
+ * Whether the request asks for an order other than ascending key order. If the request has a sort
+ * target but no sort order, the order is ascending.
+ */
 export function isSortedRange({ sortOrder, sortTarget }: RangeRequest): boolean {
   return sortTarget !== SortTarget.KEY || sortOrder === SortOrder.DESCEND;
 }
 
-/** etcd serves keys_only from its index, which has no leases, unless it must sort by value. */
+/**
+ * Whether a keys_only response includes leases. etcd normally serves keys_only requests from its
+ * index, which has no leases. It reads the full records, including their leases, only if it must
+ * sort by value.
+ */
 export function keepsLease({ sortTarget }: RangeRequest): boolean {
   return sortTarget === SortTarget.VALUE;
 }

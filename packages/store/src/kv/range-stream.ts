@@ -28,14 +28,15 @@ export class RangeStream {
   #chunkKeys = STREAM_FIRST_CHUNK_KEYS;
   /** The next key to send; null after the last chunk. */
   #start: Uint8Array | null;
-  /** As requested, until the first chunk fixes it. */
+  /** The revision to read. It holds the requested value until the first chunk resolves it. */
   #revision: number;
-  /** 0 until the first chunk is complete. */
+  /** The revision for the response header, or 0 until the first chunk is complete. */
   #headerRevision = 0;
   #sentCount = 0;
 
   /**
-   * `checkRange` and `checkRangeStream` must have passed. Refers to the request.
+   * The request must have passed `checkRange` and `checkRangeStream`. The stream keeps a reference
+   * to it.
    * @param currentMvcc - called for each slice, because a snapshot may replace the store.
    */
   constructor(

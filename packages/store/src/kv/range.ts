@@ -23,7 +23,7 @@ const COUNT = 0x20;
 
 /** The length of a response is estimated from this many records. */
 const SAMPLE_RECORDS = 32;
-/** Starting at this many records, copying them in bulk outweighs its setup cost. */
+/** Minimum number of records for which a bulk copy is worth its setup cost. */
 const BULK_RECORDS = 24;
 
 export class RangeScan {
@@ -36,7 +36,7 @@ export class RangeScan {
   trailer: Uint8Array | null = null;
   protected readonly found: FoundRevision;
 
-  /** `checkRange` must have passed. Refers to the request. */
+  /** The request must have passed `checkRange`. The scan keeps a reference to it. */
   constructor(found: FoundRevision, request: etcdserverpb.RangeRequest, revision: number) {
     this.found = found;
     this.plan = planRange(request);
@@ -45,7 +45,10 @@ export class RangeScan {
     this.rows = new Selection(Math.min(this.expectedRows, found.mvcc.readSizes.smallKeys + 1));
   }
 
-  /** The rows that are known to be in the response. In key order, this grows during `select`. */
+  /**
+   * The number of rows known to be in the response. If the result is in key order, this number
+   * grows during `select`.
+   */
   get finalRows(): number {
     if (this.trailer === null && this.plan.sort !== null) return 0;
     return Math.min(this.rows.length, this.plan.limit);
@@ -82,7 +85,7 @@ export class RangeScan {
   }
 
   /**
-   * Appends the records from row `start` on to the store's writer until the budget is spent.
+   * Appends records to the store's writer, starting at row `start`, until the budget is spent.
    * Returns the next row.
    */
   write(start: number): number {
@@ -137,7 +140,7 @@ export function expectedRows({ index }: MvccStore, plan: RangePlan): number {
 
 /**
  * Returns the response body of a standalone Range.
- * @param run - runs the steps of anything but a plain Get; it may return null to give up.
+ * @param run - runs the steps of any request other than a plain Get. It may return null to abort.
  * @throws RequestError FutureRev, Compacted.
  */
 export function rangeBody<Result extends Uint8Array | null>(

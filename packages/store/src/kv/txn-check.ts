@@ -91,7 +91,7 @@ function deletedIntervals(ops: readonly RequestOp[]): Interval[] {
   const intervals: Interval[] = [];
   for (const op of ops) {
     const request = op.requestDeleteRange;
-    // etcd never sees that an open-ended delete overlaps anything; clients may rely on it.
+    // etcd never detects overlaps with an open-ended delete, and clients may rely on that.
     if (request === null || isOpenEnd(request.rangeEnd)) continue;
     const start = bytesToLatin1(request.key);
     const end = request.rangeEnd.length === 0 ? `${start}\0` : bytesToLatin1(request.rangeEnd);
@@ -107,7 +107,9 @@ function union(a: Set<string>, b: Set<string>): Set<string> {
   return larger;
 }
 
-/** Every operation of both branches is a range; a nested transaction counts as a write. */
+/**
+ * Whether every operation in both branches is a range. A nested transaction is treated as a write.
+ */
 export function isReadOnlyTxn(request: TxnRequest): boolean {
   return request.success.every(isRange) && request.failure.every(isRange);
 }

@@ -32,7 +32,10 @@ export function* compareRange(
   return result;
 }
 
-/** `found` is null for a missing key. No comparison of its value holds; its other fields are 0. */
+/**
+ * Whether the comparison holds. `found` is null for a missing key, in which case every value
+ * comparison fails and the other fields are treated as 0.
+ */
 function holds(compare: Compare, found: FoundRevision | null): boolean {
   if (found === null && compare.target === CompareTarget.VALUE) return false;
   const order = orderOf(compare, found);
@@ -50,7 +53,10 @@ function holds(compare: Compare, found: FoundRevision | null): boolean {
   }
 }
 
-/** Negative, zero or positive as the key's field is less than, equal to or above the operand. */
+/**
+ * Returns a negative number, zero or a positive number if the key's field is less than, equal to or
+ * greater than the operand, respectively.
+ */
 function orderOf(compare: Compare, found: FoundRevision | null): number {
   switch (compare.target) {
     case CompareTarget.VERSION:

@@ -30,11 +30,14 @@ export const PUT_PREVIOUS = 0x12;
 export interface TxnOptions<Part extends Sized> {
   readonly budget: SliceBudget;
   /**
-   * The revision of a read-only transaction, which the caller keeps from being compacted. Null if a
-   * write is open; it may be paused at any yield.
+   * The revision of a read-only transaction. The caller must keep it from being compacted. Null if
+   * a write transaction is open, which may be paused at any yield.
    */
   readonly revision: number | null;
-  /** If set, runs the ranges, so that the caller can leave their records out of memory. */
+  /**
+   * If set, this function runs the ranges, so that the caller can avoid holding their records in
+   * memory.
+   */
   readonly range?: (
     request: etcdserverpb.RangeRequest,
     revision: number,

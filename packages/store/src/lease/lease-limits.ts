@@ -29,8 +29,8 @@ export const SPREAD_ENDS_PER_SECOND = 750;
 export const CHECKPOINT_INTERVAL_MS = 300_000;
 
 /**
- * Leases with a shorter TTL are not checkpointed while the member runs, because they expire soon
- * even if restarted.
+ * Leases with a TTL below this are not checkpointed while the member runs, because they expire soon
+ * even if their TTL is restarted.
  */
 export const CHECKPOINT_MIN_TTL_SECONDS = 10;
 

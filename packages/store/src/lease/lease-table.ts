@@ -26,7 +26,9 @@ export interface LeaseRows {
 export class LeaseTable {
   #high = new Int32Array(INITIAL_ROWS);
   #low = new Int32Array(INITIAL_ROWS);
-  /** Power of two, at most half full. */
+  /**
+   * The hash buckets. The length is a power of two, and at most half of the buckets are occupied.
+   */
   #buckets = new Int32Array(INITIAL_ROWS * 2);
   /**
    * The buckets from before the last resize, kept until rehashing completes, and the number
@@ -50,7 +52,7 @@ export class LeaseTable {
     return this.#rowsUsed - this.#freeRows.length;
   }
 
-  /** Every row in use is below this. */
+  /** An exclusive upper bound on the rows in use. */
   get rowsEnd(): number {
     return this.#rowsUsed;
   }

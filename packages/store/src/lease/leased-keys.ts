@@ -1,7 +1,7 @@
 /**
- * The keys of a lease that has more than one. Every put to the lease and every keep-alive checks
- * whether all keys are within the user's permissions, so that check usually avoids visiting each
- * key.
+ * The keys of a lease that has more than one key. Every put to the lease and every keep-alive
+ * checks whether all keys are within the user's permissions, so this class usually performs that
+ * check without visiting each key.
  *
  * Large key sets are sharded, because a Set copies its contents whenever it doubles, which blocks
  * the event loop for 0.1 s at a million keys.

@@ -96,14 +96,20 @@ export class Lessor implements LeaseCommands {
   readonly #hasCheckpoints: boolean;
   readonly #hashSeed: number;
   #isPrimary = false;
-  /** Identifies the period from the start of a promotion until demotion; null otherwise. */
+  /**
+   * Identifies the current leadership period, which lasts from the start of a promotion until
+   * demotion. Null outside such a period.
+   */
   #leadership: symbol | null = null;
 
   #table: LeaseTable;
   // Indexed by table row.
   #ttlSeconds = new Float64Array(INITIAL_ROWS);
   #remainingSeconds = new Float64Array(INITIAL_ROWS);
-  /** Expiry times. Infinity while not primary, and until a promotion reaches the lease. */
+  /**
+   * The expiry time of each lease. It is Infinity if this member is not the primary, or if the
+   * promotion in progress has not yet processed the lease.
+   */
   #endMs = new Float64Array(INITIAL_ROWS);
   /** 1 if a checkpoint has been proposed but not yet applied. */
   #isCheckpointing = new Uint8Array(INITIAL_ROWS);
@@ -405,7 +411,8 @@ export class Lessor implements LeaseCommands {
 
   /**
    * Returns a limited number of expired leases to revoke through the log. A lease that still exists
-   * after the request timeout is returned again. Empty unless this member is the primary.
+   * after the request timeout is returned again. Returns no leases unless this member is the
+   * primary.
    */
   takeExpired(nowMs: number): bigint[] {
     const expired: bigint[] = [];
@@ -420,7 +427,10 @@ export class Lessor implements LeaseCommands {
     return expired;
   }
 
-  /** Whether the lease exists and has expired. False unless this member is the primary. */
+  /**
+   * Whether the lease exists and has expired. Always returns false on a member that is not the
+   * primary.
+   */
   isExpired(id: bigint, nowMs: number): boolean {
     const row = this.#table.find(id);
     return this.#isPrimary && row >= 0 && this.#endMs[row]! <= nowMs;
@@ -559,7 +569,7 @@ export class Lessor implements LeaseCommands {
     const spread = isSpread ? new EndSpread(SPREAD_ENDS_PER_SECOND) : null;
     for (let row = 0; row < this.#table.rowsEnd; row++) {
       if (row > 0 && row % stepRows === 0) yield;
-      // A lease granted since the first step is already running.
+      // The TTL of a lease granted since the first step is already counting down.
       if (!this.#table.isLive(row) || this.#endMs[row] !== Number.POSITIVE_INFINITY) continue;
       const ttlSeconds = this.#remainingSeconds[row]! || this.#ttlSeconds[row]!;
       const second = spread === null ? ttlSeconds : spread.take(ttlSeconds);

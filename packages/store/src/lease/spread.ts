@@ -27,8 +27,8 @@ export class EndSpread {
   }
 
   /**
-   * Reserves one expiry in the first second at or after `asked` that has capacity, and returns that
-   * second.
+   * Reserves one expiry in the first second at or after `requested` that has capacity, and returns
+   * that second.
    */
   take(requested: number): number {
     const place = this.#placeFrom(requested & MASK);

@@ -179,7 +179,10 @@ test("parsePut() uses the last occurrence of a duplicate field and skips unknown
 
 // v2 Requests --------------------------------------------------------------------------------
 
-/** A v2 Request as a Go writer emits it: all fields but the optional two, zeros included. */
+/**
+ * Encodes a v2 Request as Go does. Every field except the two optional ones is written, even if it
+ * is zero.
+ */
 function v2(id: number, method: string, path: string, value: string, extra = ""): Uint8Array {
   const field = (tag: number, text: string): Buffer =>
     Buffer.concat([Buffer.from([tag, text.length]), Buffer.from(text)]);

@@ -17,8 +17,8 @@ const V2_METHOD_TAG = 18;
 const V2_METHODS: ReadonlySet<string> = new Set(["PUT", "POST", "DELETE", "QGET", "SYNC"]);
 
 /**
- * The sender of a request, as recorded in the entry. Revision 0 and an empty name if auth is
- * disabled.
+ * The sender of a request, as recorded in the entry. If auth is disabled, the revision is 0 and the
+ * name is empty.
  */
 export interface Caller {
   readonly username: string;

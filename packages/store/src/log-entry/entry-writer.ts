@@ -20,7 +20,7 @@ const SHORT_CALLER_MAX = 108;
 /** A tag and a length, five bytes each at most. */
 const PART_OVERHEAD_MAX = 10;
 
-/** Consecutive entries leave the log together, so they can share an allocation. */
+/** Consecutive entries are removed from the log together, so they can share an allocation. */
 const slab = new ByteSlab();
 let lastName: { readonly text: string; readonly bytes: Uint8Array } = {
   text: "",

@@ -8,7 +8,7 @@ import { quoteText } from "@kvorum/base";
 /** A peer URL, split into the parts needed for comparison. */
 export interface PeerUrl {
   readonly scheme: string;
-  /** Without port and without the brackets of an IPv6 address. */
+  /** The host name, without the port or the brackets of an IPv6 address. */
   readonly hostname: string;
   readonly port: string;
   /** The whole URL. */
@@ -175,8 +175,8 @@ function joined(urls: readonly PeerUrl[]): string {
 }
 
 /**
- * Whether `hostname` is an IP address. A host name never has a colon or consists only of digits and
- * dots.
+ * Whether `hostname` is an IP address. A host name never contains a colon, and never consists only
+ * of digits and dots.
  */
 function isAddress(hostname: string): boolean {
   return /^[\d.]+$/.test(hostname) || hostname.includes(":");

@@ -15,8 +15,8 @@ export class UrlError extends Error {
 const SCHEMES: readonly string[] = ["http", "https", "unix", "unixs"];
 
 /**
- * Checks URLs of a member: at least one; http or https with host:port and no path, or unix or
- * unixs. Returns them in byte order.
+ * Validates a member's URLs and returns them in byte order. There must be at least one URL. Each
+ * must be either a unix or unixs URL, or an http or https URL with host:port and no path.
  *
  * @throws UrlError
  */

@@ -35,7 +35,10 @@ export interface ConfChangeContext {
   readonly isPromote: boolean;
 }
 
-/** Lower-case hexadecimal without leading zeros: ids in bucket keys, paths, headers, logs. */
+/**
+ * Formats an id as lower-case hexadecimal without leading zeros, as used in bucket keys, paths,
+ * headers and logs.
+ */
 export function memberIdText(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
@@ -74,7 +77,10 @@ export function raftAttributesText(member: Member): string {
   return `{${raftAttributeFields(member)}}`;
 }
 
-/** `{"name":...,"clientURLs":[...]}`: a node of the snapshot tree, and a v2 entry's value. */
+/**
+ * Returns `{"name":...,"clientURLs":[...]}`, which is used as a node of the snapshot tree and as
+ * the value of a v2 entry.
+ */
 export function attributesText(member: Member): string {
   return `{${attributeFields(member)}}`;
 }

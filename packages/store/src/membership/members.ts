@@ -138,8 +138,8 @@ export class Members implements MembershipCommands {
     this.#sorted = null;
     if (state.clusterVersion !== null) this.setClusterVersion(state.clusterVersion);
     else {
-      // Delete any stale version, which etcd 3.4 leaves in a restored database. Other members
-      // decided it.
+      // etcd 3.4 leaves a stale cluster version in a restored database. Delete it, because it was
+      // decided by a different set of members.
       this.#clusterVersion = null;
       this.#backend.delete("cluster", VERSION_KEY);
     }

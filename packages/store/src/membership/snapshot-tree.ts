@@ -30,7 +30,7 @@ import {
 export interface MembershipState {
   readonly members: readonly Member[];
   readonly removedIds: readonly bigint[];
-  /** A full semver string, or null while undecided. */
+  /** The cluster version as a full semver string, or null if it has not been decided yet. */
   readonly clusterVersion: string | null;
 }
 

@@ -53,8 +53,8 @@ export class Compactor {
   #finishedRevision: number;
   #job: Job | null = null;
   /**
-   * A compaction requested while a job was running. A later request replaces an earlier one, whose
-   * work it includes.
+   * The revision of a compaction that was requested while a job was running. A later request
+   * replaces an earlier one, because the later compaction covers the same records.
    */
   #nextRevision: number | null = null;
   readonly #hashes: StoredHash[] = [];
@@ -72,7 +72,9 @@ export class Compactor {
     }
   }
 
-  /** The revision up to which background deletion has finished, or -1 if there was none. */
+  /**
+   * The revision up to which background deletion has finished, or -1 if no compaction has finished.
+   */
   get finishedRevision(): number {
     return this.#finishedRevision;
   }

@@ -8,7 +8,7 @@ import { bytesToUtf8, type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base
 import type { Backend, BucketName } from "../backend-port.ts";
 import { scanInSlices } from "./sliced-scan.ts";
 
-/** In byte order of their names. */
+/** The hashed buckets, in byte order of their names. */
 const BUCKETS: readonly BucketName[] = [
   "alarm",
   "auth",

@@ -61,8 +61,8 @@ export class HistorySearch {
   }
 
   /**
-   * Returns the key's skip index, extended to include an entry less than a stride above `revision`.
-   * `newest` must be above `revision`.
+   * Returns the key's skip index, extending it until it has an entry that is above `revision` by
+   * less than one stride. `newest` must be above `revision`.
    */
   #notesAbove(id: number, newest: number, revision: number): Notes {
     let notes = this.#notes.get(id);

@@ -69,7 +69,7 @@ interface Header {
 /** The result of loading a checkpoint. */
 export interface LoadedIndex {
   readonly index: KeyIndex;
-  /** Every change up to this revision is in the index, and perhaps some after it. */
+  /** The index contains every change up to this revision, and may contain some later changes. */
   readonly revision: number;
 }
 
@@ -129,9 +129,10 @@ export function* writeIndexCheckpoint(
 }
 
 /**
- * The index as of the last checkpoint, without what a compaction at `compactRevision` drops; null
- * if there is no usable checkpoint, for example because it is older than that compaction.
- * @throws CorruptionError if the backend finds one of its records corrupt.
+ * Loads the index from the last checkpoint, omitting the revisions that a compaction at
+ * `compactRevision` drops. Returns null if there is no usable checkpoint, for example because the
+ * checkpoint is older than that compaction.
+ * @throws CorruptionError if the backend finds that a checkpoint record is corrupt.
  */
 export function loadIndexCheckpoint(
   backend: Backend,
@@ -160,8 +161,8 @@ export function loadIndexCheckpoint(
 }
 
 /**
- * A key's unwritten revisions before (main, sub). They start at `place`, unless the history has
- * been pruned since.
+ * The revisions of a key before (main, sub) that remain to be written. They start at history
+ * position `place`, unless the history has been pruned in the meantime.
  */
 interface UnwrittenHistory {
   readonly key: Uint8Array;
@@ -317,7 +318,8 @@ class PageReader {
   #key: Uint8Array = new Uint8Array(1024);
   #keyLength = 0;
   /**
-   * The last key's number while it is continued (otherwise -1), and its oldest history node so far.
+   * `#openId` is the number of the last key if that key continues on the next page, and -1
+   * otherwise. `#oldest` is the oldest history node loaded for that key so far.
    */
   #openId = -1;
   #oldest = 0;
@@ -443,8 +445,8 @@ function pageKey(slot: number, page: number): Uint8Array {
 }
 
 /**
- * Deletes the pages of a checkpoint without a valid header. Yields after each page, because the scan
- * that finds its key also reads its value.
+ * Deletes the pages of a checkpoint that has no valid header. Yields after each page, because
+ * scanning for a page's key also reads the whole page.
  */
 function* deleteAbandoned(backend: Backend, slot: number): Generator<void, void> {
   const end = pageKey(slot, 0xffff_ffff);
@@ -478,7 +480,10 @@ function firstKey(
   }
 }
 
-/** The header that a new checkpoint replaces. A corrupt one is treated as missing and overwritten. */
+/**
+ * Reads the header that a new checkpoint will replace. A corrupt header is treated as missing, and
+ * is later overwritten.
+ */
 function readFormerHeader(backend: Backend, crc32c: Crc32c): Header | null {
   try {
     return readHeader(backend, crc32c);

@@ -152,7 +152,7 @@ export class KeyArena {
     return i * 2 + (ownLength < length ? 1 : 0);
   }
 
-  /** `headOf` the key without its first `skip` bytes. */
+  /** Returns `headOf` for the key, skipping its first `skip` bytes. */
   head(address: number, skip: number): number {
     const segment = this.#segments[address >>> UNIT_BITS]!;
     const unit = address & UNIT_MASK;
@@ -171,8 +171,8 @@ export class KeyArena {
     const former = this.#current;
     this.#current = this.#open(wanted);
     if (former < 0) return this.#current;
-    // Releases do not reclaim the current segment, so it may already qualify now that it is
-    // retired.
+    // `release` never reclaims the current segment, so the segment that was just retired may
+    // already qualify for reclamation.
     this.#reclaim(former);
     return this.#segmentWith(units);
   }

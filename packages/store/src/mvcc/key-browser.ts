@@ -1,7 +1,7 @@
 /**
- * Read-only steps through the key index and the history of one key, for callers that need neither a
- * count nor a whole range. Each step takes bounded time and holds nothing afterwards. There are no
- * permission checks here, and the caller must not pass a revision that has been compacted.
+ * Incremental, read-only traversal of the key index and of a key's history, for callers that need
+ * neither a count nor a whole range. Each step takes bounded time and holds nothing afterwards.
+ * Permissions are not checked, and the caller must not pass a revision that has been compacted.
  */
 
 import { EMPTY_BYTES, equalBytes } from "@kvorum/base";
@@ -18,7 +18,7 @@ export interface KeyChange {
   readonly entry: mvccpb.KeyValue | null;
 }
 
-/** One `measure` stops after this many revisions or bytes. */
+/** A call to `measure` stops after this many revisions or bytes. */
 const MEASURED_REVISIONS = 256;
 const MEASURED_BYTES = 1024 * 1024;
 
@@ -51,8 +51,9 @@ export class KeyBrowser {
   }
 
   /**
-   * Returns the last revision up to `revision` that changed one of the first keys of `range`, or 0.
-   * Deletions count until they are compacted. `next` is the key to continue from, or null at the end.
+   * Examines the first keys of `range` and returns the latest revision, at or below `revision`,
+   * that changed any of them, or 0 if there is none. Deletions are included until they are
+   * compacted. `next` is the key to continue from, or null at the end of the range.
    */
   newestChange(range: KeyRange, revision: number): { revision: number; next: Uint8Array | null } {
     const { index, compactRevision } = this.#mvcc;

@@ -46,7 +46,7 @@ export class KeyHashTable {
     return this.#probe();
   }
 
-  /** The next key number under the hash that `first` was given, or -1. */
+  /** Returns the next key number for the hash that was passed to `first`, or -1. */
   next(): number {
     this.#slot = (this.#slot + 1) & ((this.#table.length >>> 1) - 1);
     return this.#probe();
@@ -69,7 +69,8 @@ export class KeyHashTable {
     for (const hash of hashes) ends[(hash >>> PARTITION_SHIFT) + 1]!++;
     for (let i = 0; i < PARTITIONS; i++) ends[i + 1]! += ends[i]!;
     const sorted = new Int32Array(hashes.length);
-    // Counts up from the start of each partition to its end, which is the next one's start.
+    // Each counter advances from the start of its partition to the end, which is also the start of
+    // the next partition.
     for (let i = 0; i < hashes.length; i++) sorted[ends[hashes[i]! >>> PARTITION_SHIFT]!++] = i;
     let next = 0;
     for (let partition = 0; partition < PARTITIONS; partition++) {

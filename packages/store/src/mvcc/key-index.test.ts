@@ -43,7 +43,7 @@ class Model {
 
 function randomKey(random: SeededRandom, keysCount: number): string {
   const n = random.below(keysCount);
-  // Few distinct lengths and long shared prefixes, some keys being prefixes of others.
+  // The keys have few distinct lengths and long shared prefixes. Some keys are prefixes of others.
   return n % 7 === 0 ? "a".repeat(1 + (n % 40)) : `/registry/${n % 5}/${"x".repeat(n % 9)}${n}`;
 }
 

@@ -82,7 +82,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
    * range.
    */
   countedTo: Uint8Array | null = null;
-  /** The keys that the last `countSome` had to inspect individually. */
+  /** The number of keys that the last `countSome` had to inspect individually. */
   countVisits = 0;
   /** A dummy value that keeps `touch` from being optimized away. */
   touched = 0;
@@ -127,7 +127,10 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return -1;
   }
 
-  /** The key's number; a new key gets a row without any revision, to be filled with `set`. */
+  /**
+   * Returns the key's number, adding the key if it is new. A new key's row has no revision until
+   * the caller calls `set`.
+   */
   findOrAdd(bytes: Uint8Array, start: number, end: number): number {
     const hashes = this.#hashes;
     const hash = hashKey(bytes, start, end, this.#hashSeed);
@@ -302,7 +305,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#word(id, HISTORY);
   }
 
-  /** Like `historyOf`, but returns the newest revision before (main, sub). */
+  /** Like `historyOf`, but returns the position of the newest revision before (main, sub). */
   historyBefore(id: number, main: number, sub: number): number {
     const history = this.#history;
     let node = this.#search.find(id, this.#word(id, HISTORY), main);
@@ -383,7 +386,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
         continue;
       }
       if (leaf.newestRevision <= revision && leaf.liveCount === leaf.count) {
-        // Without deleted keys, a part of a leaf needs no visits either.
+        // If the leaf has no deleted keys, even a partial leaf can be counted without visiting its
+        // keys.
         count += Math.max(0, end - slot);
         continue;
       }
@@ -564,7 +568,10 @@ export class KeyCursor {
     this.#slot = order.slot;
   }
 
-  /** Fills `ids` with the next keys' numbers; returns how many, fewer only at the range's end. */
+  /**
+   * Fills `ids` with the numbers of the next keys and returns the count. The count is less than
+   * `ids.length` only at the end of the range.
+   */
   take(ids: Int32Array): number {
     let count = 0;
     while (count < ids.length) {

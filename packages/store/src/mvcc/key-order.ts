@@ -19,7 +19,8 @@ import { headOf, KeyArena, type KeyMover } from "./key-arena.ts";
 import { LEAF_KEYS } from "./limits.ts";
 
 /**
- * A leaf with fewer keys is merged with its neighbor if the result is at most three quarters full.
+ * A leaf with fewer keys than this is merged with its neighbor, provided that the merged leaf is at
+ * most three quarters full.
  */
 const JOIN_KEYS = LEAF_KEYS >>> 2;
 const ADDRESSES = LEAF_KEYS;
@@ -29,8 +30,8 @@ const MAX_HEAD = 0x7fff_ffff;
 export class Leaf {
   /**
    * Three columns of LEAF_KEYS entries in one array: key numbers at 0, arena addresses at
-   * ADDRESSES, and heads at HEADS. A head is `headOf` the key after `prefixBytes`, which lets most
-   * searches finish without reading a key.
+   * ADDRESSES, and heads at HEADS. A head is the result of `headOf` for the part of the key after
+   * `prefixBytes`. Heads let most searches finish without reading a key.
    */
   readonly columns: Int32Array = new Int32Array(3 * LEAF_KEYS);
   /**
@@ -59,7 +60,7 @@ export interface KeyFacts {
 }
 
 export class KeyOrder implements KeyMover {
-  /** In key order; at least one. */
+  /** The leaves in key order. There is always at least one leaf. */
   readonly leaves: Leaf[] = [];
   /** Address of each leaf's lower separator, parallel to `leaves`. The first leaf has none. */
   #separators = new Int32Array(64);
@@ -169,7 +170,8 @@ export class KeyOrder implements KeyMover {
     columns[ADDRESSES + slot] = address;
     columns[HEADS + slot] = this.#arena.head(address, leaf.prefixBytes);
     leaf.count++;
-    // Only a new last key can shorten the prefix. Any other key shares it with the keys above.
+    // Only a new last key can shorten the common prefix. Any other new key has the same prefix as
+    // the keys above it.
     const isDue = leaf.count === 16 || leaf.count === 64;
     const mayShorten = slot === leaf.count - 1 && leaf.prefixBytes > 0;
     if (isDue || (mayShorten && this.#sharedWithSeparator(leafPosition) < leaf.prefixBytes)) {
@@ -253,8 +255,8 @@ export class KeyOrder implements KeyMover {
   }
 
   /**
-   * Returns the length of the prefix that the leaf's last key, and therefore every key, shares with
-   * its separator.
+   * Returns the length of the common prefix of the leaf's separator and its last key. All other
+   * keys in the leaf share that prefix too.
    */
   #sharedWithSeparator(position: number): number {
     if (position === 0) return 0;
@@ -302,7 +304,7 @@ export class KeyOrder implements KeyMover {
     this.#rehead(left);
   }
 
-  /** @param firstKey - address of what becomes the first key of the leaf. */
+  /** @param firstKey - address of the key that becomes the leaf's first key. */
   #addLeaf(position: number, leaf: Leaf, firstKey: number): void {
     const count = this.leaves.length;
     if (count === this.#separators.length) {

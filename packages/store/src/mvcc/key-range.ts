@@ -2,7 +2,9 @@
 
 import type { KeyRange } from "./key-index.ts";
 
-/** A range_end of one zero byte selects every key from `key` on. */
+/**
+ * Whether range_end is a single zero byte, which selects all keys greater than or equal to `key`.
+ */
 export function isOpenEnd(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
 }

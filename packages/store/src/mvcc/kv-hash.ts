@@ -21,7 +21,7 @@ import { scanInSlices } from "./sliced-scan.ts";
 
 export interface StoredHash {
   readonly hash: number;
-  /** The compact revision that the hash was computed under; -1 if none. */
+  /** The compact revision at the time the hash was computed, or -1 if there was none. */
   readonly compactRevision: number;
   /** Newest revision in the hash. */
   readonly hashRevision: number;

@@ -15,8 +15,8 @@ export const LEAF_KEYS = 256;
 export const COMPACTION_SLICE_REVISIONS = 1000;
 
 /**
- * Record bytes after which a compaction slice stops early. Takes a few milliseconds with large
- * records.
+ * A compaction slice stops early after this many bytes of records. With large records, such a slice
+ * takes a few milliseconds.
  */
 export const COMPACTION_SLICE_BYTES = 4 * 1024 * 1024;
 
@@ -43,12 +43,16 @@ export const HASH_BUFFER_BYTES = 64 * 1024;
 /** Number of compaction hashes kept. The oldest is evicted first. */
 export const STORED_COMPACTION_HASHES = 10;
 
-/** Keys of the first chunk of a streamed range; later chunks adapt to their encoded size. */
+/**
+ * Number of keys in the first chunk of a streamed range. For later chunks, the number is adjusted
+ * according to the encoded size.
+ */
 export const STREAM_FIRST_CHUNK_KEYS = 10;
 
 /**
  * Target size of a streamed range chunk, capped at the maximum request size. A chunk is built and
- * delivered without yielding. It ends after the key that takes it above twice this size.
+ * delivered without yielding. It is cut off after the first key that makes it larger than twice the
+ * target size.
  */
 export const STREAM_CHUNK_BYTES = 128 * 1024;
 

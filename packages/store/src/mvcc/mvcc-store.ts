@@ -91,11 +91,14 @@ export class MvccStore implements HistoryReader {
   readonly leases: LeaseAttachments;
   readonly slab: ByteSlab = new ByteSlab();
   /**
-   * Shared writer for response bodies. The code building a response owns it until it calls
-   * `finish`.
+   * Shared writer for response bodies. The code that builds a response has exclusive use of the
+   * writer until `finish` is called.
    */
   readonly writer: ResponseWriter = new ResponseWriter(this.slab);
-  /** Set once by the store; null while it restores. */
+  /**
+   * Receives the events of each revision. The store sets it once, and it is null while the store is
+   * being restored.
+   */
   sink: RevisionSink | null = null;
   #revision = 1;
   #compactRevision = -1;
@@ -175,7 +178,7 @@ export class MvccStore implements HistoryReader {
     return false;
   }
 
-  /** Only for restoring and for compaction. */
+  /** Sets the current and compacted revisions. Only restore and compaction may call this. */
   setRevisions(revisions: { current: number; compacted: number }): void {
     this.#revision = revisions.current;
     this.#compactRevision = revisions.compacted;
@@ -210,7 +213,10 @@ export class MvccStore implements HistoryReader {
     return this.#revision;
   }
 
-  /** Suspends the open write. Until `resumeWrite`, reads see the state before it. */
+  /**
+   * Suspends the open write. Until `resumeWrite` is called, reads see the state from before the
+   * write.
+   */
   pauseWrite(): void {
     assert(this.writer.position === 0, "a write was paused with an unfinished response");
     this.#pausedRevision = this.#writeRevision;

@@ -88,7 +88,7 @@ export class ResponseWriter {
     return body;
   }
 
-  /** Discards the bytes from `position` on after a failure. */
+  /** Discards the bytes at and after `position`. Used after a failure. */
   reset(position = 0): void {
     this.#position = position;
   }

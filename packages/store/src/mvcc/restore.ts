@@ -66,7 +66,10 @@ function metaRevision(mvcc: MvccStore, key: Uint8Array): number {
   return mainOf(value);
 }
 
-/** Adds every revision from `fromMain` on to the index; returns the last main revision, or 0. */
+/**
+ * Indexes all records whose main revision is at least `fromMain`. Returns the last main revision,
+ * or 0 if there are no such records.
+ */
 function scanRecords(mvcc: MvccStore, fromMain: number): number {
   const { index, backend } = mvcc;
   const record = new RecordReader();
@@ -102,7 +105,9 @@ function scanRecords(mvcc: MvccStore, fromMain: number): number {
   return lastMain;
 }
 
-/** Keys whose lease no longer exists stay as they are, as in etcd. */
+/**
+ * Attaches keys to their leases. As in etcd, a key whose lease no longer exists is left unchanged.
+ */
 function attachLeases(mvcc: MvccStore): void {
   const { index, leases } = mvcc;
   const cursor = index.cursor({ start: new Uint8Array(0), end: null });

@@ -53,7 +53,7 @@ export function copyBytes(
   start: number,
   end: number,
 ): number {
-  // A view costs more than a few dozen byte moves.
+  // Creating a view costs more than copying a few dozen bytes one by one.
   if (end - start <= 40) {
     for (let i = start; i < end; i++) target[position++] = source[i]!;
     return position;

@@ -40,7 +40,7 @@ export class MemoryBackend implements Backend {
   readonly #buckets = new Map<BucketName, Bucket>();
   pendingOperations = 0;
   commitsCount = 0;
-  /** Settable, so that tests can fill the quota. */
+  /** Tests can set these sizes to exhaust the quota. */
   sizeBytes = 16384;
   sizeInUseBytes = 16384;
 

@@ -72,7 +72,7 @@ export class CatchUpPass {
   /** Where the next step starts, or null after the last step. */
   #rest: { readonly fromRevision: number; readonly fromSub: number } | null = null;
   #isFull = false;
-  /** Exclusive end of what was read. */
+  /** The revision at which the pass stopped reading (exclusive). */
   endRevision = 0;
 
   constructor(history: HistoryReader, stepEvents: number) {
@@ -141,9 +141,9 @@ export class CatchUpPass {
   }
 
   /**
-   * Returns the version of a batch to queue for a sink that rejected it. Its header revision is the
-   * watcher's progress once the batch is accepted. Its events are copied if they would otherwise
-   * pin a much larger buffer.
+   * Returns the batch to queue after a sink has rejected `batch`. The header revision of the result
+   * is the revision that the watcher will have reached once the sink accepts it. The events are
+   * copied if they would otherwise pin a much larger buffer.
    */
   refusedForm(batch: WatchBatch): WatchBatch {
     let refused = this.#refused.get(batch);
@@ -227,7 +227,7 @@ export class CatchUpPass {
     );
   }
 
-  /** Index in `share.kept` of its first event at this revision or later. */
+  /** Returns the index in `share.kept` of the first event at or after `revision`. */
   #firstFrom(share: ViewShare, revision: number): number {
     let low = 0;
     for (let high = share.kept.length; low < high; ) {

@@ -1,8 +1,8 @@
 /**
- * Encodes the events of one revision for its watchers. Each event is encoded at most once with and
- * once without its previous record, and views that match all events share one batch. The object is
- * reused across revisions. Small events are allocated from slabs, so copy a batch before retaining
- * it for long.
+ * Encodes the events of one revision for its watchers. Each event is encoded at most twice: once
+ * with its previous record and once without. Views that match all events share one batch. The
+ * object is reused across revisions. Small events are allocated from slabs, so copy a batch before
+ * retaining it for long.
  */
 
 import { assert } from "@kvorum/base";

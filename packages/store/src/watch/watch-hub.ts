@@ -49,11 +49,11 @@ import {
 import { WatcherHeap, WatcherQueue } from "./watcher-queue.ts";
 
 export interface WatchOptions {
-  /** As in the request; empty means 0x00. The bytes are copied. */
+  /** The key from the request. An empty key is treated as 0x00. The bytes are copied. */
   readonly key: Uint8Array;
   /**
-   * Empty selects only `key`; a single 0x00 byte selects all keys from `key`; anything else is an
-   * exclusive end.
+   * The exclusive end of the range. An empty value selects only `key`, and a single 0x00 byte
+   * selects all keys greater than or equal to `key`.
    */
   readonly rangeEnd: Uint8Array;
   /** The first revision to deliver, past or future. 0 means changes after the current revision. */
@@ -101,7 +101,8 @@ interface RunningPass {
 interface Leaver {
   readonly watcher: Watcher;
   /**
-   * The batch its sink rejected. Null if the watcher was canceled or the delivery budget ran out.
+   * The batch that the watcher's sink rejected. Null if the watcher was canceled or the delivery
+   * budget ran out.
    */
   readonly refused: WatchBatch | null;
   /** The first revision that was not delivered. */
@@ -181,8 +182,8 @@ export class WatchHub implements RevisionSink {
 
   /**
    * Starts a watch. Never calls the sink. A compacted start revision is not an error here;
-   * `catchUp` reports it. The caller must check `watchRefusal` first, because a watch that it
-   * rejects fails an assertion here.
+   * `catchUp` reports it. The caller must call `watchRefusal` first, because an invalid request
+   * fails an assertion here.
    */
   watch(options: WatchOptions): Watcher {
     const rejection = watchRefusal(options);
@@ -202,9 +203,9 @@ export class WatchHub implements RevisionSink {
       view,
       nextRevision: startRevision === 0 ? this.#nextRevision : startRevision,
     });
-    // A requested start revision that has not been reached is in the future, even if it is the next
-    // one. Until then the watcher must not get a progress notification, which would carry an older
-    // revision.
+    // A requested start revision that has not been reached is treated as a future revision, even if
+    // it is the very next revision. Until it is reached, the watcher must not get a progress
+    // notification, which would carry an older revision.
     if (startRevision >= this.#nextRevision) {
       watcher.state = WatcherState.future;
       this.#future.push(watcher);
@@ -636,9 +637,10 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Picks the next lagging watcher. Every other pass serves the one furthest behind, which picks up
-   * other watchers as it advances so that they share the cost. The passes in between are first
-   * come, first served, so that a watcher far behind does not starve the others.
+   * Picks the next lagging watcher. Passes alternate between two policies. One policy serves the
+   * watcher that is furthest behind; other watchers join it as it advances, so that they share the
+   * cost. The other policy is first come, first served, so that a watcher far behind does not
+   * starve the others.
    */
   #takeBehind(): Watcher | undefined {
     this.#isTurnOfLowest = !this.#isTurnOfLowest;
@@ -699,8 +701,8 @@ export class WatchHub implements RevisionSink {
 
   #join(watcher: Watcher): void {
     if (this.#isGathering || this.#held.has(watcher.view)) {
-      // Defer joining: the gather may already have skipped the view, or the view holds events too
-      // old for this watcher.
+      // Defer joining the view. Either `gather` may already have skipped the view, or the view has
+      // buffered events that are too old for this watcher.
       watcher.state = WatcherState.arriving;
       this.#arrivals.push(watcher);
       return;
@@ -723,7 +725,7 @@ export class WatchHub implements RevisionSink {
     if (members.length === 0) watcher.view.members = null;
   }
 
-  /** Releases a closed watcher, and drops its view if it was the last one. */
+  /** Releases a closed watcher, and drops its view if the view has no other watchers. */
   #forget(watcher: Watcher): void {
     this.#releaseRefused(watcher);
     this.#watchersCount--;

@@ -19,7 +19,8 @@ export const TURN_WATCHERS = 2048;
 export const CATCH_UP_WATCHERS = 512;
 
 /**
- * Maximum distinct revisions in one catch-up response. The pass ends when any watcher reaches it.
+ * Maximum number of distinct revisions in one catch-up response. The pass stops when any watcher
+ * reaches this limit.
  */
 export const CATCH_UP_REVISIONS = 1000;
 
@@ -29,7 +30,7 @@ export const CATCH_UP_REVISIONS = 1000;
  */
 export const CATCH_UP_SCANNED_EVENTS = 4096;
 
-/** Changes that one step of a pass reads or encodes: about a millisecond. */
+/** Number of changes that one step of a pass reads or encodes. A step takes about a millisecond. */
 export const CATCH_UP_STEP_EVENTS = 512;
 
 /** Bytes of matching records after which a pass ends at the next revision boundary. */

@@ -20,7 +20,8 @@ export function watchRefusal(request: {
   const { key, rangeEnd } = request;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   if (rangeEnd.length > 0 && !isOpen) {
-    // An empty key stands for 0x00, and only the open end is not above that.
+    // An empty key is treated as 0x00. Every range end except the open end is greater than 0x00, so
+    // such a range is never empty.
     const isEmpty = key.length > 0 && compareBytes(key, rangeEnd) >= 0;
     if (isEmpty) return RANGE_IS_EMPTY;
   }

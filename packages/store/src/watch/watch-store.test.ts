@@ -155,7 +155,8 @@ class Cluster {
     this.sink.room = Number.POSITIVE_INFINITY;
     catchUp(this.follower);
     const { leader, follower } = this;
-    // With every key deleted, HashKV sees what a compaction has not deleted yet, as in etcd.
+    // As in etcd, if every key is deleted, HashKV includes the records that a compaction has not
+    // deleted yet.
     while (leader.store.runCompactionSlice());
     while (follower.store.runCompactionSlice());
     assert.equal(follower.store.revision, leader.store.revision);

@@ -19,7 +19,8 @@ test(`WatcherQueue keeps FIFO order when watchers are removed from the middle (s
   const queue = new WatcherQueue();
   let model: Watcher[] = [];
   for (let step = 0; step < 20_000; step++) {
-    // Alternate between growing and shrinking, so that the queue gets long, empty and swept.
+    // Alternate between growing and shrinking, so that the test covers a long queue, an empty queue
+    // and sweeping.
     const isGrowing = Math.floor(step / 3000) % 2 === 0;
     const choice = random.below(10);
     if (choice < (isGrowing ? 7 : 2)) {

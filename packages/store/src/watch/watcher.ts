@@ -40,7 +40,10 @@ export class WatchView {
 
 export class WatchRange {
   readonly begin: string;
-  /** Exclusive; OPEN_END for all keys from `begin`; null for `begin` alone. */
+  /**
+   * The exclusive end of the range. OPEN_END selects all keys at or after `begin`, and null selects
+   * only `begin`.
+   */
   readonly end: string | null;
   firstView: WatchView | null = null;
   /** Scratch space for a catch-up pass: whether the range is in the pass's table. */
@@ -101,8 +104,8 @@ export class Watcher {
   readonly view: WatchView;
   state: number = WatcherState.arriving;
   /**
-   * The first revision not yet delivered. Not maintained in state synced, in which the hub's next
-   * revision applies.
+   * The first revision that has not been delivered yet. While the watcher is synced, this field is
+   * not updated and the hub's next revision is used instead.
    */
   nextRevision: number;
   /** Index in the view's `members` or in the heap, depending on the state. */

@@ -24,7 +24,7 @@ export interface LogFields {
   readonly [name: string]: LogValue;
 }
 
-/** Deeper values print as the string "...". */
+/** Maximum nesting depth. Deeper values are printed as the string "...". */
 const MAX_DEPTH = 6;
 /** Lists and objects are truncated after this many entries, with a final "..." entry. */
 const MAX_ENTRIES = 1000;

@@ -69,7 +69,7 @@ interface Core {
 export class Logger {
   readonly #core: Core;
   readonly #name: string;
-  /** Already encoded; empty for none. */
+  /** The logger's fields, already encoded. Empty if there are none. */
   readonly #fields: string;
 
   private constructor(core: Core, name: string, fields: string) {
@@ -228,7 +228,10 @@ function machineOffsetMinutes(wallMs: number): number {
   return -new Date(wallMs).getTimezoneOffset();
 }
 
-/** Such as `2026-11-20T09:23:23.087950Z`, or `+0200` (no colon) instead of the Z. */
+/**
+ * Formats a timestamp such as `2026-11-20T09:23:23.087950Z`. Outside UTC, the Z is replaced by an
+ * offset without a colon, such as `+0200`.
+ */
 export function formatTime(wallMs: number, utcOffsetMinutes: number): string {
   const wholeMs = Math.floor(wallMs);
   // A double has a resolution of about 0.25 microseconds at current dates. Round, but never up to

@@ -44,7 +44,7 @@ export class RotatingFile implements LogSink {
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #mode: number | undefined;
-  /** A device or a FIFO must never be renamed. */
+  /** Whether the output is a regular file. A device or a FIFO must never be renamed. */
   readonly #isRegular: boolean;
   #descriptor: number;
   #sizeBytes: number;
@@ -118,7 +118,7 @@ export class RotatingFile implements LogSink {
       .sort((a, b) => b.takenMs - a.takenMs);
   }
 
-  /** Resolves when removing and compressing of old files has finished. */
+  /** Resolves when the background removal and compression of old files have finished. */
   settled(): Promise<void> {
     return this.#housekeeping;
   }
@@ -204,7 +204,8 @@ async function compressFile(filePath: string): Promise<void> {
       await pipeline(source.createReadStream(), createGzip(), target.createWriteStream());
       await rename(unfinished, `${filePath}.gz`);
     } catch (error) {
-      // The disk may be full, and no cleanup would remove this file.
+      // Remove the partial file now, because the disk may be full and no later cleanup would remove
+      // it.
       await unlink(unfinished);
       throw error;
     } finally {

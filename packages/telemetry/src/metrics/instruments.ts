@@ -131,7 +131,7 @@ export class Labelled<T> {
 }
 
 export interface LabelledChild<T> {
-  /** In the order of the family's label names. */
+  /** The label values, in the order of the family's label names. */
   readonly values: readonly string[];
   readonly instrument: T;
 }

@@ -20,7 +20,7 @@ export type HoldCause =
   | "no_processor"
   | "other";
 
-/** Shorter blocking is harmless and is not recorded. */
+/** Blocking shorter than this is harmless and is not recorded. */
 export const NOTABLE_HOLD_MS = 10;
 
 export class LoopHolds {

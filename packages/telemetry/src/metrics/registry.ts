@@ -12,7 +12,7 @@ export const EXPOSITION_CONTENT_TYPE =
   "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
 export interface Series {
-  /** Rendered as on the metrics page; empty for no labels. */
+  /** The labels as rendered on the metrics page, or an empty string if there are none. */
   readonly labels: string;
   readonly instrument: Counter | Gauge | Histogram;
 }

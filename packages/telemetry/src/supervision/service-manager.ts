@@ -12,7 +12,10 @@ import { sendDatagram } from "../unix-datagrams.ts";
 type Environment = { readonly [name: string]: string | undefined };
 
 const EXTENSION_INTERVAL_MS = 3000;
-/** Counted from each message. Much longer than the interval, because startup can block the event loop. */
+/**
+ * How long each message extends the start timeout, counted from that message. It is much longer
+ * than the interval between messages, because startup can block the event loop.
+ */
 const EXTENSION_US = 60_000_000;
 
 export interface ServiceManagerPorts {
@@ -81,7 +84,10 @@ export class ServiceManager {
     timers.after(intervalMs, () => this.#pingWatchdog(intervalMs));
   }
 
-  /** Returns the error message, or null on success or without a service manager. */
+  /**
+   * Sends a message to the service manager. Returns an error message on failure. Returns null on
+   * success or if there is no service manager.
+   */
   #notify(message: string): string | null {
     const socket = this.#ports.environment["NOTIFY_SOCKET"] ?? "";
     return socket === "" ? null : (this.#ports.send ?? sendDatagram)(socket, message);

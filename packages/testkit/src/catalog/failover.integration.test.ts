@@ -1,4 +1,7 @@
-/** Health checks while real members fail. packages/catalog simulates many more schedules. */
+/**
+ * Tests health checks while real members fail. The simulation in packages/catalog covers many more
+ * schedules.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -28,7 +31,10 @@ async function listen(t: TestContext, host: string) {
   return { server, address: `${host}:${(server.address() as AddressInfo).port}` };
 }
 
-/** Fails the leader together with the target of one instance that the leader checks. */
+/**
+ * Injects a fault into both the leader and the target of one instance whose health check runs on
+ * the leader.
+ */
 async function survives(t: TestContext, { network, inject, heal }: Fault): Promise<void> {
   const host = network?.harnessAddress ?? "127.0.0.1";
   const flags = ["--enable-catalog", "--enable-plain-api", `--health-check-allow=${host}`];

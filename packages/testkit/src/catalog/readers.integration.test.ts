@@ -1,4 +1,4 @@
-/** Third-party programs that read the catalog. */
+/** Tests the catalog with third-party programs that read it. */
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

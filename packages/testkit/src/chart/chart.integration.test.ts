@@ -16,7 +16,7 @@ const skip =
 const CHART = join(repositoryRoot, "deploy/chart");
 const RELEASED_CHART = join(repositoryRoot, "packages/testkit/fixtures/chart-0.1.0");
 
-/** Shortens the waits of a join, which other tests cover. */
+/** Shortens the delays involved in joining a cluster. Other tests cover those delays. */
 const QUICK = {
   ETCD_JOIN_PROMOTE_AFTER: "200ms",
   ETCD_JOIN_REPLACE_AFTER: "1s",
@@ -101,7 +101,7 @@ test("a release with TLS and auth survives lost volumes and scales in both direc
   assert.notEqual(after["etcd-0"], before["etcd-0"]);
   assert.deepEqual({ ...after, "etcd-0": "" }, { ...before, "etcd-0": "" });
 
-  // Without pod 1, removing pod 2 would cost the quorum.
+  // While pod 1 is down, removing pod 2 would cause a loss of quorum.
   await release.deletePod(1);
   await assert.rejects(upgrade(2), /scale-down failed.*unhealthy voters first: etcd-1/s);
   release.createPod(1);

@@ -32,7 +32,7 @@ export class LocalRelease implements AsyncDisposable {
   /** The data of ConfigMaps and Secrets, by name. */
   readonly objects = new Map<string, Readonly<Record<string, string>>>();
   readonly #directory = TemporaryDirectory.create({ name: "chart" });
-  /** Replace the ports 2379, 2380 and 2381. */
+  /** The ports used in place of 2379, 2380 and 2381. */
   readonly #ports: readonly number[];
   readonly #pods = new Map<number, Pod>();
   #template: PodSpec | null = null;

@@ -56,8 +56,8 @@ export class ClusterMember {
   #control: RawClient | null = null;
   #isPaused = false;
   /**
-   * The first connection attempt since the last start, which other callers wait for. Null if there
-   * has been none.
+   * The first connection attempt since the member was last started, or null if no attempt has been
+   * made. Other callers wait for this attempt.
    */
   #opening: { readonly client: Promise<RawClient>; readonly sinceMs: number } | null = null;
   #hasListened = false;

@@ -171,9 +171,9 @@ export class Cluster {
   }
 
   /**
-   * Adds a member through the API and starts it with an empty data directory. Resolves once it is
-   * launched, which may be before it serves: a voter serves after catching up, and a learner never
-   * does.
+   * Adds a member through the API and starts it with an empty data directory. Resolves once the
+   * process is launched, which may be before it serves requests. A voter serves requests after
+   * catching up, and a learner never serves them.
    */
   async addMember(
     command: ServerCommand,

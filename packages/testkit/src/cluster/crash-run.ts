@@ -38,7 +38,10 @@ export interface CrashRunResult {
 }
 
 const CYCLES_OF_A_CLUSTER = 25;
-/** A low snapshot count, so that restarts load snapshots and lagging followers are sent one. */
+/**
+ * A low snapshot count, so that restarted members load snapshots and lagging followers receive
+ * snapshots.
+ */
 const FLAGS: readonly string[] = ["--snapshot-count", "500"];
 
 /** @throws Error naming the seed, the cycle and the violation. */

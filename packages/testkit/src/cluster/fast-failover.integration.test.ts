@@ -1,4 +1,6 @@
-/** Fast failover with real processes and sockets. The simulator tests its timing. */
+/**
+ * Tests fast failover with real processes and sockets. Failover timing is tested in the simulator.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +9,7 @@ import { until, withCluster } from "./cluster.ts";
 import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
 
 const FAILOVER = "starting fast failover";
-// Long enough that a loaded host causes no election by itself.
+// The election timeout is long enough that host load alone does not trigger an election.
 const flags = ["--election-timeout=2500"];
 
 for (const leaderKind of ["kvorum", "go"] as const) {

@@ -8,7 +8,10 @@ import type { History } from "../history/history.ts";
 import { historyLines } from "../history/history-file.ts";
 
 const SHOWN_VIOLATIONS = 20;
-/** Clients and members share one host's clock, but the host is busy. */
+/**
+ * Tolerance for lease timing checks. Clients and members share one host's clock, but a busy host
+ * adds delays.
+ */
 const LEASE_TOLERANCE_MS = 5;
 
 /**

@@ -1,4 +1,7 @@
-/** `etcd --join` with real processes. The extension's unit tests cover each intermediate state. */
+/**
+ * Tests `etcd --join` with real processes. The extension's unit tests cover each intermediate
+ * state.
+ */
 
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
@@ -16,7 +19,10 @@ import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
 import { runRecorded } from "./recorded-run.ts";
 
 const QUICK = ["--join-promote-after=300ms", "--join-replace-after=500ms"];
-/** Avoids the 5 s for which a cluster rejects changes after the previous one. */
+/**
+ * Disables the check that makes a cluster reject membership changes for 5 s after the previous
+ * change.
+ */
 const LENIENT = "--strict-reconfig-check=false";
 
 const logged = (text: string) => (member: ClusterMember) => member.output.includes(text);
@@ -63,7 +69,7 @@ test("a cluster grows to five and replaces a dead member under load, with joiner
           const joiner = await prepareJoiner(cluster, urls, ...flags);
           for (const step of steps) {
             joiner.launch();
-            // The previous kill may have come so late that this step is already done.
+            // The previous kill may have happened so late that this step has already completed.
             await reach(joiner, () => step(joiner) || logged("ready to serve client")(joiner));
             await joiner.kill();
           }
@@ -148,7 +154,7 @@ test("a standing learner joins over TLS, and the next joiner waits for --max-lea
     ];
     const tls = [`--join-cacert=${ca.cert}`, `--join-cert=${cert}`, `--join-key=${key}`];
     const learner = await prepareJoiner(cluster, [secureUrl], ...tls, "--join-as=learner");
-    // It waits for the cluster instead of bootstrapping one.
+    // The learner waits for the cluster instead of bootstrapping a new cluster.
     learner.launch();
     await reach(learner, logged("waiting to join the cluster"));
     first.launch();

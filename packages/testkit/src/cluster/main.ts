@@ -1,12 +1,13 @@
 /**
- * Soaks of real clusters. By default members are killed under load. With `--pauses` they are suspended
- * for up to a minute instead. `--storage-minutes` runs the storage soak (storage-soak.ts).
+ * Runs soak tests on real clusters. By default, members are killed under load. With `--pauses`,
+ * they are suspended for up to a minute instead. `--storage-minutes` runs the storage soak test
+ * (storage-soak.ts).
  *
  *   node packages/testkit/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
  *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N] [--limit-seconds N]
  *
- * `--members` names the program of each member: kvorum, or go for the etcd on PATH. The run fails if
- * it takes longer than the limit.
+ * `--members` lists the binary that each member runs: kvorum, or go for the etcd on PATH. The run
+ * fails if it takes longer than `--limit-seconds`.
  */
 
 import { parseArgs } from "node:util";

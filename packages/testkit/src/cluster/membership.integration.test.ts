@@ -211,7 +211,7 @@ test("a member moves to another address with its data", { skip }, () =>
         "m",
       ),
     );
-    // The other members must also be able to reach it at its new address.
+    // The other members must also be able to reach the moved member at its new address.
     await cluster.moveLeader(moving);
     await ok(moving, "put", "k", "3");
     await cluster.agreement();

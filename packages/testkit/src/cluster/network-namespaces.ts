@@ -154,8 +154,8 @@ export class NamespaceNetwork {
     this.#isDisposed = true;
     process.removeListener("exit", this.#onExit);
     for (let member = 0; member < this.membersCount; member++) {
-      // The outer end of the link is removed automatically only once nothing runs in the namespace.
-      // Deleting it explicitly works even if a process is still running.
+      // The kernel removes the outer end of the link only after all processes in the namespace have
+      // exited. Deleting the link explicitly works even if a process is still running.
       runQuietly("ip", ["link", "delete", this.#outerLink(member)]);
       runQuietly("ip", ["netns", "delete", this.#namespace(member)]);
     }

@@ -60,8 +60,8 @@ export async function performCall(call: Call, place: CallPlace): Promise<Operati
 }
 
 /**
- * Whether etcd 3.7 omits leases from the response: it does for keys-only ranges, unless it had to
- * read the values to sort by them.
+ * Whether etcd 3.7 omits leases from the response to this call. It omits them for keys-only ranges,
+ * unless the range is sorted by value, which requires reading the values.
  */
 function isKeysOnly(call: Call): boolean {
   return (

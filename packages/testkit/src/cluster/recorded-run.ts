@@ -45,8 +45,9 @@ const defaultProfiles: readonly WorkloadProfile[] = [
   "listAppend",
 ];
 /**
- * With fewer successful requests, the faults hit no real load and the run is invalid. This is a
- * count rather than a rate, because a rate depends as much on the host as on the load.
+ * Minimum number of successful requests in a valid run. With fewer, the faults were not injected
+ * under real load. The limit is a count rather than a rate, because a rate depends as much on the
+ * host as on the load.
  */
 const MIN_COMPLETED_REQUESTS = 200;
 

@@ -78,8 +78,8 @@ export class RecordedWatch {
   }
 
   /**
-   * Requests a progress notification. Does nothing if the stream is down, or for a Go member,
-   * because etcd before 3.4.25 responds ahead of undelivered events.
+   * Requests a progress notification. Does nothing if the stream is down or the member runs Go
+   * etcd. Before 3.4.25, etcd can send the notification ahead of undelivered events.
    */
   requestProgress(): void {
     if (!this.#options.member.command.isKvorum) return;

@@ -1,4 +1,6 @@
-/** Measures a member's disk and memory use, and decides whether they stay level during a soak. */
+/**
+ * Measures a member's disk and memory use, and checks whether they stay stable during a soak test.
+ */
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -7,11 +9,11 @@ import type { ClusterMember } from "./cluster-member.ts";
 export interface Usage {
   /** Size of the store and its snapshot copies. */
   readonly diskMib: number;
-  /** Resident memory without mapped files, which would count the store again. */
+  /** Resident memory, excluding mapped files so that the store is not counted twice. */
   readonly memoryMib: number;
 }
 
-/** With fewer samples, warm-up cannot be distinguished from growth. */
+/** Minimum number of samples needed to distinguish growth from warm-up. */
 export const MIN_SAMPLES = 12;
 const GROWTH_FACTOR = 1.15;
 /** Allows for one extra snapshot in flight or a delayed garbage collection. */

@@ -1,6 +1,6 @@
 /**
- * Readers of large responses that are slow or stop reading. They use `node:http2` and `node:http`,
- * whose streams apply backpressure; `RawClient` always reads at full speed.
+ * Clients that read large responses slowly or stop reading them. They use `node:http2` and
+ * `node:http`, whose streams apply backpressure, because `RawClient` always reads at full speed.
  */
 
 import { request as httpRequest } from "node:http";

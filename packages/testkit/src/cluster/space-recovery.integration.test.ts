@@ -1,6 +1,7 @@
 /**
- * Automatic maintenance with real processes and files. KVORUM_SPACE_SOAK=1 adds a run of about three
- * minutes with three members and the default limit on disarms.
+ * Tests automatic maintenance with real processes and files. KVORUM_SPACE_SOAK=1 adds a run of
+ * about three minutes, which uses three members and the default limit on how often the alarm may be
+ * disarmed.
  */
 
 import assert from "node:assert/strict";

@@ -1,11 +1,12 @@
 /**
- * A soak of the storage path of three real members. Throughout, clients overwrite keys and read all
- * of them: at full speed, slowly, or stalling in the middle of the response. Each round fragments the
- * stores, defragments a follower, and suspends a follower until it needs a snapshot.
+ * A soak test of the storage path of three real members. Throughout the run, clients overwrite keys
+ * and read all keys. Readers run at full speed, read slowly, or stall in the middle of the
+ * response. Each round fragments the stores, defragments a follower, and suspends a follower until
+ * it needs a snapshot.
  *
- * The first member is never defragmented or replaced, so that growth of its file cannot go unnoticed.
- * The run fails on any Internal or otherwise unexpected status, an incomplete range, a member that
- * exits, different hashes at the end, or disk or memory use that does not stay level.
+ * The first member is never defragmented or replaced, so that growth of its file cannot go
+ * unnoticed. The run fails on any Internal or otherwise unexpected status, an incomplete range, a
+ * member that exits, different hashes at the end, or disk or memory use that keeps growing.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -42,7 +43,7 @@ export interface StorageSoakResult {
   readonly rounds: number;
   /** How many operations of each kind finished with each status, such as `"fast read 0": 120`. */
   readonly outcomes: { readonly [kindAndStatus: string]: number };
-  /** False if the run was too short to check that disk and memory use stay level. */
+  /** False if the run was too short to check that disk and memory use are stable. */
   readonly checkedLevels: boolean;
 }
 
@@ -153,7 +154,10 @@ class StorageSoak {
     this.#record("compact", this.#steady, reply, TRANSIENT);
   }
 
-  /** Suspends the follower, with its readers, until it has to install a snapshot. */
+  /**
+   * Suspends the follower, and thereby its readers, until it is so far behind that it must install
+   * a snapshot.
+   */
   async #forceSnapshot(follower: ClusterMember): Promise<void> {
     const installedCount = (): number => follower.output.split('"applied snapshot"').length;
     const before = installedCount();
@@ -280,7 +284,10 @@ class StorageSoak {
   }
 }
 
-/** RangeStream reads page by page at one revision, so a compaction can overtake it, as in etcd. */
+/**
+ * RangeStream reads page by page at one revision. As in etcd, it can fail if that revision is
+ * compacted during the read.
+ */
 function compactionStatuses(kind: ReadKind): number[] {
   return kind === "KV/RangeStream" ? [GRPC_OUT_OF_RANGE] : [];
 }

@@ -145,8 +145,8 @@ class Direction {
 
   /**
    * Uses destroy() instead of resetAndDestroy(). On a socket that is still connecting or writing,
-   * the latter leaves a libuv request that never completes, and the process spins forever. The
-   * kernel still sends a reset if there are unread bytes.
+   * resetAndDestroy() leaves a libuv request that never completes, and the process spins forever.
+   * The kernel still sends a reset if there are unread bytes.
    */
   reset(): void {
     this.#from.destroy();

@@ -52,8 +52,8 @@ export interface RunStatistics {
 const SETTLE_POLL_MS = 2;
 /**
  * Time allowed for a watcher with a past start revision to catch up. Such watchers are checked
- * every 100 ms. One with no matching events gives no sign of having caught up, and an earlier
- * compaction would cancel it.
+ * every 100 ms. If a watcher has no matching events, the client cannot observe that it has caught
+ * up, and compacting before it has caught up would cancel it.
  */
 const CATCH_UP_MS = 400;
 const ALL_KEYS = Uint8Array.of(0);
@@ -250,8 +250,8 @@ export class DifferenceRun implements World {
   }
 
   /**
-   * Validates the fields of `got` for which `wanted` has a placeholder, and replaces the valid ones
-   * with that placeholder.
+   * Validates each field of `got` for which `wanted` has a placeholder. If the field is valid,
+   * replaces it with that placeholder.
    */
   #fillPlaceholders(wanted: Reply, got: Reply): Reply {
     const message = wanted.message === ANY_TEXT && got.message !== "" ? ANY_TEXT : got.message;

@@ -1,7 +1,8 @@
 /**
  * Checks that Kvorum and Debian's etcd return the same responses to the same requests. The
- * comparison itself is validated first, using only the reference: two identical servers must show
- * no difference, and two that differ in one flag must show one.
+ * comparison itself is validated first, using only the reference. It must report no difference
+ * between two identical servers, and must report a difference between two servers that differ in
+ * one flag.
  */
 
 import assert from "node:assert/strict";

@@ -38,8 +38,8 @@ const MAX_WATCHERS_PER_STREAM = 6;
 const LONG_TTLS_SECONDS = [3600, 86_400, 1_000_000, 9_000_000_000];
 const REFUSED_TTLS_SECONDS = [9_000_000_001, 2 ** 53 - 1];
 /**
- * TTLs below the servers' minimum. They are raised to the minimum, so these leases are revoked
- * immediately.
+ * TTLs below the servers' minimum. The servers raise them to the minimum, which is short enough to
+ * expire during the run, so the generator revokes these leases immediately.
  */
 const SHORT_TTLS_SECONDS = [0, 1, -5, -(2 ** 40)];
 const LEASE_IDS = [

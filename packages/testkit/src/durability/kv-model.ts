@@ -1,7 +1,7 @@
 /**
- * Models the store that must result from the operations that were acknowledged or found in the
- * history, starting at the first revision. It computes each key's value and each revision's events
- * using history/reference-model.ts, and the hash that a member must report.
+ * Models the expected contents of the store, starting at the first revision, from the operations
+ * that were acknowledged or found in the history. Uses history/reference-model.ts to compute each
+ * key's value and each revision's events. Also computes the hash that a member must report.
  */
 
 import { type Crc32c, crc32c, utf8ToBytes } from "@kvorum/base";

@@ -13,8 +13,8 @@ import { DurabilityError, type Ledger } from "./ledger.ts";
 const ALL_KEYS = Uint8Array.of(0);
 const OUT_OF_RANGE = 11;
 /**
- * Maximum number of verified revisions that a check normally re-reads. Occasionally it re-reads all
- * of them.
+ * Maximum number of verified revisions that a check normally re-reads. Occasionally a check
+ * re-reads all verified revisions.
  */
 const REREAD_REVISIONS = 300;
 
@@ -71,7 +71,10 @@ export async function checkMember(
   return revision;
 }
 
-/** Returns the member's compact revision, after checking that it was requested. */
+/**
+ * Returns the member's compact revision, after checking that a client requested a compaction at
+ * that revision.
+ */
 async function checkCompaction(client: RawClient, book: CompactionBook): Promise<number> {
   const { compactRevision } = await client.invoke<etcdserverpb.HashKVResponse>(
     "Maintenance/HashKV",

@@ -1,7 +1,7 @@
 /**
  * Corrupts the newest WAL segment of a stopped member. Each case starts from a copy of the same
- * data directory. Its last write represents the write torn by the crash and may be lost; all
- * earlier writes were acknowledged and synced.
+ * data directory. The last write in that directory represents the write torn by the crash and may
+ * be lost. All earlier writes were acknowledged and synced.
  *
  * The member must either start with every acknowledged write, or fail to start and report the
  * corrupt file and offset. It must never start with a missing or altered write, hang, or reject a
@@ -25,7 +25,7 @@ import { newestSegment, type WalSegment } from "./wal-file.ts";
 export interface DamageOptions {
   readonly command: ServerCommand;
   readonly seed: number;
-  /** Number of writes before the final one, which may be lost. */
+  /** Number of writes that precede the final write. Only the final write may be lost. */
   readonly writes: number;
   readonly tornCases: number;
   readonly flippedCases: number;

@@ -1,7 +1,7 @@
 /**
- * A real member under light legitimate load, shared by a file of tests that send it malicious
- * input. Guarantee P14: the process survives, well-behaved clients get correct responses, and
- * memory is released.
+ * A real member under light legitimate load. The tests in one file share the member and send it
+ * malicious input. They check guarantee P14: the process survives, well-behaved clients get correct
+ * responses, and memory is released.
  */
 
 import assert from "node:assert/strict";

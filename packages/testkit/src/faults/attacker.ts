@@ -199,7 +199,7 @@ export class Attacker {
 
   /**
    * Waits for a call to finish and returns its status. Returns null if the stream or the connection
-   * closed without one.
+   * closed without a status.
    */
   async outcome(streamId: number, limitMs = stretched(10_000)): Promise<RawOutcome | null> {
     const isOver = ({ type, flags, streamId: id }: Frame): boolean =>

@@ -23,8 +23,8 @@ const KEY = Buffer.from("rotten");
 const VALUE = Buffer.from("integrity".repeat(400));
 
 /**
- * The read paths to test. Each requests the value and returns the response bytes, which must not
- * contain it.
+ * The read paths to test. Each one requests the corrupt value and returns the response bytes. The
+ * response must not contain the value.
  */
 const ways: readonly (readonly [
   name: string,

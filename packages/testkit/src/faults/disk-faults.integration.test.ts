@@ -24,7 +24,7 @@ const SEED = 20_261_120;
 const END_LIMIT_MS = 1_000;
 /** Delay before the failed system call returns, so that earlier responses can reach the client. */
 const RETURN_DELAY_MS = 400;
-/** The part of that delay that a busy client may need to receive the earlier responses. */
+/** How much of RETURN_DELAY_MS a busy client may need to receive the earlier responses. */
 const CLIENT_LAG_LIMIT_MS = 200;
 
 const command = kvorumServer();
@@ -114,7 +114,8 @@ for (const plan of startFaults) {
     await using member = await MemberProcess.prepare({ command: faults.command });
     faults.set(plan);
     await refused(member, plan);
-    // A fault-free startup must begin from scratch, regardless of what the failed one left behind.
+    // Once the fault is cleared, startup must begin from scratch, regardless of what the failed
+    // startup left behind.
     faults.set(null);
     await member.start();
     using client = await RawClient.connect({ port: member.clientPort });
@@ -151,8 +152,8 @@ test("a data directory from an interrupted bootstrap cannot be used by a differe
 const restartFaults: readonly FaultPlan[] = [
   { calls: "pread64", effect: "error=EIO:when=1", paths: [log] },
   { calls: "fdatasync", effect: "error=EIO:when=1" },
-  // Fail every write. The member tolerates a single failure, because it must start on a full disk
-  // so that keys can be deleted.
+  // Fail every write, because a single failure is tolerated. The member must be able to start on a
+  // full disk so that keys can be deleted.
   { calls: "pwrite64", effect: "error=ENOSPC:when=1+" },
   { calls: "rename", effect: "error=EIO:when=1" },
 ];

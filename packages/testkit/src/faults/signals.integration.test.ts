@@ -1,6 +1,6 @@
 /**
- * SIGTERM and SIGINT under load. The member shuts down gracefully and then terminates with the same
- * signal. Acknowledged writes survive, and a second signal has no effect. See
+ * Tests SIGTERM and SIGINT under load. The member shuts down gracefully and then terminates with
+ * the same signal. Acknowledged writes survive, and a second signal has no effect. See
  * docs/spec/etcd-command.md 8.2 and 8.3.
  */
 

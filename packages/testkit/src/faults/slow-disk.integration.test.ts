@@ -41,7 +41,8 @@ for (const delayMs of [100, 500]) {
     await using member = await MemberProcess.start({ command: command! });
     {
       await using tracer = await slowSyncs(member, { file: LOG, delayMs });
-      // The member does not expect the first slow fsync, so that one still blocks its main thread.
+      // The member has not yet detected that the disk is slow, so the first slow fsync still blocks
+      // its main thread.
       const first = await RecordedLoad.start({
         port: member.clientPort,
         ledger,

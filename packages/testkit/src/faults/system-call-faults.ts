@@ -4,7 +4,7 @@
  *
  * Only calls on the given files are affected, so that a WAL fault does not hit the store or a
  * socket. strace counts `when=` per thread, so a first-call fault fires on any thread that makes
- * the call. The tracer exits when the member does or when it is detached.
+ * the call. The tracer exits when it is detached or when the member exits.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -39,8 +39,8 @@ function filter(plan: FaultPlan): string[] {
 }
 
 /**
- * Matches the fsync of stdout or stderr that koffi performs at process exit. A member loads koffi
- * on a busy host.
+ * Matches the fsync of stdout or stderr that koffi performs at process exit. A member may have
+ * loaded koffi if the host is busy.
  */
 const STREAM_SYNC = /^fsync\([12]\)/;
 

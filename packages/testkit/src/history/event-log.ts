@@ -108,8 +108,8 @@ function gaps(committed: CommittedLog): Violation[] {
 }
 
 /**
- * Returns the events, by revision, that an unfiltered watch on all keys received. The first
- * delivery of a revision wins.
+ * Returns the events that an unfiltered watch on all keys received, grouped by revision. If a
+ * revision was delivered more than once, the first delivery is used.
  */
 function completeRevisions(watch: Watch): Map<number, mvccpb.Event[]> {
   const complete = new Map<number, mvccpb.Event[]>();

@@ -81,7 +81,7 @@ export class KnownState {
 
   /**
    * Records an unknown revision that may have changed the keys in `names`. `shown` holds the only
-   * values known for it.
+   * key-value pairs that are known for that revision.
    */
   leaveOpen(names: ReadonlySet<string>, shown: ReadonlyMap<string, mvccpb.KeyValue>): void {
     this.unsettledCount++;
@@ -112,8 +112,8 @@ export class KnownState {
   }
 
   /**
-   * Resolves the unsure keys in a range from its response.
-   * @returns false if the response does not contain their full state.
+   * Uses a range response to resolve the unsure keys in that range.
+   * @returns false if the response does not contain the full state of those keys.
    */
   learnFromRange(
     request: etcdserverpb.RangeRequest,

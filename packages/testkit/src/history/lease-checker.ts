@@ -1,8 +1,9 @@
 /**
- * Checks P7: a lease never expires before its TTL, measured from its last renewal as seen by the
- * client. The server renews at or after the call, so an expiry observed before call time + TTL is
- * too early. Also checks that a lease that was revoked or seen to expire cannot be renewed or have
- * keys attached, and that keep-alive and grant responses report the granted TTL.
+ * Checks P7: a lease never expires before its TTL has elapsed since its last renewal, as seen by
+ * the client. The server renews the lease no earlier than the time of the call, so an expiry
+ * observed before call time + TTL is too early. Also checks that keep-alive and grant responses
+ * report the granted TTL, and that a lease cannot be renewed or have keys attached after it was
+ * revoked or seen to expire.
  *
  * Times are measured by the client. If a server's clock may run faster, set `fastestServerClock`.
  * revision-order-checker.ts checks that a lease's keys are deleted in a single revision.

@@ -1,6 +1,6 @@
 /**
  * Groups operations by lease and computes the earliest time at which a lease may expire. The server
- * renews at or after the call, so the bound is call time + TTL (P7).
+ * renews a lease no earlier than the time of the call, so the bound is call time + TTL (P7).
  */
 
 import type { History, OperationOf } from "./history.ts";

@@ -10,15 +10,21 @@ import type { History, Operation, WatchReceipt } from "./history.ts";
 export class Observations {
   /** The highest revision that any client observed, or 0 if none. */
   readonly maxRevision: number;
-  /** [s]: the highest revision observed before position s of the total order. */
+  /** Element s is the highest revision observed before position s of the total order. */
   readonly #floors: Float64Array;
-  /** [s]: the observer of that revision, as an operation ID or -1 - watch ID. */
+  /**
+   * Element s identifies the observer of `#floors[s]`. An operation is stored as its ID, and a
+   * watch as -1 minus its ID.
+   */
   readonly #tellers: Int32Array;
-  /** [s]: the highest revision whose compaction was acknowledged before s. */
+  /** Element s is the highest revision whose compaction was acknowledged before position s. */
   readonly #compactFloors: Float64Array;
-  /** [s]: the highest revision of any compaction that was sent before s and not rejected. */
+  /**
+   * Element s is the highest revision of any compaction that was sent before position s and not
+   * rejected.
+   */
   readonly #compactCeilings: Float64Array;
-  /** [r]: the earliest time at which a client observed revision r or later. */
+  /** Element r is the earliest time at which a client observed revision r or later. */
   readonly #firstSeenMs: Float64Array;
 
   constructor(history: History) {
@@ -120,7 +126,10 @@ export class Observations {
   }
 }
 
-/** Returns the header revision of the operation's response, which is therefore known to exist. */
+/**
+ * Returns the header revision of the operation's response. Because a member reported it, that
+ * revision is known to exist.
+ */
 export function revisionReported(operation: Operation): number {
   return (operation.answer as { header: etcdserverpb.ResponseHeader | null }).header?.revision ?? 0;
 }

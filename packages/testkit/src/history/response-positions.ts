@@ -23,7 +23,7 @@ export class ResponsePositions {
   readonly #operations: readonly Operation[];
   readonly #firstRevision: number;
   readonly #violations: ViolationList;
-  /** [r]: the acknowledged operation that created revision r, or NONE. */
+  /** Element r is the acknowledged operation that created revision r, or NONE. */
   readonly #claims: Int32Array;
   /**
    * Linked lists of the operations to check against the state at revision r. Heads are indexed by
@@ -35,7 +35,10 @@ export class ResponsePositions {
   readonly #pastReads = new Map<number, ObservedRange[]>();
   readonly #lastPuts = new Map<bigint, number>();
 
-  /** @param revisions - the initial revision of the history and the last one that it mentions. */
+  /**
+   * @param revisions - the initial revision of the history, and the last revision that appears in
+   *   it.
+   */
   constructor(
     operations: readonly Operation[],
     revisions: { readonly first: number; readonly last: number },
@@ -72,8 +75,8 @@ export class ResponsePositions {
   }
 
   /**
-   * Yields the acknowledged revocations whose response carries `revision`. One of them may have
-   * created it.
+   * Yields the acknowledged revocations whose response carries `revision`. One of these revocations
+   * may have created that revision.
    */
   *revocationsAt(revision: number): Generator<OperationOf<"LeaseRevoke">> {
     for (const operation of this.answersAt(revision)) {

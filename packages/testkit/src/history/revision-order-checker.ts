@@ -7,12 +7,13 @@
  * It also checks that:
  * - each mutation has one revision, without gaps or reuse (P4);
  * - acknowledged writes are in the members' final logs (P1);
- * - a response's revision is at least the highest one observed before the call, and a mutation's is
- *   higher (P2);
+ * - a response's revision is at least the highest revision observed before the call, and the
+ *   revision of a mutation is strictly higher (P2);
  * - serializable and historical reads match the state at their revision (P6);
  * - the keys of an expired or revoked lease are deleted atomically (P7);
- * - an unacknowledged effect belongs to a request with an unknown outcome and happens once, not
- *   before the call, and rejected requests have no effect (P13).
+ * - every unacknowledged effect belongs to a request with an unknown outcome, happens only once,
+ *   and does not precede the call (P13);
+ * - rejected requests have no effect (P13).
  *
  * This file contains the replay loop and handles acknowledged revisions;
  * unacknowledged-revisions.ts handles the others. Responses that involve keys of unknown state are
@@ -47,7 +48,10 @@ import { ViolationList } from "./violation-list.ts";
 export interface RevisionOrderOptions extends ModelOptions, LeaseTiming {
   /** The store's contents before the history. Defaults to an empty store. */
   readonly initial?: InitialState;
-  /** Defaults to 50. Further violations are only counted, in figures.violationsCount. */
+  /**
+   * Maximum number of violations to report. Defaults to 50. Further violations are only counted, in
+   * figures.violationsCount.
+   */
   readonly maxViolations?: number;
 }
 

@@ -43,8 +43,8 @@ export function checkTransactionCycles(transactions: readonly ListTransaction[])
   };
   const lists = longestLists(transactions, add);
   const writers = writersOf(transactions);
-  // A transaction with an unknown outcome committed if one of its items was read. Only then are its
-  // reads considered.
+  // A transaction with an unknown outcome is known to have committed if one of its items was read.
+  // Its own reads are considered only in that case.
   const seen = new Set<number>();
   for (const [key, { items }] of lists) {
     for (const item of items) {
@@ -134,7 +134,7 @@ function dependencies(
     const writer = writers.get(`${key} ${item}`);
     return writer === undefined ? undefined : places.get(writer.id);
   };
-  // Appends that were never read come after all items that were.
+  // Appended items that were never read are ordered after all items that were read.
   const unread = new Map<string, number[]>();
   for (const [place, { appends }] of nodes.entries()) {
     for (const { key, item } of appends) {
@@ -162,9 +162,9 @@ function dependencies(
 }
 
 /**
- * Adds the real-time edges. To avoid an edge for every pair of transactions, builds a chain of time
- * nodes: each completion points to a new time node, which points to the next one and to the
- * transactions that start after it.
+ * Adds the real-time edges. To avoid an edge for every pair of transactions, this builds a chain of
+ * time nodes. Each completed transaction points to a new time node. Each time node points to the
+ * next time node and to the transactions that start after it.
  */
 function realTime(nodes: readonly ListTransaction[], graph: DependencyGraph): void {
   const events: { at: number; place: number; isEnd: boolean }[] = [];
@@ -234,8 +234,9 @@ class DependencyGraph {
 }
 
 /**
- * Extracts the list transactions from a history of the `listAppend` profile. The guard of an append
- * implies that it read the list that it extends, even if no response arrived.
+ * Extracts the list transactions from a history of the `listAppend` profile. An append is guarded
+ * by a comparison, which implies that the transaction read the list being extended, even if no
+ * response arrived.
  */
 export function listTransactions(history: History): ListTransaction[] {
   const transactions: ListTransaction[] = [];

@@ -1,8 +1,9 @@
 /**
  * Attributes unacknowledged revisions to requests. A request with an unknown outcome takes effect
- * at most once, at any revision above the highest one observed before it was sent (P13). Several
- * requests may explain a revision, so attribution is a bipartite matching. An earlier revision is
- * reassigned if a later one needs its request.
+ * at most once, at any revision above the highest revision observed before the request was sent
+ * (P13). Several requests may explain a revision, so attribution is a bipartite matching. If a
+ * later revision needs a request that is matched to an earlier revision, the earlier revision is
+ * reassigned.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";

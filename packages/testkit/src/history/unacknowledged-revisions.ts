@@ -164,8 +164,8 @@ export class UnacknowledgedRevisions {
   }
 
   /**
-   * Pins the request that made a put. Values are unique, so that match is certain, whereas the
-   * match for a deletion may still change.
+   * Permanently matches a revision that contains a put to the request that wrote it. Values are
+   * unique, so this match is certain, whereas the match for a deletion may still change.
    */
   #placeAuthor(events: readonly LoggedEvent[], alternatives: readonly number[]): void {
     if (events.some(({ type }) => type !== DELETE) && alternatives.length === 1) {
@@ -216,8 +216,8 @@ export class UnacknowledgedRevisions {
   }
 
   /**
-   * Returns the lowest ID such that all operations from it onward were sent after revision `r` was
-   * observed.
+   * Returns the lowest ID such that every operation with that ID or a higher ID was sent after
+   * revision `r` was observed.
    */
   #callsBefore(r: number): number {
     const { length } = this.#operations;

@@ -1,7 +1,7 @@
 /**
- * Diagnoses a revision that no request with an unknown outcome explains. The cause may be a
- * revision gap, a duplicate effect, an effect before its call or despite a rejection, or a partial
- * deletion of a lease's keys.
+ * Diagnoses a revision that cannot be explained by any request with an unknown outcome. The cause
+ * may be a revision gap, a duplicate effect, an effect that precedes its call, an effect of a
+ * rejected request, or a partial deletion of a lease's keys.
  */
 
 import type { Operation } from "./history.ts";
@@ -16,7 +16,7 @@ import type { ViolationList } from "./violation-list.ts";
 export interface UnexplainedHints {
   /** The lease of the first deleted key, or 0. */
   readonly lease: bigint;
-  /** A request that would explain the revision but is already matched to another one. */
+  /** A request that would explain the revision but is already matched to another revision. */
   readonly spent: { readonly operation: Operation; readonly revision: number } | null;
 }
 
@@ -86,7 +86,10 @@ export class UnexplainedEffects {
     return false;
   }
 
-  /** Reports an effect that preceded its request or does not exactly match it. */
+  /**
+   * Reports an effect that happened before its request was sent, or that does not exactly match the
+   * request.
+   */
   #reportUnknownOutcome(
     r: number,
     text: string,

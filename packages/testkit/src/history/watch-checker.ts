@@ -94,7 +94,10 @@ class SegmentCheck {
   readonly #report: (kind: ViolationKind, text: string) => void;
   #isCreated = false;
   #isCanceled = false;
-  /** A watch from revision 0 may start at any revision up to that of its created response. */
+  /**
+   * Whether the start revision is uncertain. A watch from revision 0 may start at any revision up
+   * to the header revision of its created response.
+   */
   #startIsOpen: boolean;
   #lastProgress = 0;
   #lastDelivered = 0;

@@ -1,11 +1,13 @@
 /**
- * Seeded workload generator: requests on about ten hot keys, in six profiles. It does not execute
- * the steps itself, so the simulator and the real-process harness can run the same workloads.
+ * Seeded workload generator. It produces requests on about ten hot keys, in six profiles. It does
+ * not execute the steps itself, so the simulator and the real-process harness can run the same
+ * workloads.
  *
  * A client has at most one request in flight. The executor calls `next`, performs the step, and
- * passes each finished operation to `ended`, whatever its outcome. The client uses these to track
- * leases, revisions and pagination. If client numbers are unique, so are the values in a run, which
- * lets an effect be attributed to its request even without a response.
+ * passes each finished operation to `ended`, whatever its outcome. The client uses the finished
+ * operations to track leases, revisions and pagination. If client numbers are unique, all values
+ * written in a run are unique too, so an effect can be attributed to its request even without a
+ * response.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, type Random } from "@kvorum/base";
@@ -52,7 +54,7 @@ export interface WorkloadOptions {
   readonly keysCount?: number;
   /** Defaults to 3. */
   readonly leaseTtlSeconds?: number;
-  /** Defaults to 2; 0 disables watches. */
+  /** Maximum number of watches per client. Defaults to 2; 0 disables watches. */
   readonly maxWatches?: number;
 }
 
@@ -544,7 +546,8 @@ export class WorkloadClient {
       if (outcome === "done") attempt.isGranted = true;
       else this.#lockAttempt = null;
     } else if (outcome !== "refused") {
-      // If the grant got no response, the lease may exist. Using it will show whether it does.
+      // If the grant got no response, the lease may still exist. Later requests that use the lease
+      // will reveal whether it exists.
       this.#leases.push(response?.ID ?? requested);
       if (this.#leases.length > 4) this.#leases.shift();
     }

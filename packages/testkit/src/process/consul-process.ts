@@ -10,7 +10,10 @@ export interface ConsulProcess {
   readonly dnsPort: number;
 }
 
-/** Its node is named `127.0.0.1`, like the node of a local client of Kvorum's Consul API. */
+/**
+ * Starts a Consul server whose node is named `127.0.0.1`. Kvorum's Consul API uses the same node
+ * name for a local client.
+ */
 export async function startConsul(): Promise<ConsulProcess> {
   const [http, dns, server, serf] = await freePorts(4);
   const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;

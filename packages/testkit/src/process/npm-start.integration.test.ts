@@ -1,6 +1,6 @@
 /**
- * Checks that the member launched by `npm start` in a checkout exits with it, however it is
- * stopped.
+ * Checks that the member launched by `npm start` in a checkout exits when `npm start` does,
+ * regardless of how `npm start` is stopped.
  */
 
 import assert from "node:assert/strict";

@@ -9,7 +9,7 @@ const WAIT_TIMEOUT_MS = 300_000;
 const MAX_OUTPUT_LENGTH = 16_384;
 
 export class PeerProcess {
-  /** The end of what the process has printed. */
+  /** The tail of the process's output. */
   output = "";
   readonly #program: string;
   readonly #child: ChildProcess;
@@ -39,7 +39,8 @@ export class PeerProcess {
 
   /**
    * Calls `attempt` until it returns without throwing, and returns its result.
-   * @throws Error with the process's output and the last failure, if it exits or five minutes pass.
+   * @throws Error if the process exits or five minutes pass. The error includes the process's
+   *   output and the last failure.
    */
   async eventually<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const deadlineMs = performance.now() + WAIT_TIMEOUT_MS;

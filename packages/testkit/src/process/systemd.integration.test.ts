@@ -76,7 +76,7 @@ exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio \\
   ${SYSTEMD} --system --unit=session.service --log-target=console
 `;
 
-/** The only unit that systemd is asked to start. systemd exits when it finishes. */
+/** The only unit that systemd is asked to start. systemd exits when this unit finishes. */
 const SESSION_UNIT = `
 [Unit]
 DefaultDependencies=no

@@ -20,7 +20,8 @@ const LENGTHS: readonly number[] = [
 const END_OF_STRING = 256;
 
 /**
- * Symbols in code order and, for each code length, its first code and its first index in `symbols`.
+ * The symbols in code order. The tables below hold, for each code length, the first code of that
+ * length and its index in `symbols`.
  */
 const symbols: number[] = [];
 const firstCode: number[] = [];

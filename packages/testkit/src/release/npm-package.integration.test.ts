@@ -49,8 +49,8 @@ before(() => {
 after(() => directory.remove());
 
 /**
- * Runs a command as a user would, without the environment variables set by the npm that runs the
- * tests.
+ * Runs a command as a user would, without the environment variables inherited from the npm process
+ * that runs the tests.
  */
 function run(
   program: string,
@@ -75,8 +75,9 @@ function emptyProject(name: string): string {
 }
 
 /**
- * Runs `npm install` with the host's extra CA certificates, which the registry may need. Other
- * commands run without them, because they more than double Node's startup time (scripts/setup.mjs).
+ * Runs `npm install` with the host's extra CA certificates, which may be needed to reach the
+ * registry. Other commands run without these certificates, because loading them more than doubles
+ * Node's startup time (scripts/setup.mjs).
  */
 function npmInstall(folder: string, ...args: readonly string[]): void {
   const authorities = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];

@@ -19,8 +19,8 @@ const etcdctl = join(repositoryRoot, "bin/etcdctl");
 const key = { path: "/v2/keys/a/b" };
 
 /**
- * Starts a cluster from a backup of `old`, and returns its v2 key and its v3 key as printed by
- * etcdctl.
+ * Starts a cluster from a backup of `old`. Returns the new cluster's v2 key and v3 key, as printed
+ * by etcdctl.
  */
 async function startedFrom(
   old: MemberProcess,

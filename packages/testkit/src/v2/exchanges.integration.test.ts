@@ -120,7 +120,7 @@ async function outliveRestart(member: MemberProcess): Promise<void> {
     );
   const before = await read();
   await member.restart();
-  // Remaining TTLs will have changed by then.
+  // Ignore the remaining TTLs, which change between the reads.
   const withoutTtl = (texts: readonly string[]) =>
     texts.map((text) => text.replace(/"ttl":\d+,/g, ""));
   assert.deepEqual(withoutTtl(await read()), withoutTtl(before));

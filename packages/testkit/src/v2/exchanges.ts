@@ -1,6 +1,6 @@
 /**
  * v2 API requests and the responses of etcd 3.4, in the order of docs/spec/v2-api.md and in the
- * format of exchange-run.ts. Each section starts from the state that the previous one left.
+ * format of exchange-run.ts. Each section starts from the state left by the previous section.
  */
 
 export const exchangesBySection: { readonly [section: string]: string } = {

@@ -14,7 +14,9 @@ import { send } from "./compare-v2.ts";
 import type { V2Request } from "./request-generator.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-/** Go etcd 3.4 retains this many log entries before a snapshot, regardless of its flags. */
+/**
+ * Number of log entries that Go etcd 3.4 retains below its snapshot index, regardless of its flags.
+ */
 const KEPT_ENTRIES = 5000;
 const SENDERS = 32;
 const AGREEMENT_LIMIT_MS = 30_000;

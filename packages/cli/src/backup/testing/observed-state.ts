@@ -36,7 +36,7 @@ const v2Line = (
   expiresMs: number | null,
 ) => `${key}=${value} ${created} ${modified} ${expiresMs}`;
 
-/** `etcd` must have only the endpoint `url`. Apart from keys, nothing may have changed since `revision`. */
+/** `etcd` must have `url` as its only endpoint. Only keys may have changed since `revision`. */
 export async function observeMember(
   { client }: Etcd,
   url: string,

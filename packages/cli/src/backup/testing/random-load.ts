@@ -1,4 +1,7 @@
-/** A seeded mix of writes to a cluster with auth, which records the state after each step. */
+/**
+ * Sends a seeded mix of writes to a cluster with auth enabled, and records the state after each
+ * step.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SeededRandom } from "@kvorum/base";
@@ -66,7 +69,7 @@ export class RandomLoad {
     return this.#lastRevision;
   }
 
-  /** The cluster's own method sends no credentials. */
+  /** Returns the leader. `Cluster.leader()` cannot be used, because it sends no credentials. */
   async leader(): Promise<ClusterMember> {
     for (;;) {
       const { leader } = await this.clientOf(this.#cluster.up[0]!).client.unary(

@@ -14,7 +14,9 @@ export function enableAuth(view: DirectoryView): void {
   openDialog((close) => <EnableDialog view={view} onClose={close} />);
 }
 
-/** It always sets the password of root, because a forgotten one would lock everyone out. */
+/**
+ * This dialog always sets the root password, because a forgotten password would lock everyone out.
+ */
 function EnableDialog({ view, onClose }: { view: DirectoryView; onClose(): void }) {
   const { password, isValid, fields } = useNewPassword("Password of root");
   const [hadRoot] = useState(view.users.some(({ name }) => name === ROOT));

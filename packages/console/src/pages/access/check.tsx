@@ -116,7 +116,8 @@ export function Check({ users }: { users: readonly CheckedUser[] }) {
 function Results({ user: { grants }, span }: { user: CheckedUser; span: Span }) {
   const resultOf = ({ needs }: Action): Coverage => {
     if (needs.every((need) => coverageOf(grants, need, span) === "all")) return "all";
-    // If some key allows the action, then so does the first key of the span or of a permission.
+    // If the action is allowed on any key, it is also allowed on the first key of the span or of a
+    // permission. Only those keys need to be checked.
     const firstKeys = [span, ...grants].map(({ from }) => spanOfKey(from));
     const allows = (key: Span) => needs.every((need) => coverageOf(grants, need, key) === "all");
     return firstKeys.some((key) => overlaps(key, span) && allows(key)) ? "some" : "none";

@@ -35,7 +35,7 @@ export interface Directory {
 }
 
 export interface DirectoryView extends Directory {
-  /** Call this after a change. */
+  /** Reloads the users and roles. Call this after a change. */
   reload(): void;
 }
 
@@ -70,7 +70,9 @@ export async function readDirectory(signal: AbortSignal): Promise<Directory> {
   return { users, roles };
 }
 
-/** Browsers fail requests if thousands are pending. */
+/**
+ * Names are read in batches of this size, because browsers fail requests if thousands are pending.
+ */
 const BATCH_NAMES = 50;
 
 /** Skips the names that have been deleted since they were listed. */

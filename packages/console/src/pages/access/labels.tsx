@@ -1,4 +1,4 @@
-/** The ways in which spans, permissions and role names are displayed. */
+/** Components that display spans, permissions and role names. */
 
 import type { ComponentChildren } from "preact";
 import type { Permission } from "../../api/types.ts";

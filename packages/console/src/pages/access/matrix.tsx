@@ -1,4 +1,6 @@
-/** The effective access of each user or role to each span that a permission names. */
+/**
+ * Shows the effective access of each user or role, for every key span that appears in a permission.
+ */
 
 import { SearchX } from "lucide";
 import { useState } from "preact/hooks";

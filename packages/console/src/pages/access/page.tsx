@@ -24,7 +24,7 @@ const TABS = ["users", "roles", "matrix", "check"] as const;
 export const Page = () => (me().isRoot ? <Administration /> : <OwnAccess />);
 
 function Administration() {
-  // Not polled, because each read of a user or a role is a Raft entry.
+  // This resource is not polled, because each read of a user or a role creates a Raft entry.
   const resource = useResource(readDirectory, []);
   const reload = () => {
     resource.reload();

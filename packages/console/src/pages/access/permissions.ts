@@ -1,4 +1,7 @@
-/** etcd's permission rules, so that the page can explain them. The members enforce them. */
+/**
+ * A copy of etcd's permission rules, which the page uses only to explain access. Permissions are
+ * enforced by the members.
+ */
 
 import type { Permission } from "../../api/types.ts";
 import { compareKeys, prefixEnd } from "../../text/bytes.ts";
@@ -37,7 +40,10 @@ const isBefore = (key: string, end: string | undefined): boolean =>
 export const overlaps = (a: Span, b: Span): boolean =>
   isBefore(a.from, b.to) && isBefore(b.from, a.to);
 
-/** Adjacent permissions add up, even across roles. */
+/**
+ * Returns how much of `span` the permissions cover. Adjacent permissions are combined, even if they
+ * belong to different roles.
+ */
 export function coverageOf(
   permissions: readonly Permission[],
   operation: Operation,

@@ -98,7 +98,9 @@ const ACCESS = [
   { value: "WRITE", title: "Write" },
 ] as const;
 
-/** As a key, the first key. As a range end, no bound. */
+/**
+ * As a key, this is the lowest possible key. As a range end, it means that the range is unbounded.
+ */
 const ZERO = "\0";
 
 export function addPermission(view: DirectoryView, role: Subject): void {

@@ -46,7 +46,10 @@ export function useNewPassword(label: string) {
 
 function useRoleChoice({ roles }: DirectoryView, user: User | null) {
   const [chosen, setChosen] = useState(user?.roles ?? []);
-  /** The roles that the user has, so that a retry continues after a partial failure. */
+  /**
+   * Tracks the user's current roles, so that a retry after a partial failure makes only the
+   * remaining changes.
+   */
   const held = useRef(new Set(user?.roles)).current;
   const fields = (
     <fieldset class="stack access-roles">
@@ -69,7 +72,7 @@ function useRoleChoice({ roles }: DirectoryView, user: User | null) {
       await rpc("auth/user/grant", { user: name, role });
       held.add(role);
     }
-    // The root role goes last, because the signed-in user needs it for the other changes.
+    // Revoke the root role last, because the signed-in user needs it for the other changes.
     const revoked = [...held].filter((one) => !chosen.includes(one));
     for (const role of revoked.sort((a, b) => Number(a === ROOT) - Number(b === ROOT))) {
       await rpc("auth/user/revoke", { name, role });

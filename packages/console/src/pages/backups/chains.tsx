@@ -1,4 +1,4 @@
-/** The restorable ranges and full snapshots in this member's destination. */
+/** Shows the restorable ranges and full snapshots in this member's backup destination. */
 
 import { Archive, Copy } from "lucide";
 import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";

@@ -16,7 +16,7 @@ import { Chains } from "./chains.tsx";
 import type { Chain, Full, Member, Status } from "./types.ts";
 
 const STATUS_REFRESH_MS = 2000;
-/** Listing an archive costs S3 requests. */
+/** The archive is refreshed rarely, because listing it makes S3 requests. */
 const ARCHIVE_REFRESH_MS = 60_000;
 const DESCRIPTION = "Continuous backup, and the points in time that it can restore.";
 

@@ -6,7 +6,7 @@ import { readableRevisions } from "../keys/data/store.ts";
 export const MAX_ITEMS = 5000;
 /** The feed starts this many revisions in the past. */
 const BACKLOG_REVISIONS = 200;
-/** Longer values are read when their change is selected. */
+/** A value that is longer than this is fetched only when the user selects its change. */
 const MAX_VALUE_BYTES = 512;
 /** Changes are rendered in batches, so that a busy cluster cannot freeze the page. */
 const RENDER_INTERVAL_MS = 200;
@@ -14,7 +14,10 @@ const RENDER_INTERVAL_MS = 200;
 export interface FeedItem {
   readonly id: string;
   readonly change: Change;
-  /** When the browser received it. The store keeps no times, so the backlog has none. */
+  /**
+   * When the browser received the change. Null for changes from the backlog, because the store
+   * keeps no timestamps.
+   */
   readonly receivedAt: Date | null;
 }
 
@@ -63,7 +66,8 @@ export function useFeed(prefix: string, isPaused: boolean): Feed {
         for (const change of changes.slice(-MAX_ITEMS))
           pending.push({ id: `${revision} ${change.key}`, change, receivedAt });
         feed.after = revision;
-        // Timers are throttled in a background tab.
+        // Limit the pending changes here, because browsers throttle the render timer in a
+        // background tab.
         if (pending.length > 2 * MAX_ITEMS) pending = pending.slice(-MAX_ITEMS);
       };
       const query = { prefix, after: feed.after, permitted: true, maxValueBytes: MAX_VALUE_BYTES };

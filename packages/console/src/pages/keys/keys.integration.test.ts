@@ -35,7 +35,8 @@ const numbered = (prefix: string, count: number) =>
   );
 
 describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
-  // Fewer than the operations in one batch of a rename, so that the console must split it.
+  // This limit is below the number of operations in one rename batch, so the console must split the
+  // batch.
   const fixture = ConsoleCluster.forSuite(["--max-txn-ops=100"]);
   const stored = async (prefix: string) => {
     const response = await fixture.fetch("GET", `range${queryString({ prefix, limit: 1000 })}`);

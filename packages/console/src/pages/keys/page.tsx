@@ -40,14 +40,17 @@ const STORES = [
   { id: "v2", title: "v2 keys" },
 ] as const;
 
-/** Polling needs no open connection, of which a browser allows only six for all tabs of an origin. */
+/**
+ * Polls instead of watching. A watch holds a connection open, and a browser allows only six
+ * connections per origin across all tabs.
+ */
 async function pollStore(signal: AbortSignal) {
   const { revision, count } = await list({ limit: 1, values: false, count: true }, signal);
   storeRevision.value = revision;
   return { revision, count: count! };
 }
 
-/** Rejects if the v2 API is disabled or has its own users, in which case there is no tab. */
+/** Rejects if the v2 API is disabled or has separate v2 users. The v2 tab is then hidden. */
 async function hasV2Keys(signal: AbortSignal): Promise<boolean> {
   return me().isRoot && (await get<V2Listing>("v2-keys", { limit: 1 }, signal)).children.length > 0;
 }

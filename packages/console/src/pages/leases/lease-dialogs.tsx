@@ -22,7 +22,7 @@ export interface Lease {
   readonly ttl: number;
   readonly grantedTtl: number;
   readonly keyCount: number;
-  /** Possibly only some of the keys. */
+  /** The attached keys. The list may be truncated. */
   readonly keys: readonly string[];
 }
 

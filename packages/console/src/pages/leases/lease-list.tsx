@@ -22,7 +22,10 @@ interface Listing {
   readonly cursor: string | null;
 }
 
-/** Clients renew after a third of the TTL, so less than this share means that renewals have stopped. */
+/**
+ * If less than this fraction of the TTL remains, renewals have stopped, because clients renew after
+ * a third of the TTL.
+ */
 const EXPIRING_SHARE = 0.25;
 
 export function LeaseList() {

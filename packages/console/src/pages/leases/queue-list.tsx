@@ -1,4 +1,4 @@
-/** Locks and elections. Both are a queue of keys, and only the candidates of an election have values. */
+/** Lists locks and elections. Both are queues of keys, but only an election's keys have values. */
 
 import { Lock, SearchX } from "lucide";
 import { call } from "../../api/client.ts";
@@ -27,7 +27,7 @@ interface Participant {
 interface Queue {
   readonly name: string;
   readonly holder: Participant;
-  /** Possibly only the first waiters. */
+  /** The first waiters in the queue. The list may be truncated. */
   readonly waiters: readonly Participant[];
   readonly waiterCount: number;
 }

@@ -88,7 +88,8 @@ function optionsOf(
   element: HTMLElement,
   onHover: (index: number | null) => void,
 ): uPlot.Options {
-  // A canvas cannot use CSS variables, so the stylesheet assigns them to properties that resolve.
+  // A canvas cannot use CSS variables, so the stylesheet assigns the colors to ordinary properties,
+  // whose computed values are read here.
   const style = getComputedStyle(element);
   const colors = [() => style.outlineColor, () => style.textDecorationColor];
   const axis = {

@@ -1,4 +1,4 @@
-/** The document of `GET /cluster`, and what follows from it. */
+/** The response of `GET /cluster`, and values derived from it. */
 
 export interface MemberStatus {
   readonly version: string;
@@ -47,7 +47,10 @@ export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
 
 export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1;
 
-/** How many more voters may fail. Negative if the reachable ones are not a quorum. */
+/**
+ * Returns how many more voters can fail without losing quorum. Negative if the reachable voters are
+ * already fewer than a quorum.
+ */
 export function failureTolerance(members: readonly Member[]): number {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters.filter(({ reachable }) => reachable).length - quorumOf(voters.length);

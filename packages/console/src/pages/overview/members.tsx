@@ -19,7 +19,7 @@ import {
 import { type ClusterView, defragment } from "./maintenance.tsx";
 import { changePeerUrls, makeLeader, promote, remove } from "./membership.tsx";
 
-/** The members are not queried at the same instant, so a smaller lag is noise. */
+/** A lag below this value is noise, because the members are not queried at the same instant. */
 const NOTABLE_LAG = 1000;
 
 const UNKNOWN = <span class="muted">–</span>;

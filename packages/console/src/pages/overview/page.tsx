@@ -21,7 +21,10 @@ import { Warnings } from "./warnings.tsx";
 const CLUSTER_REFRESH_MS = 2000;
 const STATS_REFRESH_MS = 1000;
 
-/** Outside the component, so that the charts survive a visit to another page. */
+/**
+ * The samples are stored outside the component, so that the charts keep their data when the user
+ * visits another page.
+ */
 const samples = signal<readonly Sample[]>([]);
 let lastStats: Stats | null = null;
 

@@ -39,7 +39,7 @@ export interface Sample {
 }
 
 export const WINDOW_SECONDS = 300;
-/** Readings that are further apart leave a gap. */
+/** If two readings are further apart than this, the chart shows a gap. */
 const MAX_INTERVAL_MS = 15_000;
 
 export function addSample(

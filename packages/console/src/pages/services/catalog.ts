@@ -60,7 +60,7 @@ export interface CatalogNode {
 
 export const REFRESH = { refreshMs: 2000 };
 
-/** Longer lists are cut off, and the filter finds the remaining rows. */
+/** Lists are truncated to this many rows. The user can find the remaining rows with the filter. */
 export const MAX_ROWS = 200;
 
 /** The ID of a plain listing may contain slashes. */
@@ -75,7 +75,7 @@ export function matches(filter: string, texts: readonly string[]): boolean {
   return texts.some((text) => text.toLowerCase().includes(filter.trim().toLowerCase()));
 }
 
-/** Sorts what needs attention first. */
+/** Returns a sort key that puts items that need attention first. */
 export function severity({ state, drain }: { state: State; drain: Drain | null }): number {
   return drain === null ? { critical: 0, warning: 1, passing: 3 }[state] : 2;
 }

@@ -1,4 +1,7 @@
-/** The service catalog. It reads the member's own copy, so it keeps working without a quorum. */
+/**
+ * The service catalog page. It reads the member's local copy of the catalog, so it keeps working
+ * without a quorum.
+ */
 
 import { Network } from "lucide";
 import { get } from "../../api/client.ts";

@@ -117,7 +117,8 @@ export function ServiceView({ service }: { service: string }) {
 function Actions({ instance, onDone }: { instance: Instance; onDone(): void }) {
   const name = `${instance.service}/${instance.id}`;
   const target = { path: instancePath(instance), name, effect: "this instance", onDone };
-  // `drain` may also be that of the node, which only the Nodes tab can resume.
+  // Do not use `drain` here, because it is also set if the node is drained. A node can be resumed
+  // only on the Nodes tab.
   const isDrained = /^drained(:|$)/.test(instance.reasons[0] ?? "");
   const deregister = () =>
     confirmAction({

@@ -6,7 +6,9 @@ export interface View {
   readonly name: string;
   /** Below /console/. */
   readonly path: string;
-  /** The theme of the image in docs/images. A view without one is captured only with --all. */
+  /**
+   * The theme of the image in docs/images. If this is absent, the view is captured only with --all.
+   */
   readonly inDocs?: "light" | "dark";
   prepare?(page: Page, fixture: ConsoleCluster): Promise<unknown>;
 }
@@ -56,7 +58,7 @@ export const views: readonly View[] = [
   { name: "service", path: "services?service=checkout", inDocs: "light" },
   { name: "instance", path: "services?service=checkout&id=checkout-2" },
   { name: "nodes", path: "services?tab=nodes" },
-  // Last, because its traffic would fill the other views.
+  // This view is captured last, because its traffic would show up in the other views.
   { name: "backups", path: "backups", prepare: (page) => click(page, "Back up now").then(() => page.getByText("Archived a full snapshot").waitFor()) },
   { name: "overview", path: "overview", inDocs: "light", prepare: (_page, fixture) => sendTraffic(fixture, 30_000) },
 ];

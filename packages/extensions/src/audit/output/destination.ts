@@ -20,7 +20,8 @@ const NEWLINE = Uint8Array.of(0x0a);
 export async function openFile(path: string, rotation: RotationSettings, clock: Clock) {
   const file = new RotatingFile(path, rotation, clock, FILE_MODE);
   try {
-    // A crash or a full disk may have left a partial record, which must not swallow the next one.
+    // A crash or a full disk may have left a partial record. Terminate that line, so that the next
+    // record starts on a new line.
     if (await endsMidLine(path)) await file.append(NEWLINE, false);
   } catch (error) {
     file.close();

@@ -26,7 +26,7 @@ export function hexId(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
 
-/** Returns the members, each preceded by a comma. */
+/** Returns the event's JSON object members, each preceded by a comma. */
 export function formatEvent(event: AuditEvent): string {
   return new Formatter().event(event);
 }
@@ -74,7 +74,7 @@ class Formatter {
     return count < 0 ? text : `${text},"count":${count}`;
   }
 
-  /** Lists the branch that ran, or both if that is unknown. */
+  /** Lists the operations of the branch that ran. If the branch is unknown, lists both branches. */
   #transaction({ succeeded, success, failure }: Transaction): string {
     if (succeeded !== null) {
       return `,"succeeded":${succeeded},"ops":${this.#operations(succeeded ? success : failure)}`;
@@ -116,7 +116,10 @@ class Formatter {
   }
 }
 
-/** Two decimals. Formatting integers is several times faster than formatting a fraction. */
+/**
+ * Formats a duration with two decimals. Uses integers, which are several times faster to format
+ * than fractions.
+ */
 function milliseconds(durationMs: number): string {
   const hundredths = Math.round(durationMs * 100);
   const fraction = hundredths % 100;

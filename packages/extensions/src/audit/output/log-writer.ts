@@ -1,4 +1,7 @@
-/** Numbers the records, buffers them and writes them in the background. Nothing here waits. */
+/**
+ * Numbers the records, buffers them and writes them in the background. Appending a record never
+ * blocks.
+ */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { FLUSH_INTERVAL_MS } from "../limits.ts";
@@ -16,7 +19,7 @@ export interface LogWriterOptions {
   readonly memberName: string;
   /** Records that arrive while this many bytes are unwritten are dropped. */
   readonly maxBytes: number;
-  /** Called when writing starts to fail, and with null when it works again. */
+  /** Called with the error when writes start to fail, and with null when they succeed again. */
   readonly onFailure: (error: unknown) => void;
   readonly onDrop: () => void;
 }
@@ -24,7 +27,10 @@ export interface LogWriterOptions {
 export class LogWriter {
   /** The bytes that have not been written yet. */
   pendingBytes = 0;
-  /** Whether the last write failed. Its records are kept, and it is retried. */
+  /**
+   * Whether the last write failed. The records of a failed write are kept, and the write is
+   * retried.
+   */
   isFailing = false;
   readonly #options: LogWriterOptions;
   readonly #member: string;
@@ -47,7 +53,10 @@ export class LogWriter {
     this.#member = JSON.stringify(options.memberName);
   }
 
-  /** @param members - JSON members, each preceded by a comma. Returns false if the record is dropped. */
+  /**
+   * Appends a record. Returns false if the record is dropped.
+   * @param members - JSON members, each preceded by a comma.
+   */
   append(members: string): boolean {
     if (this.pendingBytes >= this.#options.maxBytes || this.#isClosed) {
       this.#sequence++;

@@ -85,7 +85,7 @@ async function* linesBefore(file: FileHandle, end: number) {
   }
 }
 
-/** Returns null for the partial record that a crash or a write in progress leaves. */
+/** Returns null for a partial record, which results from a crash or from a write in progress. */
 function parse(line: Buffer): Fields | null {
   try {
     const record: unknown = JSON.parse(line.toString());

@@ -10,7 +10,7 @@ import type { Policy } from "./policy.ts";
 export class PolicyFile {
   readonly #path: string;
   readonly #hasHmacKey: boolean;
-  /** The last content that was read, or the reason why it could not be. */
+  /** The content from the last read, or the error message if that read failed. */
   #seen: string | null = null;
 
   constructor(path: string, hasHmacKey: boolean) {

@@ -1,4 +1,4 @@
-/** Decides which requests are logged, and whether with a digest of their values. */
+/** Decides which requests are logged, and whether their records include a digest of the values. */
 
 import type { Principal } from "@kvorum/server/extension";
 import type { ByteText } from "@kvorum/store";
@@ -25,8 +25,8 @@ export class Policy {
   }
 
   /**
-   * Whether the event is logged: a transaction is if any of its keys is. While the user is
-   * undecided, returns true if that holds for some user.
+   * Returns whether the event is logged. A transaction is logged if any of its keys is selected. If
+   * the user is not known yet, returns true if the event would be logged for at least one user.
    */
   selects(event: AuditEvent): boolean {
     if (this.#rules.length === 0) return !event.isRoutine;
@@ -37,7 +37,10 @@ export class Policy {
     return isSelected;
   }
 
-  /** The level of the first matching rule. While the user is undecided, the highest possible level. */
+  /**
+   * Returns the level of the first matching rule. If the user is not known yet, returns the highest
+   * level that could apply.
+   */
   levelOf(event: AuditEvent, access: KeyAccess, verb: Verb): Level {
     let level: Level = "none";
     for (const rule of this.#rules) {
@@ -53,7 +56,10 @@ function higher(a: Level, b: Level): Level {
   return LEVELS.indexOf(a) > LEVELS.indexOf(b) ? a : b;
 }
 
-/** "system" matches only the member itself, so that an account with that name cannot hide. */
+/**
+ * "system" matches only the member itself, so that a user account named "system" cannot evade the
+ * audit log.
+ */
 function matchesUser({ users }: Rule, principal: Principal | null): boolean {
   if (users === null) return true;
   if (principal === null || !users.has(principal.user)) return false;
@@ -61,8 +67,9 @@ function matchesUser({ users }: Rule, principal: Principal | null): boolean {
 }
 
 /**
- * A range matches a rule that logs if it overlaps a prefix, but a `none` rule only if the prefix
- * contains it. Otherwise a wide deletion could hide under an excluded prefix.
+ * For a rule that logs, a range matches if it overlaps one of the prefixes. For a `none` rule, a
+ * range matches only if a prefix contains the whole range. Otherwise a large deletion could avoid
+ * being logged by overlapping an excluded prefix.
  */
 function matchesKeys({ prefixes, level }: Rule, { key, rangeEnd }: KeyAccess): boolean {
   if (prefixes === null) return true;

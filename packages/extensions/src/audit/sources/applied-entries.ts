@@ -1,4 +1,7 @@
-/** Logs Raft entries: those that the member proposes by itself, and with `--audit-applied` all writes. */
+/**
+ * Logs the Raft entries that the member proposes automatically. With `--audit-applied`, logs all
+ * writes.
+ */
 
 import { bytesToLatin1, EMPTY_BYTES } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
@@ -21,7 +24,10 @@ import { readResponse, setError } from "./v3-results.ts";
 
 const API = "raft";
 
-/** The entries that change something that users see. Each body is the request of its method. */
+/**
+ * Method names of the entries that make user-visible changes. The body of each entry is that
+ * method's request.
+ */
 const METHODS: { readonly [field: number]: string } = {
   [RequestField.PUT]: "Put",
   [RequestField.DELETE_RANGE]: "DeleteRange",
@@ -43,7 +49,10 @@ const METHODS: { readonly [field: number]: string } = {
   [AuthField.ROLE_GRANT_PERMISSION]: "RoleGrantPermission",
   [AuthField.ROLE_REVOKE_PERMISSION]: "RoleRevokePermission",
 };
-/** By ConfChangeType. A promotion is an AddNode change whose context says so. */
+/**
+ * Method names, indexed by ConfChangeType. A promotion is an AddNode change that is marked as a
+ * promotion in its context.
+ */
 const CONF_CHANGES = ["MemberAdd", "MemberRemove", "MemberUpdate", "MemberAdd"];
 
 export function appliedListener(auditor: Auditor, logsAll: boolean): AppliedListener {

@@ -1,4 +1,4 @@
-/** What the events of all client requests have in common. */
+/** Code shared by the audit events of all client requests. */
 
 import type { InterceptedRequest } from "@kvorum/server/extension";
 import { AuditEvent, type Verb } from "../event.ts";
@@ -19,7 +19,10 @@ export function clientEvent(
   return event;
 }
 
-/** Returns the user name in an HTTP Basic header, or "". Without a colon, the text may be a secret. */
+/**
+ * Returns the user name in an HTTP Basic header, or "". Credentials without a colon yield "",
+ * because they may be a secret.
+ */
 export function basicUser(authorization: string | undefined): string {
   const encoded = /^basic +(\S+)$/i.exec(authorization ?? "")?.[1] ?? "";
   return /^([^:]*):/.exec(Buffer.from(encoded, "base64").toString())?.[1] ?? "";

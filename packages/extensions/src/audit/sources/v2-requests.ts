@@ -61,7 +61,7 @@ export function observeV2(
   return {
     received(chunk) {
       if (event.verb === "write") event.bytes += chunk.length;
-      // The server stops reading at its own limit for bodies.
+      // The server enforces its own body size limit, which bounds this buffer.
       if (keepsBody && !isLogged) body += bytesToLatin1(chunk);
     },
     responseStarted: (httpStatus) => log(httpStatus, false),
@@ -83,7 +83,8 @@ function describe(request: InterceptedRequest, query: ByteText): AuditEvent {
     const event = clientEvent(request, `${method} ${KEYS}`, verb);
     event.key = cleanPath(pathBytesOf(request.target)).slice(KEYS.length) || "/";
     if (isSet("recursive")) {
-      // A directory's keys follow its own, so policies and searches can treat it as a range.
+      // The keys in a directory share its path as a prefix, so policies and searches can treat the
+      // directory as a range.
       event.rangeEnd = prefixEnd(event.key.endsWith("/") ? event.key : `${event.key}/`);
       event.params = { recursive: true };
     }

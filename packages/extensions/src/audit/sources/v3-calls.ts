@@ -32,7 +32,10 @@ interface Route {
   readonly readsResponse: boolean;
 }
 
-/** By path. Only the server's own methods reach an interceptor, so this map is bounded. */
+/**
+ * Routes by method path. Only the server's own methods reach an interceptor, so this map is
+ * bounded.
+ */
 const routes = new Map<string, Route | null>();
 
 function routeOf(path: string): Route | null {

@@ -24,7 +24,10 @@ function method<Request>(
 }
 
 const READ: MethodSpec = { verb: "read" };
-/** Also applies to a method that is missing from the table, so that it is logged. */
+/**
+ * The spec of admin methods. It is also the default for methods missing from the table, so that
+ * they are logged.
+ */
 const ADMIN: MethodSpec = { verb: "admin" };
 
 export function setRange(access: KeyAccess, range: { key: Uint8Array; rangeEnd: Uint8Array }) {

@@ -74,7 +74,10 @@ const RESPONSES_TAG = 0x1a;
 const RANGE_TAG = 0x0a;
 const DELETE_TAG = 0x1a;
 
-/** An absent field is zero, but may also be in the other part of the response. */
+/**
+ * An absent field normally means zero, but the field may instead be in the other part of the
+ * response.
+ */
 function setCount(access: KeyAccess, fields: Uint8Array, field: number): void {
   access.count = varintField(fields, field) ?? Math.max(access.count, 0);
 }

@@ -25,7 +25,11 @@ import { problems } from "./schemas.ts";
 /** How long a request waits for the view to load or to catch up. */
 const CATCH_UP_TIMEOUT_MS = 5000;
 
-/** Waits until the view is loaded and, unless the read is stale, has every committed change. @throws Problem */
+/**
+ * Waits until the view is loaded. Unless a stale read was requested, also waits until the view has
+ * every committed change.
+ * @throws Problem
+ */
 export async function catchUp(
   follower: CatalogFollower,
   calls: Calls,
@@ -89,7 +93,10 @@ export class VisibleCatalog {
     return services.instances(service).flatMap((instance) => this.instance(instance) ?? []);
   }
 
-  /** A caller that may read the listing but not the definition sees only what the listing says. */
+  /**
+   * If the caller may read the listing but not the definition, the result contains only the data in
+   * the listing.
+   */
   instance(instance: Instance): Instance | null {
     const { definition, listing, foreignListing } = instance.keys;
     if (definition !== null && this.canRead(definition.key)) return instance;

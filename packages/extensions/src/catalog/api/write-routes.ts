@@ -1,4 +1,6 @@
-/** The routes that change the catalog. Every call is made as the request's caller. */
+/**
+ * The routes that change the catalog. Every call is made with the identity of the request's caller.
+ */
 
 import { HEALTH_STATES, type InstanceName, isCatalogError, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
@@ -44,7 +46,8 @@ export function writeRoutes(prefix: string): Route[] {
     calls: Calls,
     work: (writer: CatalogWriter) => Promise<void>,
   ): Promise<Reply> {
-    // The client library would retry an invalid token, and wait for a leader.
+    // Check these first, because the client library would retry on an invalid token and would wait
+    // for a leader.
     await accessOf(calls);
     await linearize(calls);
     const etcd = clientOfCaller(calls.host, calls.caller);

@@ -14,7 +14,10 @@ interface Entry extends Network {
   readonly lastPort: number;
 }
 
-/** A wider entry, such as 0.0.0.0/0, does not cover these: they lead to the member's host or its cloud credentials. */
+/**
+ * Addresses that reach the member's host or its cloud credentials. A wider entry, such as
+ * 0.0.0.0/0, does not allow them.
+ */
 const RESTRICTED: readonly (readonly [kind: string, network: string])[] = [
   ["a loopback", "127.0.0.0/8"],
   ["a loopback", "::1"],
@@ -42,9 +45,11 @@ export class AllowList {
   }
 
   /**
-   * Returns why a probe must not connect to an IP address and port, or null if it may.
+   * Returns why a probe must not connect to an IP address and port, or null if the connection is
+   * allowed.
    *
-   * @param memberPorts - the ports that members listen on. An entry covers one only by naming exactly it.
+   * @param memberPorts - the ports that members listen on. Such a port is allowed only by an entry
+   *   that names exactly that port.
    */
   denial(ip: string, port: number, memberPorts: ReadonlySet<number>): string | null {
     const address = parseNetwork(ip, undefined);

@@ -35,7 +35,8 @@ export async function writeHealth(
   try {
     return await commit([...set(healthKey(write), write.health), ...set(listing, write.listing)]);
   } catch (error) {
-    // A full cluster still accepts deletions, and a dead instance must not stay listed.
+    // A cluster that is out of space still accepts deletions, and a dead instance must not stay
+    // listed.
     if (write.listing !== null || (error as { code?: unknown }).code !== "NoSpace") throw error;
     return await commit(set(listing, null));
   }

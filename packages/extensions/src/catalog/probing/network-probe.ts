@@ -1,4 +1,7 @@
-/** HTTP, TCP and gRPC probes. Each opens a new connection to an address that it has tested itself. */
+/**
+ * HTTP, TCP and gRPC probes. Each probe checks that the address is allowed and then opens a new
+ * connection to it.
+ */
 
 import { request } from "node:http";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
@@ -35,7 +38,10 @@ const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "host is unreachable",
   ENETUNREACH: "network is unreachable",
 };
-/** The address was not reached, so the next address of the name is tried. */
+/**
+ * Error codes that mean that an address was unreachable. The probe then tries the host's next
+ * address.
+ */
 const UNREACHED = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "EADDRNOTAVAIL"]);
 
 /** One connection attempt. `signal` is aborted when the probe finishes, which closes the socket. */
@@ -73,7 +79,10 @@ export function probeNetwork(
   });
 }
 
-/** Reasons are shown to every reader of the service, and a query may hold a token. */
+/**
+ * Strips the query, because it may contain a token and failure reasons are visible to every reader
+ * of the service.
+ */
 function withoutQuery(url: string): string {
   return url.replace(/[?#].*/s, "");
 }
@@ -112,7 +121,10 @@ function urlTarget(url: string): HostPort {
   };
 }
 
-/** The result is canonical, so the address that is tested is the one that is dialed. */
+/**
+ * Returns canonical IP addresses, so that the address that is checked is the same as the address
+ * that is dialed.
+ */
 function resolveHost(host: string, lookup: LookupFunction): Promise<string[]> {
   if (isIP(host) !== 0) return Promise.resolve([canonicalIp(host)!]);
   return new Promise((resolve, reject) => {
@@ -137,7 +149,10 @@ function codeOf(error: Error): string {
 /** connectTls() caches its context by the identity of the settings. */
 const tlsSettings = new WeakMap<NetworkCheck, TlsSettings>();
 
-/** Probes never present a client certificate: the member's would give a definition the member's identity. */
+/**
+ * Probes never present a client certificate. Presenting the member's certificate would let a check
+ * definition use the member's identity.
+ */
 function tlsOf(check: HttpCheck | GrpcCheck, { host }: HostPort): TlsSettings {
   const settings = tlsSettings.get(check) ?? {
     serverName: check.tlsServerName || host,
@@ -211,7 +226,7 @@ async function probeGrpc(check: GrpcCheck, { ip, target, signal }: Attempt): Pro
     return { state: status === "SERVING" ? "passing" : "critical", reason: status };
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
-    // The status message is the target's text, which is not kept.
+    // The status message is supplied by the target, so it is not stored.
     const name = Object.entries(GrpcStatus).find(([, code]) => code === error.status)?.[0];
     return { state: "critical", reason: `the health call failed with ${name ?? error.status}` };
   } finally {

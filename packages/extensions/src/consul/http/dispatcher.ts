@@ -16,7 +16,7 @@ import { identify } from "./token.ts";
 
 const NO_BODY = Buffer.alloc(0);
 const TEXT = "text/plain; charset=utf-8";
-/** Limits the text from a request that is repeated in a log entry. */
+/** The maximum length of request text that is quoted in a log entry. */
 const MAX_LOGGED_LENGTH = 512;
 
 export interface DispatcherOptions {
@@ -48,7 +48,7 @@ export class Dispatcher {
   async handle(exchange: HttpExchange, queryString: string): Promise<void> {
     setSafetyHeaders(exchange);
     const output = new ResponseOutput(exchange, this.#budget);
-    // Consul redirects a path with repeated slashes to the one without.
+    // Collapse repeated slashes. Consul redirects such a path to the collapsed path.
     const path = /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(exchange.target)![1]!.replace(/\/+/g, "/");
     const query = new Query(queryString);
     const sender: Sender = { caller: null };
@@ -65,7 +65,8 @@ export class Dispatcher {
       if (problem.code === "Canceled") return;
       await auditProblem(this.#host, exchange, problem, sender.caller, "consul");
       const failure = describe(problem);
-      // Some clients discard error responses. The query is omitted, because it may hold a token.
+      // Log the rejection, because some clients discard error responses. The query is omitted,
+      // because it may contain a token.
       this.#host.log.warn("rejected a request", {
         request: `${exchange.method} ${path}`.slice(0, MAX_LOGGED_LENGTH),
         "remote-address": exchange.remoteAddress,
@@ -157,7 +158,7 @@ export class Dispatcher {
     );
   }
 
-  /** Stays pending if the client disconnects or stalls. */
+  /** Reads the request body. The promise stays pending if the client disconnects or stalls. */
   async #readBody(exchange: HttpExchange, maxBytes: number): Promise<Buffer> {
     const body = await new Promise<Buffer | null>((resolve) =>
       this.#bodies.read(exchange, resolve, maxBytes),
@@ -190,7 +191,10 @@ export class Dispatcher {
   }
 }
 
-/** A Unix socket and both loopback addresses are one node, because `localhost` may resolve to either. */
+/**
+ * Unix socket clients and both loopback addresses map to the same node, because `localhost` may
+ * resolve to either address.
+ */
 function clientHostOf({ remoteAddress }: HttpExchange): string {
   const host = parseAddress(remoteAddress.replace(/%[^\]]*/, ""))?.host.replace(
     /^::ffff:(?=\d+\.)/,

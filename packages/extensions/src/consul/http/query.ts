@@ -5,7 +5,10 @@ import { httpError, unsupported } from "../errors.ts";
 
 /** Clients add these to any request. `near` only affects the order of results. */
 const COMMON = ["dc", "token", "index", "wait", "stale", "cached", "consistent", "near", "pretty"];
-/** Parameters of unsupported features, with the value besides "" that turns the feature off. */
+/**
+ * Parameters of unsupported features, each mapped to the value that disables the feature. An empty
+ * value also disables it.
+ */
 const NEUTRAL_VALUES = new Map([
   ["ns", "default"],
   ["partition", "default"],
@@ -15,7 +18,10 @@ const NEUTRAL_VALUES = new Map([
 ]);
 
 export class Query extends URLSearchParams {
-  /** @throws Problem for a parameter that is neither common nor in `names`, so that none is ignored. */
+  /**
+   * @throws Problem if a parameter is neither common nor in `names`, so that no parameter is
+   *   silently ignored.
+   */
   rejectOthers(names: readonly string[]): void {
     for (const [name, value] of this) {
       if (COMMON.includes(name) || names.includes(name)) continue;

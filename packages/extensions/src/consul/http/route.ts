@@ -12,7 +12,7 @@ export interface Route {
   readonly parameters?: readonly string[];
   /** Whether `dc` may name an imported data center. */
   readonly readsImports?: boolean;
-  /** A route without this member ignores the body. */
+  /** The maximum body size. If it is not set, the route ignores the body. */
   readonly maxBodyBytes?: number;
   handle(request: ConsulRequest): Promise<Reply> | Reply;
 }
@@ -34,7 +34,7 @@ export interface ConsulRequest {
 
 export interface Reply {
   readonly status: number;
-  /** A string is JSON, unless it is empty. Bytes are sent as plain text. */
+  /** A non-empty string is sent as JSON. Bytes are sent as plain text. */
   readonly body: string | Uint8Array;
   /** The `X-Consul-Index` of a route that supports blocking queries. */
   readonly index?: number;

@@ -40,7 +40,10 @@ export class AgentIndex {
     return [...this.#byScope.get(this.#scope(clientHost))];
   }
 
-  /** Has several elements only while an ID is moving to another service. */
+  /**
+   * Returns the instances with this service ID. There are several only while the ID is moving to
+   * another service.
+   */
   withServiceId(clientHost: string, id: string): Instance[] {
     return [...this.#byServiceId.get(`${this.#scope(clientHost)}/${id}`)];
   }

@@ -1,4 +1,7 @@
-/** Reads a JSON object as Consul does: names match in any case, and null is the same as absent. */
+/**
+ * Reads a JSON object as Consul does: field names are case-insensitive, and null is treated as
+ * absent.
+ */
 
 import { parseDuration, ValueError } from "@kvorum/base";
 import { isObject } from "@kvorum/catalog";
@@ -72,7 +75,10 @@ export class BodyFields {
     throw this.invalid(name, 'a duration such as "10s"');
   }
 
-  /** Call this last. @throws Problem for any other field that is set, so that none is ignored. */
+  /**
+   * Call this after reading all supported fields.
+   * @throws Problem if an unread field is set, so that no field is silently ignored.
+   */
   rejectUnread(): void {
     for (const { name, value } of this.#unread.values()) {
       if (!isUnset(value))

@@ -150,7 +150,8 @@ export class Presenter {
     const shown = [...all, ...this.nodeChecks(nodeNameOf(instance))];
     const isOut = instance.state === "critical" || instance.drain !== null;
     if (isOut && !shown.some(({ Status }) => Status === "critical")) {
-      // Flap damping, or a node that the caller may not read. Clients must still avoid the instance.
+      // The instance is unlisted because of flap damping or because of a node that the caller may
+      // not read. Clients must still avoid it.
       all.push({
         CheckID: `_service_unlisted:${ServiceID}`,
         Name: "Service Unlisted",

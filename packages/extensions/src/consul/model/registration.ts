@@ -29,12 +29,12 @@ export interface ServiceRegistration {
   readonly id: string;
   readonly service: string;
   readonly host: string;
-  /** `parseDefinition` still has to validate it. */
+  /** The definition, not yet validated by `parseDefinition`. */
   readonly definition: Omit<DefinitionInput, "checks">;
   readonly checks: readonly CheckRegistration[];
 }
 
-/** @param defaultHost - the address of a service that names none. */
+/** @param defaultHost - the address to use if the service does not specify one. */
 export function parseService(body: unknown, defaultHost: string): ServiceRegistration {
   const fields = new BodyFields(body);
   const service = fields.string("Name");

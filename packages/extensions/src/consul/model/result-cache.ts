@@ -14,7 +14,7 @@ export interface Result {
 export interface ResultVersion {
   /** The last revision that may have changed the result. */
   readonly revision: number;
-  /** Differs whenever the result may differ. */
+  /** Changes whenever the result may have changed. */
   readonly tag: string;
 }
 
@@ -45,7 +45,10 @@ export class ResultCache {
     return entry.result;
   }
 
-  /** Accounts for the size of a finished result. A failed one is dropped; its callers get the error. */
+  /**
+   * Records the size of a finished result. A failed result is evicted, and its callers receive the
+   * error.
+   */
   async #settle(key: string, entry: Entry): Promise<void> {
     const result = await entry.result.catch(() => null);
     if (this.#entries.get(key) !== entry) return;

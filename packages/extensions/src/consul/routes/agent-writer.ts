@@ -107,7 +107,10 @@ export class AgentWriter {
     return this.#retry(() => this.#writer.beat(this.#ownerOf(id), id, result));
   }
 
-  /** Runs `attempt` on an up-to-date view, and again if another writer changed the definition first. */
+  /**
+   * Runs `attempt` on an up-to-date view, and retries if another writer changed the definition
+   * first.
+   */
   async #retry(attempt: () => Promise<void>): Promise<void> {
     for (let count = 1; ; count++) {
       await this.#reader.catchUp(this.#request);

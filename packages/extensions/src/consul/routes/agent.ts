@@ -42,7 +42,10 @@ export function agentRoutes(reader: CatalogReader, index: AgentIndex): Route[] {
   const { datacenter } = reader.view.layout;
   const withBody = { maxBodyBytes: MAX_AGENT_BODY_BYTES };
 
-  /** Responds with an object whose members `present` returns for each of the client's instances. */
+  /**
+   * Calls `present` for each of the client's instances, and responds with one object that contains
+   * all the returned properties.
+   */
   async function list(request: ConsulRequest, present: Present): Promise<Reply> {
     const presenter = new Presenter(await reader.open(request, request.query.isStale), datacenter);
     const job = objectJson(index.instances(request.clientHost), presenter, present);

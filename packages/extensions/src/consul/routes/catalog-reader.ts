@@ -11,11 +11,14 @@ import { Presenter } from "../model/presenter.ts";
 import { type Result, ResultCache, type ResultVersion } from "../model/result-cache.ts";
 
 export interface CatalogQuery {
-  /** Identifies the result among those of one data center and one user. */
+  /** The cache key of the result, unique within one data center and one user. */
   readonly key: readonly unknown[];
   /** The only service that the result depends on, if there is one. */
   readonly service?: string;
-  /** Returns JSON. It must take what it needs from `services` before it first yields. */
+  /**
+   * Renders the result as JSON. The generator must finish reading `services` before it first
+   * yields.
+   */
   render(presenter: Presenter, services: Services): Generator<void, string>;
 }
 
@@ -76,7 +79,7 @@ export class CatalogReader {
     return { status: 200, body, index };
   }
 
-  /** Returns null for an unknown data center and for a lapsed import. */
+  /** Returns null if the data center is unknown or its import has expired. */
   #datacenter(name: string): Datacenter | null {
     const datacenter = this.view.datacenter(name);
     return datacenter?.isAvailable ? datacenter : null;

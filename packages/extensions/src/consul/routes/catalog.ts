@@ -6,7 +6,7 @@ import { type ConsulRequest, jsonReply, type Route } from "../http/route.ts";
 import { nodeNameOf, type Presenter } from "../model/presenter.ts";
 import type { CatalogQuery, CatalogReader } from "./catalog-reader.ts";
 
-/** What the parameters `tag` and `node-meta` select. */
+/** The filter defined by the `tag` and `node-meta` parameters. */
 class Selection {
   readonly #presenter: Presenter;
   readonly #tags: readonly string[];
@@ -202,7 +202,9 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
   return [datacenters, ...catalogRouteTable.map(toRoute)];
 }
 
-/** In a stable order, so that an unchanged result renders to the same JSON. */
+/**
+ * Returns all instances in a stable order, so that an unchanged result renders to the same JSON.
+ */
 function allInstances(services: Services): Instance[] {
   return services.names().flatMap((name) => services.instances(name));
 }

@@ -108,7 +108,10 @@ function* checkListSize(
   }
 }
 
-/** The last revision that changed a key of `intervals`, including deletions, and at least 1. */
+/**
+ * Returns the last revision that modified or deleted a key in `intervals`. The result is at least
+ * 1.
+ */
 function* newestChange(
   { replica }: ExtensionHost,
   intervals: readonly Interval[],
@@ -125,7 +128,10 @@ function* newestChange(
   return newest;
 }
 
-/** Nothing of the watch reaches the client, so it needs no permission. The next read checks that. */
+/**
+ * No watch data is sent to the client, so the watch needs no permission check. The next read checks
+ * permissions.
+ */
 async function nextChange(
   calls: Calls,
   interval: Interval,

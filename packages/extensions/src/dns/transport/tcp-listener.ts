@@ -63,7 +63,8 @@ export async function listenTcp(options: TcpListenerOptions): Promise<Listener> 
     // The close event that follows an error is sufficient.
     socket.on("error", () => {});
     const client = socket.remoteAddress;
-    // Rejected before they are counted, so that they cannot evict the connections of allowed clients.
+    // Reject disallowed clients before counting their connections, so that they cannot evict the
+    // connections of allowed clients.
     if (client === undefined || !options.isAllowed(client)) {
       socket.destroy();
       options.onDropped();
@@ -73,7 +74,7 @@ export async function listenTcp(options: TcpListenerOptions): Promise<Listener> 
     serve(socket, client, options);
   });
   await once(server.listen({ host: options.host, port: options.port }), "listening");
-  // A failed accept, for lack of file descriptors, affects only that connection.
+  // If accept fails because file descriptors are exhausted, only that connection is affected.
   server.on("error", options.onDropped);
   return {
     port: (server.address() as AddressInfo).port,

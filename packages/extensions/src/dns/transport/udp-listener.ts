@@ -1,4 +1,7 @@
-/** Serves DNS over UDP. libuv reads at most 32 datagrams per event-loop iteration, so a flood yields. */
+/**
+ * Serves DNS over UDP. libuv reads at most 32 datagrams per event-loop iteration, so a flood cannot
+ * block the event loop.
+ */
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -39,7 +42,7 @@ export async function listenUdp({
   try {
     socket.setRecvBufferSize(UDP_RECEIVE_BUFFER_BYTES);
   } catch {
-    // Linux caps the size silently, but macOS rejects it. The default size still works.
+    // Linux silently caps an excessive size, but macOS rejects it. The default size still works.
   }
   return {
     port: socket.address().port,

@@ -49,7 +49,10 @@ export function parseQuery(message: Buffer): Query | null {
   return { message, edns, question, error: null };
 }
 
-/** The limits come first, because many records with chains of compression pointers take quadratic time. */
+/**
+ * Checks the limits before decoding, because decoding many records with chains of compression
+ * pointers takes quadratic time.
+ */
 function decodeBounded(message: Buffer): DecodedPacket | null {
   const records = message.readUInt16BE(6) + message.readUInt16BE(8) + message.readUInt16BE(10);
   const isBounded = message.length <= MAX_QUERY_BYTES && records <= MAX_QUERY_RECORDS;

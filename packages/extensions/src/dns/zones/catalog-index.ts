@@ -31,7 +31,7 @@ export class CatalogIndex {
     this.#listeners.push(listener);
   }
 
-  /** The listed instances of every service whose name in lower case is `service`. */
+  /** Returns the listed instances of every service whose lowercased name equals `service`. */
   listed(datacenter: string, service: string): ReadonlySet<Instance> {
     return this.#byService.get(`${datacenter}/${service}`);
   }

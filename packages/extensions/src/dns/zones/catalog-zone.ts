@@ -28,7 +28,7 @@ const KINDS = ["service", "query", "node", "addr"];
 const ANY_TAG = "";
 
 interface ServiceRecords {
-  /** By tag in lower case. ANY_TAG has all endpoints. */
+  /** Endpoints by lowercased tag. ANY_TAG maps to all endpoints. */
   readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>;
   /** Built on first use. Only tags that exist are cached, so queries cannot make it grow. */
   readonly sets: Map<string, RecordSets>;
@@ -107,7 +107,10 @@ export class CatalogZone implements Zone {
     return sets === null ? "NXDOMAIN" : new Map([["SRV", sets.get("SRV") ?? []]]);
   }
 
-  /** A lapsed import may have instances, so the name cannot be declared absent while there is one. */
+  /**
+   * A data center whose import has expired may still have instances, so the name cannot be reported
+   * as nonexistent while such a data center exists.
+   */
   #failover(service: string, tag: string): Lookup {
     let fallback: Lookup = "NXDOMAIN";
     for (const { name, isAvailable } of this.#index.view.datacenters()) {

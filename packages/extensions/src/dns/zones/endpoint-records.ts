@@ -4,7 +4,7 @@ import type { DnsRecord } from "../wire/records.ts";
 import type { RecordSets } from "./zone.ts";
 
 export interface Endpoint {
-  /** Equal for equal hosts, however they are spelled. */
+  /** A key that is the same for all spellings of a host. */
   readonly hostKey: string;
   readonly hostType: "A" | "AAAA" | "CNAME";
   readonly hostRecord: DnsRecord;
@@ -35,7 +35,10 @@ export class EndpointRecords implements RecordSets {
     }
   }
 
-  /** A name can have only one CNAME, and none besides addresses, so one is picked for each query. */
+  /**
+   * A name can have only one CNAME, and a CNAME cannot coexist with address records. One alias is
+   * therefore picked for each query.
+   */
   get(type: string): DnsRecord[] | undefined {
     if (type !== "CNAME") return this.#sets.get(type);
     if (this.#aliases.length === 0 || this.#sets.has("A") || this.#sets.has("AAAA"))

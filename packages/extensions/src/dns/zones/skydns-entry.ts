@@ -18,7 +18,10 @@ export interface SkydnsEntry {
   readonly ttl: number;
 }
 
-/** Field names match in any case and 0 selects the default, as in Go. @throws Error if it is invalid. */
+/**
+ * As in Go, field names are case-insensitive and 0 selects the default.
+ * @throws Error if the entry is invalid.
+ */
 export function parseSkydnsEntry(json: string): SkydnsEntry {
   const value: unknown = JSON.parse(json);
   if (!isObject(value)) throw new Error("the value is not a JSON object");

@@ -1,6 +1,6 @@
 /**
- * A `--dns-skydns-zone`. The name `a.example.com` stands for all keys below `/skydns/com/example/a/`,
- * or for the key `/skydns/com/example/a` if there are none.
+ * A zone configured with `--dns-skydns-zone`. The name `a.example.com` maps to all keys under
+ * `/skydns/com/example/a/`. If there are no such keys, it maps to the key `/skydns/com/example/a`.
  */
 
 import { MAX_SKYDNS_ENTRIES } from "../limits.ts";
@@ -19,7 +19,7 @@ import { type Endpoint, EndpointRecords } from "./endpoint-records.ts";
 import { parseSkydnsEntry, type SkydnsEntry } from "./skydns-entry.ts";
 import { Apex, type ApexOptions, type Lookup, type RecordSets, type Zone } from "./zone.ts";
 
-/** No domain name has more labels, so a deeper key is ignored. */
+/** The maximum number of labels in a domain name. Deeper keys are ignored. */
 const MAX_DEPTH = 127;
 
 interface Encoded {
@@ -37,7 +37,7 @@ class TreeNode {
 
 export class SkydnsZone implements Zone {
   readonly apex: Apex;
-  /** The key of the apex. The zone's other keys start with it and a slash. */
+  /** The key of the apex. All other keys of the zone start with this key followed by a slash. */
   readonly path: string;
   /** False until all keys have been read once. */
   isLoaded = false;
@@ -95,7 +95,10 @@ function store(node: TreeNode, [segment, ...rest]: readonly string[], value: Enc
   else node.children.set(segment, child);
 }
 
-/** @param keyName - the domain name of the entry's key, which is the SRV target of an IP address. */
+/**
+ * @param keyName - the domain name of the entry's key. It is used as the SRV target if the host is
+ *   an IP address.
+ */
 function encode(entry: SkydnsEntry, keyName: string): Encoded {
   const { host, port, priority, text, ttl, weight } = entry;
   const txt = text === "" ? null : txtRecord(text, ttl);
@@ -123,7 +126,7 @@ function recordSetsOf(node: TreeNode, name: string): RecordSets {
   for (const { entry } of hosts)
     totals.set(entry.priority, (totals.get(entry.priority) ?? 0) + entry.weight);
   const endpoints = hosts.map(({ entry, endpoint }): Endpoint => {
-    // CoreDNS reports each weight as a percentage of its priority's total.
+    // CoreDNS reports each weight as a percentage of the total weight at that priority.
     const percent = Math.max(1, Math.floor((100 * entry.weight) / totals.get(entry.priority)!));
     return { ...endpoint!, srv: endpoint!.srv && withWeight(endpoint!.srv, percent) };
   });

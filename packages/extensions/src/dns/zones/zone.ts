@@ -1,4 +1,4 @@
-/** What the responder needs from a zone, and the records that every zone has. */
+/** The zone interface that the responder uses, and the records that every zone has. */
 
 import {
   addressRecord,

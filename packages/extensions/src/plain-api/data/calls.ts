@@ -1,4 +1,6 @@
-/** The gRPC calls that one HTTP request makes to the local member, as its caller. */
+/**
+ * The gRPC calls that one HTTP request makes to the local member on behalf of the request's sender.
+ */
 
 import type { Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
@@ -8,12 +10,18 @@ import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 
 export interface Caller extends Pick<LocalCaller, "address" | "identity" | "metadata"> {
-  /** From Basic credentials. It is exchanged for a token if a request must go to another member. */
+  /**
+   * The password from Basic credentials. It is exchanged for a token if a request must go to
+   * another member.
+   */
   readonly password?: string;
 }
 
 export interface CallOptions {
-  /** Lets a serializable read succeed without a leader. Other calls then fail immediately. */
+  /**
+   * Lets a serializable read succeed without a leader. Calls without this option fail immediately
+   * if there is no leader.
+   */
   readonly isStale?: boolean;
 }
 
@@ -31,7 +39,7 @@ export class Calls {
     this.caller = caller;
   }
 
-  /** Returns calls that `cancel` does not affect, for cleanup. */
+  /** Returns a `Calls` object that is not affected by `cancel`. Use it for cleanup. */
   detached(identity: Identity | undefined = this.caller.identity): Calls {
     return new Calls(this.host, { ...this.caller, identity });
   }

@@ -47,7 +47,10 @@ export class ChangeFeed {
   readonly #calls: Calls;
   readonly #options: FeedOptions;
   #stream: LocalStream | null = null;
-  /** Calls for permission checks. They act as the user, because a token may expire during a watch. */
+  /**
+   * The calls used for permission checks. They use the user's identity instead of the token,
+   * because a token may expire during a watch.
+   */
   #asUser: Calls;
   /** The auth revision at the last permission check; -1 before the first. */
   #checkedAuthRevision = -1;
@@ -62,7 +65,9 @@ export class ChangeFeed {
     this.#options = options;
   }
 
-  /** Requests a progress item. There is none while the watcher is still catching up. */
+  /**
+   * Requests a progress item. No progress item is produced while the watcher is still catching up.
+   */
   requestProgress(): void {
     this.#stream?.write(watchMethod.encode({ progressRequest: {} }));
   }

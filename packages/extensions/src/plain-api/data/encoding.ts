@@ -42,7 +42,7 @@ export function parseLeaseId(text: string): bigint | null {
 }
 
 export interface EntryOptions {
-  /** A longer value is omitted, and `size` holds its length. -1 omits every value. */
+  /** Values longer than this are omitted, and `size` reports their length. -1 omits every value. */
   readonly maxValueBytes?: number | undefined;
 }
 
@@ -80,7 +80,10 @@ export function changeJson({ type, kv, prevKv }: mvccpb.Event, options: ChangeOp
   return change;
 }
 
-/** Appends members whose values are already serialized, so that large lists are serialized in slices. */
+/**
+ * Appends array properties whose items are already serialized, so that large lists can be
+ * serialized incrementally.
+ */
 export function withLists(
   object: JsonObject,
   lists: { [name: string]: readonly string[] },

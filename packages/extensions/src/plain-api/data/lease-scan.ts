@@ -29,7 +29,9 @@ export interface LeasePage {
   readonly next: bigint | null;
 }
 
-/** Returns the leases whose keys the caller may read, by unsigned ID and starting at `from`. */
+/**
+ * Returns the leases whose keys the caller may read, sorted by unsigned ID and starting at `from`.
+ */
 export async function findLeases(calls: Calls, from: bigint, limit: number): Promise<LeasePage> {
   const mayRead = await readPermission(calls);
   const { leases } = calls.host.replica;
@@ -74,7 +76,7 @@ interface FoundQueue<Participant> {
   readonly count: number;
 }
 
-/** Returns the queues whose keys the caller may read, by name and starting at `from`. */
+/** Returns the queues whose keys the caller may read, sorted by name and starting at `from`. */
 export async function findQueues<Participant>(
   calls: Calls,
   from: Buffer,
@@ -122,7 +124,11 @@ export async function findQueues<Participant>(
   return await calls.host.runSliced(scan());
 }
 
-/** Returns a test for keys, or null if the caller may read every key. @throws Problem */
+/**
+ * Returns a predicate for the keys that the caller may read, or null if the caller may read every
+ * key.
+ * @throws Problem
+ */
 async function readPermission(calls: Calls): Promise<((key: string) => boolean) | null> {
   await linearize(calls);
   const readable = await permittedParts(calls, ALL_KEYS);

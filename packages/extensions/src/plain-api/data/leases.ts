@@ -16,7 +16,10 @@ export async function grantLease(calls: Calls, ttlMs: number): Promise<GrantedLe
   return { id: ID, ttl: TTL };
 }
 
-/** Revokes a lease that is no longer needed, even if the client has left. On failure it simply expires. */
+/**
+ * Revokes a lease that is no longer needed, even if the client has disconnected. If the revocation
+ * fails, the lease expires instead.
+ */
 export async function discardLease(calls: Calls, id: bigint): Promise<void> {
   try {
     await calls.detached().call(lease.revoke, { ID: id });

@@ -1,4 +1,7 @@
-/** Builds one page of keys. With a delimiter, the cost depends on the page and not on the keys below it. */
+/**
+ * Builds one page of keys. With a delimiter, the cost depends on the page size and not on the
+ * number of keys under the listed prefixes.
+ */
 
 import { MAX_PAGE_BYTES } from "../limits.ts";
 import type { Calls } from "./calls.ts";

@@ -1,6 +1,7 @@
 /**
  * Authorizes a read of the key index. Listings and histories read the index directly, so each first
- * makes a real Range call: it checks the permission, passes the interceptors and fixes the revision.
+ * makes a real Range call. That call checks permissions, runs the interceptors and determines the
+ * revision.
  */
 
 import { kv } from "@kvorum/client";
@@ -30,8 +31,10 @@ export function isStaleRead({ host }: Calls, { stale, maxStale }: Consistency): 
 }
 
 /**
- * The Range calls use the current revision, at which the index counts whole leaves. At an older
- * revision it would visit each key of every leaf that has changed since. @throws Problem
+ * Opens a read view. The Range calls use the current revision, because the index can then count
+ * whole leaves. At an older revision, the index would have to visit every key in each leaf that has
+ * changed since.
+ * @throws Problem
  */
 export async function openView(
   calls: Calls,
@@ -96,13 +99,13 @@ export async function requireRoot(calls: Calls): Promise<void> {
   if (access?.isRoot === false) throw new Problem("PermissionDenied", "the root role is required");
 }
 
-/** Rethrows `error`. If it is a compaction, adds the oldest readable revision. */
+/** Rethrows `error`, adding the oldest readable revision if it is a Compacted error. */
 export function withHorizon(calls: Calls, error: unknown): unknown {
   const compactedAt = calls.host.replica.compactRevision;
   return isProblem(error, "Compacted") ? error.with({ compactedAt }) : error;
 }
 
-/** @throws Problem Compacted if a compaction has overtaken a read that runs in slices. */
+/** @throws Problem Compacted if the revision was compacted during a time-sliced read. */
 export function checkReadable(calls: Calls, revision: number): void {
   calls.throwIfCanceled();
   if (revision < calls.host.replica.compactRevision) {

@@ -26,7 +26,7 @@ export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
       }
     },
     async *watch(createRequest) {
-      // A waiter keeps its position through an election.
+      // A waiter keeps its queue position during a leader election.
       const stream = waiting.open(watchMethod.path, { isStale: true });
       stream.write(watchMethod.encode({ createRequest }));
       yield* waiting.responses(stream, watchMethod.decode);
@@ -35,7 +35,7 @@ export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
       try {
         await calls.call(kv.txn, request);
       } catch (error) {
-        // The waiter's key is then deleted when its lease expires.
+        // If this fails, the waiter's key is deleted when its lease expires.
         if (!(error instanceof Problem)) throw error;
       }
     },

@@ -80,7 +80,10 @@ export function urlsFor(urls: readonly string[], metadata: CallMetadata): readon
   return metadata.length > 0 && secure.length > 0 ? secure : urls;
 }
 
-/** A caller's certificate cannot be passed on. The other member then sees this member's certificate. */
+/**
+ * A caller's client certificate cannot be forwarded, so the other member sees this member's
+ * certificate instead.
+ */
 async function credentialsOf(calls: Calls): Promise<CallMetadata> {
   const { identity, metadata = [], password } = calls.caller;
   if (password === undefined || typeof identity !== "object")

@@ -1,6 +1,7 @@
 /**
- * Keeps web pages on other origins from using a member through a visitor's browser: by CORS, by
- * cross-site request forgery or by DNS rebinding. etcd's defaults allow all three; these routes do not.
+ * Prevents web pages on other origins from accessing a member through a visitor's browser, whether
+ * by CORS, cross-site request forgery or DNS rebinding. etcd's defaults allow all three, but these
+ * routes do not.
  */
 
 import { isIP } from "node:net";
@@ -14,7 +15,10 @@ const ALLOWED_HEADERS = "Authorization, Content-Type, If-Match, If-None-Match, L
 const EXPOSED_HEADERS =
   "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
 
-/** A browser must never render a stored value, and no cache may keep one. */
+/**
+ * A browser must never render a stored value, and responses with stored values must never be
+ * cached.
+ */
 export function setSafetyHeaders(exchange: HttpExchange): void {
   exchange.setHeader("X-Content-Type-Options", "nosniff");
   exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
@@ -62,7 +66,10 @@ export class BrowserGuard {
     }
   }
 
-  /** A rebound page sends no Origin, so this check also applies to reads. */
+  /**
+   * After DNS rebinding, a page's requests have no Origin header, so this check also applies to
+   * reads.
+   */
   #checkHost(exchange: HttpExchange, host: string): void {
     if (host === this.#lastAllowedHost) return;
     if (exchange.isSecure || this.#host.replica.isAuthEnabled) return;

@@ -4,7 +4,10 @@ import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import type { Caller } from "../data/calls.ts";
 import { Problem } from "../problems.ts";
 
-/** A token is only passed on here; the services verify it with each call. @throws Problem */
+/**
+ * Identifies the sender. A token is only forwarded here, and the services verify it on each call.
+ * @throws Problem
+ */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
   const { address, metadata } = originOf(exchange);
   // While auth is off, the identity only names the sender in the audit log.

@@ -1,4 +1,4 @@
-/** Passes the requests that the HTTP layer denies to the audit log. */
+/** Reports requests denied by the HTTP layer to the audit log. */
 
 import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
 import type { Caller } from "../data/calls.ts";

@@ -124,7 +124,10 @@ export class Dispatcher {
     exchange.setHeader("Kvorum-Revision", String(calls.revision || this.#host.replica.revision));
   }
 
-  /** Stays pending if the client disconnects or stalls. @throws Problem */
+  /**
+   * Reads the request body. The promise stays pending if the client disconnects or stalls.
+   * @throws Problem
+   */
   async #readBody(exchange: HttpExchange, route: Route): Promise<Buffer> {
     const { maxRequestBytes } = this.#host.config;
     const maxBytes = route.body === "raw" ? maxRequestBytes : JSON_BODY_FACTOR * maxRequestBytes;

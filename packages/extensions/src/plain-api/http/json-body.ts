@@ -4,7 +4,10 @@ import { isUtf8 } from "node:buffer";
 import { parseLeaseId } from "../data/encoding.ts";
 import { badRequest, type Problem } from "../problems.ts";
 
-/** Ignores the content type, because `curl -d` claims to send a form. @throws Problem BadRequest */
+/**
+ * Ignores the content type, because `curl -d` labels every body as a form.
+ * @throws Problem BadRequest
+ */
 export function parseJsonBody(body: Buffer): unknown {
   if (!isUtf8(body)) throw badRequest("the body must be JSON in UTF-8");
   try {
@@ -29,7 +32,10 @@ export class JsonFields {
     this.#object = value as { [name: string]: unknown };
   }
 
-  /** Rejects every other field. `bytesNames` may also appear with the suffix `Base64`. */
+  /**
+   * Rejects any field that is not in `names` or `bytesNames`. The fields in `bytesNames` may also
+   * have the suffix `Base64`.
+   */
   allow(names: readonly string[], bytesNames: readonly string[] = []): this {
     const known = [...bytesNames, ...names];
     for (const name of Object.keys(this.#object)) {

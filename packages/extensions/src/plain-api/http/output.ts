@@ -36,7 +36,10 @@ export class OutputBudget {
     return this.#pages.run(build);
   }
 
-  /** Reserves `bytes` until the client has read them. This may disconnect it or another client. */
+  /**
+   * Reserves `bytes` until the client has read them. If the budget is exceeded, this client or
+   * another client may be disconnected.
+   */
   reserve(output: ResponseOutput, bytes: number): void {
     // Capped, so that a client can receive a revision that is larger than the whole budget.
     const share = Math.min(bytes, this.#maxUnsentBytes / 2);
@@ -137,7 +140,7 @@ export class ResponseOutput {
     this.#exchange.onDrain(() => this.#wake());
   }
 
-  /** Resolves when the client can take more, or has disconnected. */
+  /** Resolves when the client can accept more data or has disconnected. */
   async write(chunk: string | Uint8Array): Promise<void> {
     if (this.#exchange.write(chunk) || this.#isGone) return;
     const drained = new Promise<void>((resolve) => {

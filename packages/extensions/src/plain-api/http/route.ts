@@ -19,7 +19,7 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly query: Declared;
   /** The request headers that the route reads, with their descriptions. */
   readonly headers?: { readonly [name: string]: string };
-  /** A route without this member ignores the body. */
+  /** The format of the request body. If it is not set, the route ignores the body. */
   readonly body?: "raw" | JsonSchema;
   /** The responses other than problems, by status. */
   readonly responses: { readonly [status: number]: ResponseSpec };
@@ -27,7 +27,7 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly isPublic?: boolean;
   /** While auth is on, only users with the root role may use the route. */
   readonly needsRoot?: boolean;
-  /** Overrides the default, which is that every method but GET is rejected in read-only mode. */
+  /** Whether the route is allowed in read-only mode. By default, only GET routes are allowed. */
   readonly isAllowedReadOnly?: boolean;
   /**
    * The response can wait indefinitely. It is canceled at shutdown or if the client closes its side
@@ -36,7 +36,10 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly isLongLived?: (query: Query<Declared>) => boolean;
   /** The response is an event stream, so transient problems are sent as events. */
   readonly isEventStream?: boolean;
-  /** Returns null if it has sent the response itself. @throws Problem */
+  /**
+   * Handles the request. Returns null if the handler has already sent the response.
+   * @throws Problem
+   */
   handle(request: ApiRequest<Declared>): Promise<Reply | null> | Reply;
 }
 

@@ -61,7 +61,8 @@ export const getCluster = route({
   async handle({ calls, output }) {
     const { replica } = calls.host;
     await accessOf(calls);
-    // The response shows what MemberList does, so the same checks and interceptors apply.
+    // The response contains the same data as MemberList, so the same checks and interceptors must
+    // apply.
     await calls.call(cluster.memberList, {}, { isStale: true });
     const members = await output.budget.remoteRequests.run(async () => {
       calls.throwIfCanceled();
@@ -96,7 +97,10 @@ async function memberJson(calls: Calls, report: MemberReport): Promise<object> {
   };
 }
 
-/** Go members have no status on the peer port, so they are queried like a client would. */
+/**
+ * Go members do not serve their status on the peer port, so they are queried through the client
+ * API.
+ */
 async function statusJson(calls: Calls, report: MemberReport): Promise<object> {
   if (report.state === "unreachable") return { status: null, error: report.error };
   if (report.state === "reported") {

@@ -1,4 +1,4 @@
-/** The route table of the plain API. Version 1 only gains routes and fields. */
+/** The route table of the plain API. Changes to version 1 may only add routes and fields. */
 
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { accessOf } from "../data/read-view.ts";
@@ -74,7 +74,10 @@ export function routesOf(host: ExtensionHost): readonly Route[] {
   return [...builtInRoutes, ...added.map(withVerifiedCaller)];
 }
 
-/** Only a call verifies a Bearer token, and a feature's route may respond without making one. */
+/**
+ * A Bearer token is verified only by a call to the member, and a feature's route may respond
+ * without making such a call.
+ */
 function withVerifiedCaller(added: Route): Route {
   if (added.isPublic === true) return added;
   return {

@@ -191,7 +191,7 @@ async function read(calls: Calls, key: Uint8Array, consistency: Consistency) {
   return (await calls.call(kv.range, request, { isStale })).kvs[0];
 }
 
-/** Points out the most common mistake: a leading slash too many or too few. */
+/** Adds a hint for the most common mistake, which is an extra or missing leading slash. */
 async function notFound(calls: Calls, key: Buffer, { revision }: Consistency): Promise<Problem> {
   const similar = key[0] === 0x2f ? key.subarray(1) : Buffer.concat([Buffer.from("/"), key]);
   let hint = "";
@@ -217,7 +217,7 @@ async function remainingTtl(
   return { ttl: Math.max(0, TTL) };
 }
 
-/** Returns false if the time runs out first. */
+/** Waits for the key to change. Returns false on timeout. */
 async function waitForChange(
   calls: Calls,
   memory: ResponseMemory,

@@ -115,7 +115,7 @@ export const deleteRange = route({
   },
   async handle({ query, calls }) {
     const bounds = [query.prefix, query.from, query.to].filter((bound) => bound !== undefined);
-    // An unset shell variable must not empty the store.
+    // Reject empty bounds, so that an unset shell variable cannot delete every key.
     if (query.all !== true && (bounds.length === 0 || bounds.some(({ length }) => length === 0))) {
       throw badRequest(
         "prefix, from or to is missing or empty; add all=true to delete without that bound",
@@ -152,7 +152,10 @@ export const deleteRange = route({
   },
 });
 
-/** A cursor grants nothing: each page is authorized again. Revision 0 means the current one. */
+/**
+ * A cursor grants no access, because each page is authorized separately. Revision 0 means the
+ * current revision.
+ */
 function encodeCursor(revision: number, start: Uint8Array): string {
   return `${revision}.${Buffer.from(start).toString("base64url")}`;
 }

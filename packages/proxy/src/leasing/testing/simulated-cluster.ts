@@ -252,7 +252,7 @@ export class SimulatedLink implements LeasingCluster, KvService {
 }
 
 /** Returns a call from a client that never times out. */
-export function callWithRetry(token?: string): UnaryCall {
+export function callWithoutTimeout(token?: string): UnaryCall {
   return {
     metadata: () => token,
     isOpen: true,

@@ -104,8 +104,8 @@ export interface TlsSite {
 }
 
 /**
- * Opens a listener that serves HTTP/1.1 and records each client's common name. It responds to gRPC,
- * which peers do not use, with Unimplemented.
+ * Opens a listener that serves HTTP/1.1 and records each client's common name. Peers do not use
+ * gRPC, so gRPC calls fail with Unimplemented.
  */
 export async function openSite(
   t: TestContext,

@@ -46,7 +46,7 @@ import {
 
 export interface BrokenPromise {
   readonly name: string;
-  /** One of these must be reported. */
+  /** The checkers must report at least one of these kinds of violation. */
   readonly kinds: readonly ViolationKind[];
   readonly apply: (history: History, random: SeededRandom) => boolean;
 }

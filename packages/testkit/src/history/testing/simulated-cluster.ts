@@ -92,7 +92,8 @@ class Simulation {
     }
     do {
       this.#runQueue();
-      // Watches that are canceled by compaction here resume and must also be served.
+      // A watch that is canceled by compaction during this loop is resumed, and must then be served
+      // too.
       for (const watcher of [...this.#watchers]) this.#catchUp(watcher);
     } while (!this.#queue.isEmpty);
     if (this.#options.hasLogs ?? true) this.#recordLogs();

@@ -1,4 +1,4 @@
-/** The JSON files of import and export. */
+/** The JSON file formats for import and export. */
 
 import { bytesField } from "../../../api/json.ts";
 import { fromBase64 } from "../../../text/bytes.ts";
@@ -12,7 +12,7 @@ export interface ImportedEntry {
 
 type Fields = { readonly [name: string]: unknown };
 
-/** The shape of a response of GET /range, with one entry per line. */
+/** Formats the entries like a GET /range response, with one entry per line. */
 export function formatExport(entries: readonly FullEntry[], revision: number): string {
   const lines = entries.map(({ key, value, lease }) =>
     JSON.stringify({

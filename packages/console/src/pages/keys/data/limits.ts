@@ -10,9 +10,12 @@ export const SCAN_PAGE_KEYS = 2000;
 /** A search pauses after this many keys or matches, until the user continues it. */
 export const SEARCH_KEYS = 100_000;
 export const SEARCH_MATCHES = 1000;
-/** A search skips longer values. */
+/** A search skips values that are longer than this. */
 export const SEARCH_VALUE_BYTES = 64 << 10;
-/** The keys that are measured when a prefix is opened. Measuring more takes a click. */
+/**
+ * The number of keys that are measured when a prefix is opened. The user must click to measure
+ * more.
+ */
 export const USAGE_KEYS = 10_000;
 
 /** Imports, exports and bulk changes are held in the browser's memory. */

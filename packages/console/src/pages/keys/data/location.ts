@@ -24,7 +24,10 @@ export function keysHref(params: Query): string {
   return href("keys", { revision, delimiter, search, values, under, ...params });
 }
 
-/** The prefixes that contain `path`, shortest first. It is included if it ends with the delimiter. */
+/**
+ * Returns the prefixes of `path`, shortest first. Includes `path` itself if it ends with the
+ * delimiter.
+ */
 export function ancestorsOf(path: string, separator: string): string[] {
   if (separator === "") return [];
   const segments = path.split(separator).slice(0, -1);

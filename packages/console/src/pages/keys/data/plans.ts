@@ -34,7 +34,10 @@ export function kindOf({ before, after }: PlannedChange): "create" | "update" | 
   return before === null ? "create" : "update";
 }
 
-/** Writes the values that differ. A key that exists keeps its lease. */
+/**
+ * Returns the steps that write each value that differs from the stored value. An existing key keeps
+ * its lease.
+ */
 export function writeSteps(
   wanted: readonly (Content & { key: string })[],
   existing: Existing,
@@ -50,14 +53,17 @@ export const deleteStep = (entry: FullEntry): Step => [
   { key: entry.key, before: entry, after: null },
 ];
 
-/** Makes the keys in `existing` equal to those in `past`. */
+/** Returns the steps that restore the keys in `existing` to their state in `past`. */
 export function restoreSteps(past: readonly FullEntry[], existing: Existing): Step[] {
   const kept = byKey(past);
   const added = [...existing.values()].filter(({ key }) => !kept.has(key));
   return [...writeSteps(past, existing), ...added.map(deleteStep)];
 }
 
-/** A target gets the lease of its source. @throws Error if a source is also a target. */
+/**
+ * Returns the steps that copy or move keys. Each target key gets the lease of its source key.
+ * @throws Error if a source is also a target.
+ */
 export function copySteps(
   sources: readonly FullEntry[],
   targetOf: (key: string) => string,

@@ -12,7 +12,7 @@ import { BULK_BYTES, BULK_KEYS, SCAN_PAGE_KEYS } from "./limits.ts";
 
 export type FullEntry = Entry & { readonly value: string };
 
-/** The latest revision that a poll or a write has seen. */
+/** The latest revision returned by a poll or a write. */
 export const storeRevision = signal(0);
 /** The revision of the user's latest write. */
 export const writtenRevision = signal(0);
@@ -31,7 +31,8 @@ export function useLiveResource<Data>(
   const seen = useRef(storeRevision.value);
   const isLoading = resource.data === undefined && resource.error === undefined;
   useEffect(() => {
-    // Restarting a first load that is slower than the polls would keep it from ever finishing.
+    // Do not restart the first load. If it takes longer than the poll interval, it would never
+    // finish.
     if (isLoading || seen.current === storeRevision.value) return;
     seen.current = storeRevision.value;
     resource.reload();

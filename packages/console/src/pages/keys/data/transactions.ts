@@ -47,7 +47,8 @@ export async function readKeys(keys: readonly string[], signal: AbortSignal): Pr
 
 /**
  * Applies steps in order, each on the condition that its keys are unchanged.
- * @param onApplied - receives the inverse of each transaction's steps, also if a later one fails.
+ * @param onApplied - called after each transaction with the steps that undo it, even if a later
+ *   transaction fails.
  */
 export function applySteps(
   steps: readonly Step[],
@@ -84,7 +85,10 @@ export async function isLeaseAlive(id: string, signal?: AbortSignal): Promise<bo
   }
 }
 
-/** Restoring a lock or a registration without its lease would make it permanent, so it is skipped. */
+/**
+ * Omits the steps whose lease has expired. Restoring a lock or a registration without its lease
+ * would make it permanent.
+ */
 export async function withoutExpiredLeases(
   steps: readonly Step[],
   signal: AbortSignal,

@@ -13,7 +13,7 @@ export class Usage {
   children = 0;
   readonly #prefix: string;
   readonly #delimiter: string;
-  /** The largest finished children, and last the one that may still grow. */
+  /** The largest completed children, followed by the current child, whose size may still grow. */
   #candidates: ChildUsage[] = [];
 
   constructor(prefix: string, delimiter: string) {

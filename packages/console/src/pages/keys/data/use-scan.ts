@@ -5,7 +5,10 @@ import type { Entry } from "../../../api/types.ts";
 import type { Query } from "../../../text/bytes.ts";
 import { scan } from "./store.ts";
 
-/** Avoids a scan for each prefix that the user passes with the arrow keys. */
+/**
+ * Delays a scan, so that moving through the tree with the arrow keys does not start a scan for
+ * every prefix.
+ */
 const START_DELAY_MS = 150;
 
 export interface Scan<Result> {

@@ -91,7 +91,8 @@ function Comparison(props: {
 }) {
   const { name, to } = props;
   const from = revisionParam("from");
-  // Unlike a read at a revision, the history also has the version that survived a compaction.
+  // Read from the history. Unlike a read at a revision, it also includes the version that survived
+  // a compaction.
   const pair = useResource(
     async (signal) => {
       const read = async (revision: number, limit: number) =>
@@ -105,7 +106,8 @@ function Comparison(props: {
     [from, to],
   );
   const { before, after } = pair.data ?? {};
-  // For the current value and for a deletion, the useful choice is the value it is compared with.
+  // Restoring the current value or a deletion is not useful, so offer the other side of the
+  // comparison instead.
   const restorable = [after, before].find(
     (change) => change?.type === "put" && change.revision !== props.latest,
   );

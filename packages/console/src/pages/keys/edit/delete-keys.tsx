@@ -26,7 +26,10 @@ export function deleteKey(key: string): void {
   });
 }
 
-/** Deletes any number of keys in one transaction, so it reads only a sample of them. */
+/**
+ * Opens a dialog that deletes a prefix. One transaction deletes any number of keys, so the dialog
+ * reads only a sample of the keys.
+ */
 export function deletePrefix(prefix: string): void {
   openDialog((close) => <DeletePrefixDialog prefix={prefix} onClose={close} />);
 }

@@ -15,7 +15,7 @@ import { ValueDiff } from "../value/value-diff.tsx";
 import { inputOf, ValueInput, valueOfInput } from "../value/value-input.tsx";
 import { type Draft, setDraft } from "./drafts.ts";
 
-/** Returns the revision of the write, or null if the key is no longer `expected`. */
+/** Returns the revision of the write, or null if the stored entry no longer matches `expected`. */
 async function compareAndSet(key: string, expected: FullEntry | null, value: string) {
   try {
     const { revision } = await call<{ revision: number }>("PUT", "keys", {

@@ -29,7 +29,7 @@ export interface PlanDialogProps {
   submitLabel: string;
   /** Resolves with null while the form is incomplete. */
   plan(signal: AbortSignal): Promise<Plan | null>;
-  /** The plan is made again when these change. */
+  /** The plan is recomputed when these inputs change. */
   inputs?: readonly unknown[];
   onApplied?(): void;
   /** The form above the preview. */

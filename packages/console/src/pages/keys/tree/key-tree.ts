@@ -20,11 +20,14 @@ export interface TreeRow extends Omit<TreeNode, "kind"> {
 
 interface Level {
   nodes: readonly TreeNode[];
-  /** The window starts here. The empty string is the start of the level. */
+  /** The first key of the window. The empty string means the start of the level. */
   start: string;
   /** The window ends before this key, or at the end of the level if null. */
   end: string | null;
-  /** Small levels list prefixes first. Paged ones must keep the order of the keys. */
+  /**
+   * Whether the level needs several pages. A paged level keeps key order, whereas a small level
+   * lists prefixes first.
+   */
   isPaged: boolean;
   /** The revision and the start of the latest read. */
   lastRead: { readonly revision: number; readonly from: string };
@@ -64,7 +67,7 @@ export class KeyTree {
     this.#version.value++;
   }
 
-  /** Loads the next page of a level. Calls that overlap load it once. */
+  /** Loads the next page of a level. Concurrent calls load the page only once. */
   loadMore(prefix: string): Promise<void> {
     const { end } = this.#level(prefix);
     return this.#read(prefix, (level) => (level.end === end ? end : null));
@@ -74,7 +77,10 @@ export class KeyTree {
     return this.#read(prefix, () => "");
   }
 
-  /** Expands `ancestors`, and moves each level's window so that it contains the way to `path`. */
+  /**
+   * Expands `ancestors`, and moves each level's window so that it contains `path` or the next
+   * ancestor of `path`.
+   */
   async reveal(ancestors: readonly string[], path: string): Promise<void> {
     for (const prefix of ancestors) this.setExpanded(prefix, true);
     const include = async (prefix: string, child: string) => {
@@ -87,7 +93,10 @@ export class KeyTree {
     await Promise.all(["", ...ancestors].map((prefix, i) => include(prefix, ancestors[i] ?? path)));
   }
 
-  /** Rereads the parts of the levels that `rows` show, unless they were read at `revision`. */
+  /**
+   * Rereads the part of each level that is visible in `rows`, unless that part was already read at
+   * `revision`.
+   */
   async refresh(rows: readonly TreeRow[], revision: number): Promise<void> {
     const starts = new Map<string, string>();
     for (const { kind, parent, path } of rows) {
@@ -118,7 +127,10 @@ export class KeyTree {
     return level;
   }
 
-  /** @param startOf - returns where to read from once earlier reads have finished, or null to skip. */
+  /**
+   * @param startOf - called after earlier reads have finished. Returns the key to read from, or
+   *   null to skip the read.
+   */
   #read(prefix: string, startOf: (level: Level) => string | null): Promise<void> {
     const level = this.#level(prefix);
     level.queue = level.queue.then(async () => {
@@ -156,7 +168,10 @@ function covers({ start, end }: Level, key: string): boolean {
   return compareKeys(start, key) <= 0 && (end === null || compareKeys(key, end) < 0);
 }
 
-/** Replaces the part of the window that the page covers, or the whole window if they do not touch. */
+/**
+ * Replaces the part of the window that the page covers. If the page neither overlaps nor adjoins
+ * the window, replaces the whole window.
+ */
 function mergePage(level: Level, from: string, page: RangePage): void {
   const fresh = [
     ...page.prefixes.map((path): TreeNode => ({ kind: "prefix", path })),

@@ -82,7 +82,8 @@ export function PathBox() {
     setFocused(false);
     navigate(keysHref(params));
   };
-  // Enter must not start a search only because the completions have not arrived yet.
+  // If the user presses Enter before the completions have arrived, wait for them instead of
+  // starting a search.
   const [isSubmitted, setSubmitted] = useState(false);
   const isReady = found.data !== undefined || found.error !== undefined;
   useEffect(() => {

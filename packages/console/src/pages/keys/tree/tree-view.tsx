@@ -13,10 +13,13 @@ import { KeyTree, rowId, type TreeRow } from "./key-tree.ts";
 
 export const ROW_HEIGHT = 30;
 
-/** At phone width the details replace the tree, so a prefix opens them only through its icon. */
+/**
+ * At phone width, the detail pane replaces the tree. The details of a prefix therefore open only
+ * from its icon.
+ */
 const isPhone = () => matchMedia("(width <= 760px)").matches;
 
-/** @param poll - changes after each poll of the store, which is when the visible rows are reread. */
+/** @param poll - changes after each poll of the store. Each change rereads the visible rows. */
 export function TreeView({ poll }: { poll: unknown }) {
   const separator = delimiter();
   const revision = viewedRevision();

@@ -65,7 +65,8 @@ const escapes = highlightSpecialChars({
 
 export function createEditor(parent: HTMLElement, options: EditorOptions): EditorHandle {
   const { format, label, onChange } = options;
-  // Line endings survive an edit. If all are CRLF, new lines are too. Any other CR is displayed.
+  // Editing preserves line endings. If every line ends with CRLF, new lines also end with CRLF. Any
+  // other CR is shown as a character.
   let usesCrlf = false;
   const toDocument = (text: string) => {
     usesCrlf = text.includes("\r\n") && !/(?<!\r)\n/.test(text);

@@ -54,10 +54,10 @@ function hexLines(
   return lines.join("\n");
 }
 
-/** The editable form: only the bytes. */
+/** Formats a value as editable hex, which contains only the bytes. */
 export const toHex = (value: string): string => hexLines(value, 16, (hex) => hex);
 
-/** The form for reading: offsets, bytes and printable characters. */
+/** Formats a value as a read-only hex dump with offsets, bytes and printable characters. */
 export function hexDump(value: string, width = 16): string {
   return hexLines(value, width, (hex, bytes, offset) => {
     const printable = String.fromCharCode(...bytes).replace(/[^ -~]/g, ".");
@@ -73,7 +73,9 @@ export function fromHex(text: string): string | null {
   return fromBytes(Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16)));
 }
 
-/** The text for reading a value in a format. JSON on one line is indented. */
+/**
+ * Returns the text to display for a value in the given format. Single-line JSON is pretty-printed.
+ */
 export function displayText(value: string, format: Format, hexWidth?: number): string {
   if (format === "hex") return hexDump(value, hexWidth);
   const isCompactJson =

@@ -38,14 +38,14 @@ export function parseKubernetes(key: string, value: string): KubernetesObject | 
     if (value.startsWith("k8s\0")) return fromProtobuf(toBytes(value).subarray(4));
     return value.startsWith("{") && value.includes('"apiVersion"') ? fromJson(key, value) : null;
   } catch {
-    // A value that only resembles an object is displayed like any other.
+    // A value that only resembles a Kubernetes object is displayed as an ordinary value.
     return null;
   }
 }
 
 function fromJson(key: string, json: string): KubernetesObject | null {
   const { apiVersion, kind, metadata, data } = JSON.parse(json);
-  // A manifest that a user has stored has no UID.
+  // A manifest that a user stored directly has no UID, unlike an object that the API server stored.
   const isStored = key.startsWith(KUBERNETES_PREFIX) || metadata.uid !== undefined;
   if (typeof apiVersion !== "string" || typeof kind !== "string" || !isStored) return null;
   const pairs = (object?: object): Pairs =>

@@ -4,7 +4,10 @@ import { applyPatch, diffLines, structuredPatch } from "diff";
 import { detectFormat, displayText, hexDump, isBinary } from "./formats.ts";
 
 const CONTEXT_LINES = 3;
-/** Bounds the time of a comparison. Beyond it, all lines count as changed. */
+/**
+ * Limits the running time of a comparison. If more edits are needed, all lines are reported as
+ * changed.
+ */
 const MAX_EDITS = 2000;
 
 export interface DiffLine {
@@ -14,7 +17,7 @@ export interface DiffLine {
   readonly newNumber?: number | undefined;
 }
 
-/** Compares compact JSON after indenting it, unless that would hide the difference. */
+/** Pretty-prints compact JSON before it is compared, unless that would hide the difference. */
 function comparable(before: string, after: string): readonly [string, string] {
   if (isBinary(before) || isBinary(after)) return [hexDump(before), hexDump(after)];
   const [a, b] = [before, after].map((value) => displayText(value, detectFormat("", value)));
@@ -22,7 +25,8 @@ function comparable(before: string, after: string): readonly [string, string] {
 }
 
 export function diffValues(before: string, after: string): DiffLine[] {
-  // Terminating the last lines makes an added final newline appear as an added empty line.
+  // Append a newline to both texts, so that an added trailing newline appears as an added empty
+  // line.
   const [a, b] = comparable(before, after).map((text) => text && `${text}\n`) as [string, string];
   const parts = diffLines(a, b, { maxEditLength: MAX_EDITS }) ?? [
     { value: a, added: false, removed: true },

@@ -1,4 +1,4 @@
-/** Keeps secrets off the screen until they are clicked. It is not access control. */
+/** Hides secrets until the user clicks them. This is not access control. */
 
 import { Eye, EyeOff } from "lucide";
 import type { ComponentChildren } from "preact";

@@ -3,7 +3,10 @@ import { useResource } from "../../../api/hooks.ts";
 /** Parsing a longer value would block the page. */
 const MAX_CHARACTERS = 128 << 10;
 
-/** Returns the YAML functions once they have loaded. Without them, a value is only highlighted. */
+/**
+ * Returns the YAML functions once they have loaded. Until then, the value only gets syntax
+ * highlighting.
+ */
 export function useYaml(isWanted: boolean, text: string) {
   const isUsed = isWanted && text.length <= MAX_CHARACTERS;
   return useResource(async () => (isUsed ? await import("./yaml.ts") : undefined), [isUsed]).data;
