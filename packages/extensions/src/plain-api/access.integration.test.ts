@@ -93,7 +93,7 @@ test("a restricted user sees and changes only what their roles allow", async (t)
     assert.deepEqual((await send("GET /me")).json, {
       authEnabled: true,
       readOnly: false,
-      features: [],
+      features: ["doctor"],
       user: "alice",
       isRoot: false,
       roles: ["alice"],
