@@ -5,6 +5,7 @@ import { readdirSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { MemberProcess, StartError } from "./member-process.ts";
 import { freePorts } from "./ports.ts";
@@ -66,6 +67,8 @@ function prepareSecond(
 }
 
 async function addMember(to: MemberProcess, peerUrl: string, isLearner: boolean): Promise<string> {
+  // A member ID is a hash of the peer URL and the current second, and a removed ID is rejected.
+  await sleep(1001 - (Date.now() % 1000));
   const request = { peerURLs: [peerUrl], isLearner };
   return (await call<{ member: { ID: string } }>(to, "cluster/member/add", request)).member.ID;
 }
