@@ -1,6 +1,6 @@
-// Every member needs certain native addons. This loads them directly from their platform packages,
-// because the generic search in their wrappers costs about 40 ms of CPU time at startup
-// (docs/decisions/0007).
+// Loads the native addons that every member needs directly from their platform-specific packages.
+// The addons' wrapper packages would search for the binaries instead, which costs about 40 ms of
+// CPU time at startup (docs/decisions/0007).
 
 const prelude = `
 const { arch, platform, versions } = process;
@@ -40,7 +40,8 @@ function requireWrapper(name) {
 /** The replacement for each import, selected by its specifier and by the importing file. */
 const addons = [
   {
-    // There is no fallback to lmdb's search: the published package depends only on lmdb's binaries.
+    // Do not fall back to lmdb's own search for its binary, because the published package depends
+    // only on lmdb's binary packages.
     filter: /^node-gyp-build-optional-packages$/,
     importer: /\/lmdb\//,
     text: `
@@ -67,7 +68,8 @@ const addons = [
       module.exports = requireFirst(isGlibc ? [name] : [], () => requireWrapper("@node-rs/crc32"));`,
   },
   {
-    // lmdb's default value encoding. The store always selects "binary".
+    // msgpackr is lmdb's default value encoding. It is stubbed out because the store always selects
+    // "binary".
     filter: /^msgpackr$/,
     importer: /\/lmdb\//,
     text: `

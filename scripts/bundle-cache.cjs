@@ -48,7 +48,10 @@ class CompiledCode {
     return script.cachedDataRejected ? undefined : script;
   }
 
-  /** Returns undefined if the cache is missing or corrupt. Corrupt data could crash V8. */
+  /**
+   * Reads the cache file. Returns undefined if the file is missing or corrupt, because corrupt data
+   * could crash V8.
+   */
   #read() {
     if (crc32 === undefined) return undefined;
     try {
@@ -60,7 +63,10 @@ class CompiledCode {
     }
   }
 
-  /** Returns whether another cache is allowed and the directory is writable. */
+  /**
+   * Returns whether a cache can be saved. The directory must be writable, and this build must have
+   * fewer than MAX_CACHES caches.
+   */
   prepare() {
     if (crc32 === undefined) return false;
     try {
@@ -78,7 +84,8 @@ class CompiledCode {
       const compiled = script.createCachedData();
       const checksum = Buffer.alloc(CHECKSUM_BYTES);
       checksum.writeUInt32LE(crc32(compiled));
-      // The rename publishes only a complete file, with the read permissions of the bundle.
+      // Write to a temporary file and rename it, so that readers only see a complete file. The file
+      // gets the same read permissions as the bundle.
       const file = fs.openSync(partialPath, "wx", 0o600);
       try {
         fs.writevSync(file, [compiled, checksum]);

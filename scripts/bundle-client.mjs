@@ -17,7 +17,8 @@ const options = {
   platform: "node",
   target: "node20",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
-  // Keeps kvorum-client, which contains both formats, under 1 MB. Names stay readable in stack traces.
+  // Minify to keep kvorum-client, which contains both formats, under 1 MB. Keep names so that stack
+  // traces stay readable.
   minify: true,
   keepNames: true,
   lineLimit: 160,

@@ -21,7 +21,7 @@ export async function bundleConsole() {
     bundle: true,
     splitting: true,
     format: "esm",
-    // The oldest versions that support the CSS function light-dark() and popovers.
+    // The oldest browser versions that support popovers and the CSS function light-dark().
     target: ["chrome123", "firefox125", "safari17.5"],
     loader: { ".svg": "file" },
     minify: true,

@@ -31,7 +31,8 @@ function externalPackages() {
 }
 
 /**
- * Defines the variable that replaces `import.meta.url`. It must precede the code of each bundle.
+ * Code that defines the variable used in place of `import.meta.url`. It must be placed at the start
+ * of each bundle.
  */
 export const BUNDLE_URL = 'const bundleUrl = require("node:url").pathToFileURL(__filename).href;';
 

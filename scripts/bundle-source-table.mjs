@@ -3,7 +3,7 @@
 
 import { SourceMap } from "node:module";
 
-/** The positions that V8 can report for a stack frame. */
+/** Matches the tokens whose positions V8 can report for a stack frame. */
 const TOKEN = /[\w$#]+|[([]/g;
 
 /**

@@ -1,13 +1,14 @@
-// The last step of `npm run build`: writes one bundle per command, so that startup reads one module
-// instead of hundreds, and the libraries of the npm packages (bundle-libraries.mjs, bundle-client.mjs).
-// For the etcd command, for example, dist then contains:
+// The last step of `npm run build`. Writes one bundle per command, so that startup reads one module
+// instead of hundreds. Also writes the libraries of the npm packages (bundle-libraries.mjs,
+// bundle-client.mjs). For example, dist contains these files for the etcd command:
 //
 // - etcd.cjs: the entry point, which loads the bundle (bundle-start.cjs)
 // - etcd.code.cjs: the bundle
 // - etcd.code.lines: source locations for log lines and stack traces (bundle-source-map.cjs)
 // - etcd.<build>.<V8>.cache: V8's code cache, written at the first startup if dist is writable
 //
-// Releases contain the first three. A code cache is valid only on the host that wrote it.
+// Releases contain only the first three files, because a code cache is valid only on the host that
+// wrote it.
 
 import { createHash } from "node:crypto";
 import {
@@ -29,7 +30,10 @@ import { BUNDLE_URL, commit, commonOptions, readScript, root, target } from "./b
 import { sourceTable } from "./bundle-source-table.mjs";
 
 const BUILD_PLACEHOLDER = "0".repeat(16);
-/** Includes Node's module wrapper, because adding it at startup would copy the whole bundle. */
+/**
+ * The header of each bundle. It includes Node's module wrapper, because adding the wrapper at
+ * startup would copy the whole bundle.
+ */
 const header = `(function (exports, require, module, __filename, __dirname) { // build ${BUILD_PLACEHOLDER}
 // After editing this file, delete the .cache files in this directory.
 ${BUNDLE_URL}
@@ -95,7 +99,7 @@ function isStale() {
   const inputs = [
     ...readdirSync(join(root, "scripts")).map((name) => join("scripts", name)),
     ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/dist/.tsbuildinfo`),
-    // tsc does not see the console's stylesheets.
+    // Check the console's sources directly, because tsc does not track its stylesheets.
     ...readdirSync(consoleSource, { recursive: true }).map(
       (name) => `packages/console/src/${name}`,
     ),
@@ -117,7 +121,7 @@ async function bundleCommands() {
     ],
     // This also drops the comments, which keeps the bundle ASCII (see bundle-start.cjs).
     minifyWhitespace: true,
-    // Node.js prints the whole source line of an uncaught exception.
+    // Limit the line length, because Node.js prints the whole source line of an uncaught exception.
     lineLimit: 160,
     sourcemap: "external",
     sourcesContent: false,

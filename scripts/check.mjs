@@ -11,9 +11,9 @@ import { folderCircles } from "./import-circles.mjs";
 import { root } from "./setup.mjs";
 
 /**
- * The packages that each package may import (design, section 2). Imports only point to lower
- * layers. `pure` packages import no node: module and use neither clocks nor randomness. devOnly
- * names are for tests.
+ * The packages that each package may import (design, section 2). A package may only import from
+ * lower layers. `pure` packages must not import `node:` modules or use clocks or randomness. The
+ * packages listed in `devOnly` may only be imported by tests.
  */
 const layers = {
   base: { pure: true, imports: [] },

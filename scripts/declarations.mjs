@@ -1,8 +1,9 @@
-// Writes the type declarations of the published libraries: the compiled declaration files that an entry
-// point needs, without `@internal` declarations, and with relative imports instead of `@kvorum/*`.
+// Writes the type declarations of the published libraries. These are the compiled declaration files
+// that an entry point needs. `@internal` declarations are removed, and `@kvorum/*` imports are
+// replaced with relative imports.
 //
-// The compiler's `stripInternal` option is not used, because the workspace packages call each other's
-// internal members. The edits below rely on the regular layout of the compiler's output.
+// The compiler's `stripInternal` option is not used, because the workspace packages call each
+// other's internal members. The edits below rely on the regular layout of the compiler's output.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -32,7 +33,8 @@ function withoutInternals(text) {
   const stripped = text.replace(INTERNAL, (_, indent, declaration) =>
     declaration.startsWith("constructor(") ? `${indent}protected constructor();\n` : "",
   );
-  // `#private` makes a class nominal: an Etcd from `kvorum` would not be an Etcd from `kvorum-client`.
+  // Remove `#private`, which makes a class nominally typed. Otherwise the Etcd type of `kvorum`
+  // would be incompatible with the Etcd type of `kvorum-client`.
   const structural = stripped.replace(/^ *#private;\n/gm, "");
   // The placeholder constructor is neither needed nor allowed in a class that has a public
   // constructor overload.

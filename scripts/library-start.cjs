@@ -6,7 +6,10 @@
 
 const SAVE_AFTER_MS = 1_000;
 
-/** Returns undefined if the bundle must be loaded with a plain require(). */
+/**
+ * Loads the bundle through the code cache. Returns undefined if the bundle must be loaded with a
+ * plain require() instead.
+ */
 // biome-ignore lint/correctness/noUnusedVariables: used by the code that the build appends
 function loadCompiled() {
   // Jest runs tests in a separate context, whose globals (such as Uint8Array) the library must share.
@@ -17,7 +20,8 @@ function loadCompiled() {
     const head = "(function (exports, require, module, __filename, __dirname) {";
     compiledCode = new CompiledCode(`${head}${code}\n})`);
   } catch {
-    // The application was bundled, so the file is not next to this code.
+    // The application was bundled, so the library's code file is not in the same directory as this
+    // script.
     return undefined;
   }
   let script = compiledCode.restore();

@@ -1,13 +1,13 @@
-// npm runs this script when it packs the repository, for example for `npm install git+URL`. Packing
-// requires a build. npm also runs this script after each install in a checkout, in which case
-// nothing is built.
+// npm runs this script when it packs the repository, for example for `npm install git+URL`. The
+// script then builds the package. npm also runs it after each install in a checkout, in which case
+// it builds nothing.
 
 import { installAndBuild } from "./setup.mjs";
 
 const environment = process.env;
 const isInstall = ["install", "ci"].includes(environment["npm_command"]);
-// This variable is set only while npm packs a dependency. Other package managers do not set it, so
-// with them the package is always built.
+// npm sets this variable only while it packs a dependency. Other package managers never set it, so
+// the package is always built if one of them runs this script.
 const isPacked = environment["npm_package_resolved"] !== undefined;
 const isNpm = (environment["npm_config_user_agent"] ?? "").startsWith("npm/");
 // In its temporary clone, npm sets this variable to the list of Git URLs being prepared, with this

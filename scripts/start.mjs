@@ -9,7 +9,7 @@ import { root } from "./setup.mjs";
 let stop = (_signal) => {};
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => stop(signal));
 
-// npm does not forward signals, so its exit is treated as SIGTERM.
+// npm does not forward signals, so treat the exit of the parent npm process as SIGTERM.
 const parent = process.ppid;
 const watch = setInterval(() => {
   if (process.ppid === parent) return;

@@ -19,7 +19,10 @@ export class SelectionError extends Error {}
 
 export const isIntegrationTest = (file) => /\.integration\.test\.[jt]s$/.test(file);
 
-/** Lists sources, not build output, so that a deleted test does not run from a stale build. */
+/**
+ * Lists the test source files rather than the build output, so that a deleted test is not run from
+ * a stale build.
+ */
 function testSources(root) {
   return readdirSync(join(root, "packages"))
     .map((name) => join(root, "packages", name, "src"))
@@ -42,7 +45,8 @@ function parse(args) {
   };
   try {
     const parsed = parseArgs({ args, options, allowPositionals: true });
-    // Node.js reports an invalid pattern only after it has started every test file.
+    // Validate the pattern now, because Node.js reports an invalid pattern only after it has
+    // started every test file.
     if (parsed.values.name !== undefined) RegExp(parsed.values.name);
     return parsed;
   } catch (error) {

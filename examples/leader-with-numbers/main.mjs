@@ -1,4 +1,5 @@
-// Each worker gets a unique number. One of them leads until Ctrl-C, and then the next one does.
+// Each worker gets a unique number. One worker is the leader until Ctrl-C, and then the next worker
+// takes over.
 //
 //   terminal 1:  node examples/leader-with-numbers/main.mjs ann
 //   terminal 2:  node examples/leader-with-numbers/main.mjs bob

@@ -23,7 +23,10 @@ export async function main({ etcd, args: [host], print, signal }) {
   await registration.close();
 }
 
-/** Rendezvous hashing: all hosts compute the same owner, and a change moves only one host's share. */
+/**
+ * Rendezvous hashing: all hosts compute the same owner. When a host joins or leaves, only that
+ * host's applications are reassigned.
+ */
 function owner(application, hosts) {
   const weight = (host) => createHash("md5").update(`${application} ${host}`).digest("hex");
   return [...hosts].sort((a, b) => (weight(a) < weight(b) ? -1 : 1))[0];

@@ -8,8 +8,8 @@ import { gzip, writeTar } from "./tar.mjs";
 /** @param installation - the directory to pack. It keeps its name in the archive. */
 export function packArchive({ installation, folder, work }) {
   const name = basename(installation);
-  // In a tar file, only the first of several hard links holds the data, so only that entry can be
-  // extracted on its own.
+  // In a tar file, only the first of several hard links holds the data, and only that entry can be
+  // extracted on its own. Put etcdctl first.
   const first = "etcdctl";
   const others = readdirSync(installation).filter((entry) => entry !== first);
   const entries = [first, ...others.sort()].map((entry) => `${name}/${entry}`);

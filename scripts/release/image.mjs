@@ -1,8 +1,9 @@
-// Builds a container image as an OCI archive without a container engine: Debian's C library, BusyBox for
-// a shell, and the installation. deploy/Containerfile builds an equivalent image with an engine.
+// Builds a container image as an OCI archive, without using a container engine. The image contains
+// Debian's C library, BusyBox for a shell, and the Kvorum installation. deploy/Containerfile builds
+// an equivalent image with an engine.
 //
-// Requires mmdebstrap, which downloads and unpacks Debian packages for any architecture.
-// `docker load`, `podman load` and `skopeo copy oci-archive:...` read the result.
+// Requires mmdebstrap, which downloads and unpacks Debian packages for any architecture. The
+// archive can be read by `docker load`, `podman load` and `skopeo copy oci-archive:...`.
 
 import { createHash } from "node:crypto";
 import {
@@ -54,7 +55,7 @@ export function packImage({ installation, folder, arch, work, version }) {
   for (const command of commands) {
     symlinkSync(`/${PREFIX}/${command}`, join(rootfs, "usr/local/bin", command));
   }
-  // Writable for any user that the container runs as.
+  // Make the data directory writable for any user that the container may run as.
   mkdirSync(join(rootfs, DATA), { recursive: true });
   chmodSync(join(rootfs, DATA), 0o1777);
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { installed, licenseOf, manifestOf } from "../licenses.mjs";
 import { root } from "../setup.mjs";
 
-/** The packages whose code lmdb brings into the bundles. */
+/** lmdb and the dependencies of lmdb whose code is included in the bundles. */
 const LMDB_SOURCES = ["lmdb", "@harperfast/extended-iterable", "ordered-binary", "weak-lru-cache"];
 
 /**
@@ -20,7 +20,10 @@ function replaceLmdb(manifest, stage) {
   writeFileSync(join(stage, "dist/LICENSES.txt"), LMDB_SOURCES.map(licenseOf).join("\n\n"));
 }
 
-/** koffi's loader becomes a bundled dependency, without its script and its C sources. */
+/**
+ * Adds koffi's loader to the package as a bundled dependency, without koffi's install script and C
+ * sources.
+ */
 function bundleKoffi(manifest, stage) {
   const { name, version, license, optionalDependencies } = manifestOf("koffi");
   const copy = join(stage, "node_modules/koffi");

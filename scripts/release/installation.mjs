@@ -1,5 +1,6 @@
-// A self-contained installation, which needs only the C library. The commands are at the top, as hard
-// links to a single executable. lib/ contains the npm package and its dependencies.
+// Builds a self-contained installation, which needs only the C library. The commands are in the
+// top-level directory, as hard links to a single executable. lib/ contains the npm package and its
+// dependencies.
 
 import {
   cpSync,
@@ -58,7 +59,7 @@ export function writeInstallation({ folder, tarball, arch, work }) {
   rmSync(join(lib, "README.md"));
   cpSync(join(root, "deploy", "archive"), folder, { recursive: true });
   writeCompletions(join(folder, "completions"));
-  // Resolves `import ... from "kvorum"` in the examples.
+  // This link lets the examples resolve `import ... from "kvorum"`.
   mkdirSync(join(folder, "node_modules"));
   symlinkSync("../lib", join(folder, "node_modules", "kvorum"));
 
@@ -108,7 +109,8 @@ function installDependencies({ lib, arch, work }) {
   const modules = join(project, "node_modules");
   const filter = (path) => !unused.test(path.slice(modules.length));
   cpSync(modules, join(lib, "node_modules"), { recursive: true, filter });
-  // npm skips an optional dependency that it fails to download.
+  // Check that every addon was installed, because npm skips an optional dependency that it fails to
+  // download.
   for (const addon of ADDONS.map((one) => one.replace("ARCH", arch))) {
     if (!existsSync(join(modules, addon))) throw new Error(`npm did not install ${addon}`);
   }

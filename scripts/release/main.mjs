@@ -24,7 +24,7 @@ const USAGE = `Usage: npm run release -- [PART ...] [--arch x64|arm64] [--out DI
 
 Without a PART, builds every part that this host has the tools for. The default directory is release.`;
 
-/** Each check returns what is missing, or null. */
+/** Each of these checks returns the missing requirement, or null if the requirement is met. */
 const needsGnuTar = () => (versionOf("tar")?.includes("GNU tar") ? null : "GNU tar");
 const needsLinux = () =>
   process.platform === "linux" && Object.hasOwn(architectures, process.arch)
@@ -81,7 +81,10 @@ function selectParts(named) {
   });
 }
 
-/** Updates SHA256SUMS, in the format of sha256sum. Files of earlier runs stay listed if they exist. */
+/**
+ * Updates SHA256SUMS, in the format of sha256sum. Entries from earlier runs are kept if their files
+ * still exist.
+ */
 function writeChecksums(folder, written) {
   const path = join(folder, "SHA256SUMS");
   const earlier = existsSync(path) ? readFileSync(path, "utf8").match(/(?<=^\w{64} {2}).+/gm) : [];
@@ -112,7 +115,10 @@ const work = mkdtempSync(join(tmpdir(), "kvorum-release-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
 
 const written = [];
-/** Runs a step that returns the files it wrote. A failure is reported, and the other steps still run. */
+/**
+ * Runs a build step, which returns the files that it wrote. If the step fails, the error is
+ * reported and the remaining steps still run.
+ */
 function attempt(name, step) {
   try {
     const files = [step()].flat();

@@ -21,7 +21,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Resolves with an ObjectError instead of rejecting with it. */
+/** Awaits `work`. If it rejects with an ObjectError, returns that error instead of throwing it. */
 export async function orObjectError<Result>(work: Promise<Result>): Promise<Result | ObjectError> {
   try {
     return await work;

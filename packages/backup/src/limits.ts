@@ -1,18 +1,20 @@
 /** The limits of the backup package. */
 
-/** A segment ends after the entry that reaches this uncompressed size. */
+/** A segment is closed as soon as its entries reach this uncompressed size. */
 export const SEGMENT_BYTES = 16 << 20;
-/** A segment also ends at this many time marks, which bounds the size of its header. */
+/** The maximum number of time marks in a segment. It bounds the size of the segment's header. */
 export const SEGMENT_MARKS = 1000;
 /** The maximum size of a segment header or manifest. Anything larger is treated as corrupt. */
 export const HEADER_BYTES = 128 << 10;
 /** Objects are read, and uploaded to S3, in chunks of this size. */
 export const CHUNK_BYTES = 16 << 20;
-/** A snapshot moves from the member to the archiver in chunks of this size. */
+/** The member sends a snapshot to the archiver in chunks of this size. */
 export const SNAPSHOT_CHUNK_BYTES = 512 << 10;
 /** Number of manifests or segment headers that are fetched concurrently. */
 export const CONCURRENT_READS = 8;
-/** A directory destination on the member's own disk rejects writes below this much free space. */
+/**
+ * A directory destination on the member's disk rejects writes if less than this much space is free.
+ */
 export const SPARE_DISK_BYTES = 256 << 20;
 
 /**

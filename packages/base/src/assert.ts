@@ -1,6 +1,6 @@
 /**
- * Errors for bugs and data corruption. After either, a member stops rather than serve data that may
- * be wrong. Failed requests and environment failures are reported elsewhere.
+ * Errors for bugs and data corruption. A member stops on either error, rather than serve data that
+ * may be wrong. Failed requests and environment failures are reported elsewhere.
  */
 
 /** A violated invariant, caused by a bug or by corrupt data that reached memory. */
@@ -8,7 +8,7 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Stored bytes that differ from what was written. */
+/** Thrown if stored bytes differ from the bytes that were written. */
 export class CorruptionError extends Error {
   override readonly name = "CorruptionError";
   /** The corrupt file, or the name of the store that holds the bytes. */

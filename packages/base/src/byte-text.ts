@@ -47,7 +47,8 @@ export function textToBytes(text: string): Uint8Array {
 }
 
 /**
- * Returns the character for one byte: the ASCII character below 0x80, otherwise a surrogate escape.
+ * Converts one byte to a character. Bytes below 0x80 become ASCII, and all other bytes become
+ * surrogate escapes.
  */
 export function byteToText(byte: number): string {
   return String.fromCharCode(byte < 0x80 ? byte : ESCAPE_BASE + byte);

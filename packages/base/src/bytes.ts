@@ -47,8 +47,8 @@ export function bytesToHex(bytes: Uint8Array): string {
 const SHORT_BYTES = 24;
 
 /**
- * Compares unsigned bytes lexicographically and returns a negative, zero or positive number. A
- * prefix sorts first.
+ * Compares unsigned bytes lexicographically and returns a negative, zero or positive number. If one
+ * array is a prefix of the other, the shorter array sorts first.
  */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);

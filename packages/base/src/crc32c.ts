@@ -41,7 +41,10 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
   return crc32cRange(bytes, 0, bytes.length, seed);
 }
 
-/** Like `crc32c`, over `start..end` (end exclusive) of `bytes`, without allocating a view. */
+/**
+ * Like `crc32c`, but reads only `bytes` from `start` to `end` (exclusive), without allocating a
+ * view.
+ */
 export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   const t = tables();
   let crc = ~seed;
@@ -69,9 +72,9 @@ export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed 
 const carries: Uint32Array[] = [];
 
 /**
- * Given the XOR of two checksums, returns their XOR after the same `length` bytes are appended to
- * both inputs. The result does not depend on those bytes, so checksums of parts can be combined
- * without reading the data.
+ * Takes the XOR of the checksums of two inputs, and returns what that XOR becomes when the same
+ * `length` bytes are appended to both inputs. The result does not depend on the appended bytes, so
+ * checksums of parts can be combined without reading the data.
  */
 export function carryCrc32c(difference: number, length: number): number {
   let left = difference;
@@ -91,7 +94,10 @@ function carried(carry: Uint32Array, difference: number): number {
   );
 }
 
-/** Builds the next carry table by applying the table for half the length twice. */
+/**
+ * Builds the next carry table by applying the previous table twice. The previous table covers half
+ * as many bytes.
+ */
 function addCarry(): void {
   const half = carries.at(-1);
   const carry = new Uint32Array(4 * 256);

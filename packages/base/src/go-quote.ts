@@ -60,8 +60,8 @@ function hex(value: number, digits: number): string {
 }
 
 /**
- * Returns the end offset (exclusive) of the quoted string at `offset`, or -1 if there is no
- * complete one.
+ * Returns the end offset (exclusive) of the quoted string at `offset`, or -1 if no complete quoted
+ * string starts there.
  */
 export function quotedEnd(text: string, offset: number): number {
   const quote = text[offset];

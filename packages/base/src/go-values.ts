@@ -35,7 +35,7 @@ export function parseInt64(text: string, base: 0 | 10 | 16): bigint {
   return value;
 }
 
-/** Like parseInt64, without a sign. */
+/** Like parseInt64, but does not accept a sign. */
 export function parseUint64(text: string, base: 0 | 10 | 16): bigint {
   const value = parseDigits(text, base);
   if (value === null) throw syntaxError("ParseUint", text);
@@ -71,8 +71,8 @@ function parseDigits(text: string, base: 0 | 10 | 16): bigint | null {
 }
 
 /**
- * Returns an out-of-range value for more than MAX_DIGITS digits, because parsing megabytes into a
- * BigInt would take minutes.
+ * Converts digits to a BigInt. If there are more than MAX_DIGITS digits, returns an out-of-range
+ * value without parsing them, because parsing megabytes of digits would take minutes.
  */
 function toBigInt(prefix: string, digits: string): bigint {
   return digits.length > MAX_DIGITS ? UINT64_MAX + 1n : BigInt(prefix + digits);

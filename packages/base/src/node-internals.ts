@@ -1,8 +1,8 @@
 /**
  * This file contains every use of undocumented Node.js APIs. `npm run check` rejects such uses
  * elsewhere. Each hook has a test in `node-internals.test.ts` that fails if Node.js stops
- * supporting the hook. A hook must either have a measured gain per request or provide behavior that
- * no public API does.
+ * supporting the hook. A hook must either save a measured amount of time per request or provide
+ * behavior that no public API offers.
  *
  * The timings are CPU time on Node.js 20. Socket timings are per round trip with a 100-byte request
  * and response. Such a round trip takes about 14 us through the public stream API.
@@ -19,7 +19,7 @@ interface StreamHandle {
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
-/** Null once the socket is destroyed. */
+/** Returns the socket's native handle, or null once the socket is destroyed. */
 function handleOf(socket: Socket): StreamHandle | null {
   return (socket as Socket & { readonly _handle?: StreamHandle | null })._handle ?? null;
 }
@@ -36,8 +36,9 @@ export const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
 };
 
 /**
- * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`. The `onread` option does
- * the same, but only for outgoing connections. Saves 2 us. Returns false if the caller must use `data`.
+ * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`, which saves 2 us.
+ * The public `onread` option does the same, but only for outgoing connections. Returns false if the
+ * caller must listen for `data` events instead.
  */
 export function readIntoBuffer(
   socket: Socket,
@@ -68,9 +69,9 @@ export function writeUnqueued(
 }
 
 /**
- * Returns a function that returns the socket's file descriptor. Writing to it with `fs.writeSync`
- * saves 1.5 us. The function returns -1 for TLS, on Windows, and once the descriptor may have been
- * closed and reused.
+ * Returns a getter for the socket's file descriptor. Writing to the descriptor with `fs.writeSync`
+ * saves 1.5 us. The getter returns -1 for TLS sockets, on Windows, and once the descriptor may have
+ * been closed and reused.
  */
 export function descriptorOf(socket: Socket): () => number {
   const isEncrypted = (socket as Partial<TLSSocket>).encrypted === true;

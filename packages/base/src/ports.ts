@@ -1,6 +1,6 @@
 /**
- * Interfaces for time and randomness. Pure packages use only these, so that a whole cluster can run
- * in one thread on simulated time from one seed.
+ * Interfaces for time and randomness. Pure packages get time and randomness only through these
+ * interfaces, so a whole cluster can be simulated in one thread from one seed.
  */
 
 /**

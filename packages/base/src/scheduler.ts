@@ -35,9 +35,10 @@ const MIN_SHARE = 1 / Object.keys(MAX_SHARES).length;
 const IDLE_SHARE = 1 / 40;
 
 /**
- * Performs one short step and returns true if it has more work. A task whose steps are too small to
- * be scheduled individually may continue until the monotonic clock reaches `deadlineMs`. A task that
- * throws is dropped, and the error propagates to the caller of `run` or to the event loop.
+ * A unit of scheduled work. Each call performs one short step and returns true if more work
+ * remains. If its steps are too small to be scheduled individually, a task may keep working until
+ * the monotonic clock reaches `deadlineMs`. A task that throws is dropped, and the error propagates
+ * to the caller of `run` or to the event loop.
  */
 export type Task = (deadlineMs: number) => boolean;
 
@@ -64,7 +65,7 @@ export class Scheduler {
   readonly #laneOf = {} as Record<Priority, Lane>;
   /** Time used since the end of the last pass. */
   #spentMs = 0;
-  /** When the next pass was requested, or null if none is pending. */
+  /** The time at which the next pass was requested, or null if no pass is pending. */
   #armedMs: number | null = null;
   #current: Task | null = null;
   #isCurrentCanceled = false;
@@ -121,10 +122,7 @@ export class Scheduler {
     if (task === this.#current) this.#isCurrentCanceled = true;
   }
 
-  /**
-   * Charges the running task for deferred work, which the task caused but which runs after the task
-   * returns.
-   */
+  /** Charges the running task for work that it caused but that runs only after the task returns. */
   charge(durationMs: number): void {
     this.#chargedMs += durationMs;
   }
@@ -142,8 +140,8 @@ export class Scheduler {
   }
 
   /**
-   * Runs at least one step. Runs the task `only` if it is given, and otherwise runs the pending
-   * tasks round-robin.
+   * Runs one time slice, which has at least one step. If `only` is given, runs just that task.
+   * Otherwise runs the pending tasks round-robin.
    */
   #runSlice(lane: Lane, sliceMs: number, only: Task | null): void {
     const startMs = this.#clock.monotonicMs();
@@ -169,8 +167,8 @@ export class Scheduler {
       this.#spentMs += nowMs - startMs;
     }
     if (hasMore && only !== null) lane.tasks.add(only);
-    // Only a pass resets the budget. If little time was spent, carry it over instead of scheduling
-    // a pass. This avoids one timer per request.
+    // Only a scheduler pass resets the budget. If little time was spent, count that time against
+    // the next budget instead of scheduling a pass. This avoids one timer per request.
     if (hasMore || this.#spentMs > MIN_SHARE * this.#budgetMs) this.#arm();
   }
 
@@ -187,8 +185,8 @@ export class Scheduler {
         if (lane.tasks.size === 0) continue;
         let sliceMs = this.#availableMs(lane);
         if (lane === this.#laneOf.background) {
-          // Limit the slice to the time that other work took, so that a lone request is barely
-          // delayed.
+          // Limit the slice to the time that other work took, so that a single request on an
+          // otherwise idle event loop is barely delayed.
           const othersMs = this.#clock.monotonicMs() - this.#armedMs!;
           sliceMs = Math.min(sliceMs, Math.max(IDLE_SHARE * this.#budgetMs, othersMs));
         }

@@ -1,9 +1,10 @@
 /**
  * A map for short-lived entries whose keys mostly ascend, such as stream and request IDs.
  *
- * A `Map` is unsuitable on such a hot path. Under constant insertion and deletion V8 keeps replacing
- * its table, and each obsolete table references its entries and its successor. Once one table has been
- * promoted to the old generation, every later entry survives scavenges until the next full collection.
+ * A `Map` is unsuitable for this on a hot path. Under constant insertion and deletion, V8 keeps
+ * replacing the map's hash table, and each obsolete table references its entries and the next
+ * table. Once one table has been promoted to the old generation, every later entry survives
+ * scavenges until the next full garbage collection.
  */
 
 /** The number of deleted slots allowed, in addition to one deleted slot per live entry. */
@@ -33,7 +34,10 @@ export class SequenceMap<Value extends object> {
     return slot < this.#end && this.#keys[slot] === key ? this.#values[slot] : undefined;
   }
 
-  /** Takes constant time if `key` is the highest, and linear time otherwise. */
+  /**
+   * Sets an entry. Takes constant time if `key` is the highest key in the map, and linear time
+   * otherwise.
+   */
   set(key: number, value: Value): void {
     const keys = this.#keys;
     const values = this.#values;
@@ -77,7 +81,7 @@ export class SequenceMap<Value extends object> {
     this.#start = this.#end = this.#size = 0;
   }
 
-  /** Returns the first slot whose key is at least `key`, or `#end`. */
+  /** Returns the first slot whose key is at least `key`, or `#end` if there is no such slot. */
   #slotFrom(key: number): number {
     const keys = this.#keys;
     let low = this.#start;

@@ -72,7 +72,8 @@ export class LineReader {
       return;
     }
     this.#rest = joined(this.#rest, chunk);
-    // A BOM may be split across chunks. Other input is processed immediately.
+    // Wait for more input if the bytes so far could be the start of a BOM, which may be split
+    // across chunks.
     if (this.#rest.length < 3 && isPartOfMark(this.#rest)) return;
     this.#begin();
   }

@@ -40,8 +40,9 @@ const TURNS = 20;
 
 /**
  * A timeout for I/O or a worker thread that excludes time during which the process was suspended.
- * After the process is stopped, or its host sleeps or is migrated, the remaining wait resumes. A
- * busy process always gets `TURNS` event-loop iterations.
+ * If the process is stopped, or its host sleeps or is migrated, the timeout continues afterwards
+ * with the time that was left. Even in a busy process, at least `TURNS` event-loop iterations run
+ * before the timeout fires.
  */
 export function setSuspendAwareTimeout(
   timers: Timers,

@@ -1,8 +1,8 @@
 import type { Priority, Scheduler } from "./scheduler.ts";
 
 /**
- * Items that are processed in order as a single task of the scheduler. Each source of work has its
- * own queue, so a long backlog in one source does not delay the others.
+ * A queue whose items are processed in order by a single scheduler task. Each source of work has
+ * its own queue, so a long backlog in one source does not delay the other sources.
  */
 export class WorkQueue<Item> {
   readonly #scheduler: Scheduler;

@@ -37,7 +37,10 @@ export interface CatchUpMeasurement {
   readonly entries: number;
   /** Time from the member's restart until it reaches the leader's revision. */
   readonly elapsedMs: number;
-  /** Put rate through the leader while the member was down and the other two were up. */
+  /**
+   * The put rate through the leader while the lagging member was stopped and the other two members
+   * were running.
+   */
   readonly writesPerSecond: number;
 }
 
@@ -151,7 +154,7 @@ async function measureCatchUp(
       });
     }
     const elapsedMs = performance.now() - startedAtMs;
-    // The timing is valid only if the members agree.
+    // The timing is valid only if all members have the same data.
     await cluster.agreement(60_000);
     options.log(
       `${command.label} ${catchUpCase.name} round ${round + 1}: ${entries} entries in ` +

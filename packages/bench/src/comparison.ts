@@ -118,8 +118,8 @@ export async function compareMemory(options: {
   readonly keysCount: number;
   readonly valueBytes: number;
   /**
-   * Delay before measuring, since a member may still be committing or collecting garbage. Default:
-   * 2 s.
+   * How long to wait before measuring, because a member may still be committing or collecting
+   * garbage. Defaults to 2 s.
    */
   readonly settleMs?: number;
   readonly seed: number;
@@ -204,8 +204,8 @@ function livePids(target: LoadTarget): number[] {
 }
 
 /**
- * Warm-up multiplier for a single caller. At such a low request rate, a newly started member needs
- * 6 s to reach full speed.
+ * The factor by which the warm-up is extended for cases with a single caller. At such a low request
+ * rate, a newly started member needs 6 s to reach full speed.
  */
 const LONE_CALLER_FACTOR = 6;
 

@@ -19,7 +19,7 @@ import type { ScenarioMeasurement } from "./scenarios/compare-scenarios.ts";
 
 /** CPU time that grows by more than this factor is reported as a regression. */
 const TOLERANCE = 1.1;
-/** The unmeasured first window lasts this many times `warmUpMs`. */
+/** The first window is not measured. Its duration is `warmUpMs` multiplied by this factor. */
 const FIRST_WINDOW_FACTOR = 3;
 
 export async function compareCpu(

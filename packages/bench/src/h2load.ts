@@ -77,7 +77,10 @@ async function revisionAfterOne(port: number, path: string, request: Uint8Array)
   return etcdserverpb.decodePutResponse(reply.body).header?.revision ?? 0;
 }
 
-/** Parses h2load's output and its log of `start, status, microseconds` lines. */
+/**
+ * Parses h2load's output and its log file, in which each line has the fields `start, status,
+ * microseconds`.
+ */
 export function summarize(output: string, log: string): LoadResult {
   const finished = /finished in ([\d.]+)(ms|s|us), ([\d.]+) req\/s/.exec(output);
   const requests = /(\d+) succeeded, (\d+) failed, (\d+) errored, (\d+) timeout/.exec(output);

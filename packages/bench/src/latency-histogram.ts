@@ -41,8 +41,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * Returns a percentile: the smallest value that at least `share` of the recorded values do not
-   * exceed. Requires 0 < share <= 1.
+   * Returns a percentile: the smallest value that is greater than or equal to at least the fraction
+   * `share` of the recorded values. Requires 0 < share <= 1.
    */
   percentileUs(share: number): number {
     if (this.#total === 0) return 0;

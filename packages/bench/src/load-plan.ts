@@ -9,7 +9,9 @@ interface LoadTarget {
   readonly port: number;
   /** The same seed yields the same key sequence on each connection. */
   readonly seed: number;
-  /** Each key is this prefix followed by a zero-padded number, `keyBytes` long in total. */
+  /**
+   * Each key consists of this prefix and a zero-padded number. The whole key is `keyBytes` long.
+   */
   readonly keyPrefix: string;
   readonly keyBytes: number;
   readonly keysCount: number;

@@ -284,8 +284,8 @@ function one(connection: RawConnection, template: CallTemplate, body: Uint8Array
 }
 
 /**
- * Counts the events of one watch stream and measures their latency. The number in the key matches
- * an event to its put.
+ * Counts the events of one watch stream and measures their latency. The number in an event's key
+ * identifies the put that caused the event.
  */
 class WatchSlot implements CallSink, WatchEvents {
   readonly #state: WatchState;

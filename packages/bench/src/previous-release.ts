@@ -39,6 +39,6 @@ export function buildPrevious(revision: string, log: (line: string) => void): Se
     run(directory, "npm", "run", "build");
     writeFileSync(stamp, "");
   }
-  // An earlier release may lack features that scenarios use if `isKvorum` is set.
+  // `isKvorum` makes scenarios use features that an earlier release may lack, so leave it off.
   return { label: "previous", argv: [join(directory, "bin/etcd")], isKvorum: false };
 }

@@ -14,7 +14,7 @@ export interface ProcessUsage {
   readonly cpuMs: number;
 }
 
-/** A /proc clock tick is 10 ms on every Linux system that Node.js supports. */
+/** The length of a /proc clock tick, which is 10 ms on every Linux system that Node.js supports. */
 const TICK_MS = 10;
 
 export function processUsage(pid: number): ProcessUsage | null {

@@ -11,8 +11,8 @@ export interface KeyShape {
   readonly keyPrefix: string;
   readonly keyBytes: number;
   /**
-   * The number of the key at which a page's range ends. By default, the range extends to the end of
-   * the store.
+   * A page request's range ends at the key with this number. By default, the range extends to the
+   * end of the store.
    */
   readonly keysCount?: number;
 }
@@ -89,9 +89,7 @@ export class RequestBody {
     while (at > first) bytes[--at] = 48;
   }
 
-  /**
-   * Writes `mark` into the value, so that the value differs from the one in the previous request.
-   */
+  /** Writes `mark` into the value, so that consecutive requests have different values. */
   setValueMark(mark: number): void {
     const at = this.#valueStart;
     if (at < 0) return;

@@ -32,8 +32,8 @@ interface ChoiceOptions {
 /**
  * Sends a hedged read. If nothing arrives from the first member, the read is also sent to a second
  * member, and whichever response arrives first is used. A dead member therefore cannot delay a read
- * for long, and a slow response is not lost. An error from the second member fails the call only if
- * the first member has also failed.
+ * for long, and a slow member's response can still be used. An error from the second member fails
+ * the call only if the first member has also failed.
  */
 export function askWithChoice(
   pool: EndpointPool,

@@ -115,7 +115,8 @@ export interface ClientStream<Request, Response> extends AsyncIterable<Response>
 
 export interface MemberStream<Request, Response> extends ClientStream<Request, Response> {
   /**
-   * Makes one call to the member that serves the stream, over the same connection. Never retried.
+   * Makes one call to the member that serves the stream, over the same connection. The call is
+   * never retried.
    *
    * @throws ClientError
    */
@@ -289,7 +290,8 @@ export class Client {
   }
 
   /**
-   * Waits until an endpoint is connected, for callers that would otherwise block silently.
+   * Waits until an endpoint is connected. Use it to detect a connection failure before a call that
+   * would otherwise block without reporting an error.
    *
    * @throws ClientError
    */
@@ -305,9 +307,9 @@ export class Client {
   }
 
   /**
-   * Returns true if a stream that failed with this error should be reopened, which is the case if
-   * the token is no longer valid or if users or roles have changed. The next call then requests a
-   * new token.
+   * Returns true if a stream that failed with `error` should be reopened. That is the case if the
+   * token is no longer valid, or if users or roles have changed. The next call then requests a new
+   * token.
    */
   renewsIdentity(error: unknown): boolean {
     if (!(error instanceof ClientError)) return false;
@@ -403,8 +405,8 @@ export class Client {
         throw error;
       }
       // Users or roles changed while the call was in flight, so the call had no effect. A signed
-      // token remains stale and must be replaced. Other callers are authenticated again on the next
-      // attempt.
+      // token stays stale and must be replaced. With other kinds of credentials, the server
+      // authenticates the caller again on the next attempt.
       if (error.code === "AuthOldRevision" && changesCount < MAX_AUTH_CHANGES_PER_CALL) {
         changesCount++;
         if (this.#hasNamedCaller || changesCount % 2 === 1) continue;
@@ -419,7 +421,8 @@ export class Client {
         continue;
       }
       if (error.status !== GrpcStatus.Unavailable || attempt + 1 >= MAX_READ_ATTEMPTS) throw error;
-      // etcd 3.4 also reports a learner's rejection as Unavailable; only another endpoint can help.
+      // etcd 3.4 also reports a learner's rejection as Unavailable. The call can succeed only on
+      // another endpoint.
       learnersCount = error.code === "NotSupportedForLearner" ? learnersCount + 1 : 0;
       if (learnersCount === this.endpoints.length) throw error;
       if (method.kind === "write" && error.outcome !== "did not happen") throw error;
@@ -627,8 +630,8 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
 }
 
 /**
- * Returns why a call was aborted. A shared login's signal is also aborted when the last caller's
- * deadline expires, which counts as a deadline and not as a cancellation.
+ * Returns the reason why a call was aborted. The signal of a shared login is also aborted when the
+ * last waiting caller's deadline expires. That case is reported as "deadline", not as "canceled".
  */
 function endReason(signal: AbortSignal | undefined): GivenUp {
   return signal?.reason === LAST_DEADLINE ? "deadline" : "canceled";

@@ -1,4 +1,4 @@
-/** Network failures, with the address that they occurred on. */
+/** Errors for network failures. Each error includes the address of the endpoint that failed. */
 
 import { addressText, type Endpoint } from "./endpoint.ts";
 import { shareIdentity } from "./shared-identity.ts";

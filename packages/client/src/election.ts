@@ -1,6 +1,7 @@
 /**
- * Leader election. Candidates queue under a name, and the oldest leads until it resigns or loses
- * its lease. Observers see every leader and each new value that it proclaims.
+ * Leader election. Candidates queue under an election name. The oldest candidate is the leader
+ * until it resigns or loses its lease. Observers see every leader, and every new value that a
+ * leader proclaims.
  */
 
 import * as recipes from "@kvorum/recipes";
@@ -19,7 +20,7 @@ export interface Leadership {
 }
 
 /**
- * Waits until this session leads. Aborting `signal` withdraws the candidacy.
+ * Waits until this session becomes the leader. Aborting `signal` withdraws the candidacy.
  *
  * @throws ClientError
  */

@@ -40,7 +40,10 @@ export interface PickedChannel {
   readonly endpoint: Endpoint;
 }
 
-/** A snapshot of a connection, used to check later whether it has received anything since. */
+/**
+ * A snapshot of a connection's state, used to check later whether the connection has received any
+ * data since then.
+ */
 export interface Mark {
   readonly channel: Channel;
   readonly atMs: number;
@@ -65,7 +68,7 @@ interface Slot {
   state: "idle" | "connecting" | "ready" | "pausing";
   /** The channel that accepts new calls. */
   channel: Channel | null;
-  /** All channels not yet closed: `channel` and any that are only draining their streams. */
+  /** All open channels: `channel`, and any older channels that are still draining their streams. */
   readonly channels: Set<Channel>;
   failures: number;
   /** The latest state of the connection; null until the first attempt has finished. */
@@ -231,8 +234,8 @@ export class EndpointPool {
 
   /**
    * Records that a call timed out. The member is marked unresponsive only if nothing has been
-   * received since the mark and enough time has passed, so that a member that is merely slow is not
-   * affected.
+   * received since the mark was taken and enough time has passed. This keeps a slow member from
+   * being marked unresponsive.
    */
   keepsSilent({ channel, atMs, receivedCount }: Mark): void {
     if (this.#isClosed || !channel.isOpen || channel.receivedCount !== receivedCount) return;
@@ -271,7 +274,10 @@ export class EndpointPool {
       : (this.#take((channel) => this.isResponsive(channel)) ?? this.#take(() => true));
   }
 
-  /** False for SILENT_MEMBER_MS after a call on the channel timed out without any received byte. */
+  /**
+   * Whether the channel's member is considered responsive. If a call times out without any bytes
+   * being received on the channel, this returns false for the next SILENT_MEMBER_MS.
+   */
   isResponsive(channel: Channel): boolean {
     return (this.#silent.get(channel) ?? 0) <= this.#clock.monotonicMs();
   }

@@ -89,8 +89,8 @@ function tcpAddress(authority: string, text: string): { kind: "tcp"; host: strin
 }
 
 /**
- * Whether a client of these endpoints uses TLS. The scheme of the first endpoint applies to all.
- * Without a scheme, TLS is used if there is a TLS configuration.
+ * Whether a client of these endpoints uses TLS. The scheme of the first endpoint applies to all
+ * endpoints. If the first endpoint has no scheme, TLS is used only if there is a TLS configuration.
  */
 export function usesTls(endpoints: readonly Endpoint[], hasTlsConfiguration: boolean): boolean {
   const first = endpoints[0]?.security ?? "unsaid";

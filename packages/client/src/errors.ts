@@ -1,7 +1,7 @@
 /**
- * Errors as callers see them. A server's status and message are mapped to a `code` once, here; all other
- * code compares `code`. The message matches etcd's Go client: the plain text for errors that etcd defines
- * for its clients, and `rpc error: code = ... desc = ...` for all others.
+ * The errors that callers see. Only this module maps a server's status and message to a `code`. The
+ * rest of the client compares `code`. Messages match etcd's Go client: plain text for the errors
+ * that etcd defines for its clients, and `rpc error: code = ... desc = ...` for all other errors.
  */
 
 import { type ErrorCode, errorTable, GrpcStatus, grpcStatusName } from "@kvorum/proto";
@@ -18,7 +18,10 @@ const UNMAPPED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "LeaderTransferTimeout",
 ]);
 
-/** Identifies why a call failed: one of etcd's errors, such as `PermissionDenied`, or a client-side one. */
+/**
+ * Identifies why a call failed: either an etcd error, such as `PermissionDenied`, or a client-side
+ * error.
+ */
 export type ClientErrorCode = ErrorCode | "NoEndpoints" | "ClientClosed" | "Other";
 
 /**

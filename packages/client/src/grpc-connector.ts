@@ -80,7 +80,7 @@ const DIAL_ERRORS: ReadonlySet<string> = new Set([
 function connectFailure(error: unknown, context: { endpoint: Endpoint; isTls: boolean }): unknown {
   if (!(error instanceof GrpcError)) return error;
   const cause = error.cause;
-  // The cause of a timeout says what was being waited for.
+  // If the connection attempt timed out, the cause describes which step it was waiting for.
   if (cause instanceof GrpcError) return cause;
   const code = cause instanceof Error ? ((cause as NodeJS.ErrnoException).code ?? "") : "";
   if (!context.isTls || !(cause instanceof Error) || DIAL_ERRORS.has(code)) return error;

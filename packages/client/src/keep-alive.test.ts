@@ -61,7 +61,8 @@ test("keepAliveOnce() returns the renewal or rejects with LeaseNotFound", async 
 });
 
 /**
- * Fake members on a fake clock that grant 6-second leases and renew them unless listed in `silent`.
+ * Creates fake members on a fake clock. They grant 6-second leases. A member that is listed in
+ * `silent` does not respond to renewals.
  */
 function members(endpoints: readonly string[]) {
   const time = new FakeTime();

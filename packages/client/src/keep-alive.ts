@@ -73,9 +73,9 @@ async function renewOnce(
  * Renews a lease continuously and yields each renewal. Returns when the lease has expired or been
  * revoked, when `signal` is aborted, or when the client is closed.
  *
- * @param options - ttlSeconds: the lease's remaining TTL. Without it, the first response is awaited
- *   indefinitely.
- * @throws ClientError if the server rejects the renewal for another reason.
+ * @param options - ttlSeconds: the lease's remaining TTL. If it is omitted, the client waits
+ *   indefinitely for the first response.
+ * @throws ClientError if the server rejects a renewal for any reason other than a missing lease.
  */
 export async function* keepAlive(
   client: Client,

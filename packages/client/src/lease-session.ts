@@ -44,7 +44,7 @@ export class LeaseSession {
     try {
       await this.client.unary(lease.revoke, { ID: this.leaseId }, options);
     } catch (error) {
-      // A lease that no longer exists is the desired result.
+      // If the lease no longer exists, there is nothing to revoke.
       if (!(error instanceof ClientError) || error.code !== "LeaseNotFound") throw error;
     }
   }

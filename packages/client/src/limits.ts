@@ -42,14 +42,17 @@ export const MAX_READ_ATTEMPTS = 100;
 export const READ_RETRY_PAUSE_MS = 25;
 
 /**
- * The fraction of its deadline that a read waits for one member before it is also sent to another.
- * MAX_READ_WAIT_MS caps the wait and also applies to reads without a deadline. A read is not
- * hedged while the member is sending bytes.
+ * If a member has not responded to a read within this fraction of the read's timeout, the read is
+ * hedged by also sending it to another member. MAX_READ_WAIT_MS caps this delay, and is also the
+ * delay for reads without a deadline. A read is not hedged while the first member is sending bytes.
  */
 export const READ_WAIT_FRACTION = 1 / 3;
 export const MAX_READ_WAIT_MS = 5000;
 
-/** Delay before hedging a read again after the second member rejected it. */
+/**
+ * If the second member rejects a hedged read, the client waits this long before hedging the read
+ * again.
+ */
 export const REFUSED_READ_PAUSE_MS = 250;
 
 /**
@@ -62,10 +65,10 @@ export const MIN_SILENCE_MS = 500;
 export const SILENT_MEMBER_MS = 10_000;
 
 /**
- * A connection that carries a watch is checked every PROBE_TICK_MS. After PROBE_IDLE_TICKS checks
- * without a received byte it is probed, and the member has PROBE_TIMEOUT_MS to respond. The client
- * therefore fails over from a frozen member within 6 seconds, at the cost of one small request per
- * 3 idle seconds.
+ * A connection that carries a watch is checked every PROBE_TICK_MS. If no bytes have been received
+ * for PROBE_IDLE_TICKS checks, the client sends a probe, and the member has PROBE_TIMEOUT_MS to
+ * respond. The client therefore fails over from a frozen member within 6 seconds. The cost is one
+ * small request every 3 seconds on an idle connection.
  */
 export const PROBE_TICK_MS = 1000;
 export const PROBE_IDLE_TICKS = 3;
@@ -74,7 +77,10 @@ export const PROBE_TIMEOUT_MS = 2000;
 /** Maximum retries of a call that fails because users or roles changed while it was in flight. */
 export const MAX_AUTH_CHANGES_PER_CALL = 20;
 
-/** Maximum logins for a call whose token is rejected; after that the error is thrown. */
+/**
+ * The maximum number of logins for a call whose token is rejected. When the limit is reached, the
+ * call fails with the last error.
+ */
 export const MAX_LOGINS_PER_CALL = 2;
 
 /**
@@ -89,7 +95,10 @@ export const LOGIN_RESPONSE_TIMEOUT_MS = 30_000;
  */
 export const MAX_WATCH_QUEUE = 64;
 
-/** Maximum auth rejections of a watch, each after a new login, before the watch fails. */
+/**
+ * The maximum number of auth rejections before a watch fails. The client logs in again after each
+ * rejection.
+ */
 export const MAX_WATCH_REFUSALS = 20;
 
 /** Delay before reopening a broken watch or keep-alive stream. */
@@ -107,7 +116,8 @@ export const VERSION_TIMEOUT_MS = 2000;
 export const UNKNOWN_LEASE_TTL_MS = 15_000;
 
 /**
- * Timeout for leaving a lock or election queue. If it expires, the key is removed with the lease.
+ * Timeout for leaving a lock or election queue. After a timeout, the waiter's key remains until its
+ * lease expires or is revoked.
  */
 export const WITHDRAW_TIMEOUT_MS = 5000;
 

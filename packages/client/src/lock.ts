@@ -1,7 +1,7 @@
 /**
- * A lock attached to a lease. It is held until it is released or the lease is lost. The protected
- * resource must check the lock's revision, because the holder may be late to detect that it lost
- * the lease.
+ * A lock attached to a lease. The lock is held until it is released or the lease is lost. The
+ * protected resource must check the lock's revision, because the holder may not notice immediately
+ * that it has lost the lease.
  */
 
 import * as recipes from "@kvorum/recipes";

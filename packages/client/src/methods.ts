@@ -1,7 +1,7 @@
 /**
- * The v3 RPCs that the client calls, with each one's path, codecs and retry policy. "read" calls
- * are retried while a server is unavailable; "write" calls only if the first attempt definitely
- * never arrived (docs/spec/api.md 10.4).
+ * The v3 RPCs that the client calls, with the path, codecs and retry policy of each. A "read" call
+ * is retried while a server is unavailable. A "write" call is retried only if the first attempt
+ * definitely never reached a server (docs/spec/api.md 10.4).
  */
 
 import type { Init } from "@kvorum/proto";

@@ -1,6 +1,6 @@
 /**
- * Implements the recipes' calls on a Client. Aborting the signal cancels the calls. The cleanup
- * that follows has a separate timeout of a few seconds.
+ * Implements RecipeCalls on top of a Client. Aborting the signal cancels the calls. The cleanup
+ * after a cancellation has a separate timeout of a few seconds.
  */
 
 import { type Init, type etcdserverpb as pb, RequestError } from "@kvorum/proto";

@@ -3,7 +3,10 @@
  * `kvorum-client`, or an ES module and a CommonJS build.
  */
 
-/** Makes `value instanceof type` true for instances of every copy that registers the same `name`. */
+/**
+ * Makes `value instanceof type` also return true for instances from any other copy of the library
+ * that registers a class with the same `name`.
+ */
 export function shareIdentity(type: { readonly prototype: object }, name: string): void {
   const brand = Symbol.for(`kvorum.${name}`);
   Object.defineProperty(type.prototype, brand, { value: true });

@@ -29,9 +29,9 @@ export class SharedLogin {
   }
 
   /**
-   * Joins the login in progress, or starts a new login. Resolves with null if the login succeeds.
-   * Rejects with the login's error, even if the login failed because this caller was the last to
-   * stop waiting.
+   * Waits for the login in progress, or starts a new login. Resolves with null if the login
+   * succeeds, and rejects with the login's error if it fails. If this caller is the last to stop
+   * waiting, the login is aborted and the promise rejects with the resulting error.
    */
   wait(options: { timeoutMs: number | null; signal: AbortSignal | null }): Promise<GivenUp | null> {
     const { timeoutMs, signal } = options;

@@ -55,8 +55,8 @@ export interface FoundEndpoints {
 }
 
 /**
- * Endpoints of the cluster that the domain announces for clients: `_etcd-client-ssl._tcp`, then
- * `_etcd-client._tcp`.
+ * Looks up the client endpoints that `domain` announces in SRV records: first
+ * `_etcd-client-ssl._tcp`, then `_etcd-client._tcp`.
  * @param options.suffix - appended to the service name with a dash; "" for none.
  */
 export async function findEndpoints(

@@ -1,18 +1,19 @@
 /**
  * Watches multiplexed over one stream. Each watch sees every event exactly once, in revision order,
- * even across reconnects: if the stream breaks, each watch is recreated just after the last
- * revision that it saw. Responses wait in a bounded queue. While any queue is full the stream is
- * not read, so a slow consumer slows its own stream and loses nothing.
+ * even across reconnects. If the stream breaks, each watch is recreated just after the last
+ * revision that it saw. Responses wait in a bounded queue. The stream is not read while any queue
+ * is full, so a slow consumer slows down its own stream but loses no events.
  *
- * A watch stops when the server cancels it (the last response has `canceled`), when its consumer
- * stops, or when the stream fails permanently (iteration throws). See docs/spec/api.md 4 and 10.4.
+ * A watch stops when the server cancels it, when its consumer stops, or when the stream fails
+ * permanently. After a cancellation by the server, the last response has `canceled` set. After a
+ * permanent failure, iteration throws. See docs/spec/api.md 4 and 10.4.
  *
- * The client asks servers to fragment large responses and reassembles them, so that a watch sees
- * each revision whole.
+ * The client asks servers to fragment large responses and reassembles the fragments, so that a
+ * watch sees all events of a revision together.
  *
- * It also requests periodic progress notifications, because an idle watch that resumed from its
- * last event would need history that may have been compacted. Only watches that requested these
- * notifications see them.
+ * The client also requests periodic progress notifications. Without them, an idle watch would
+ * resume from its last event, whose revision may have been compacted. The notifications are
+ * delivered only to watches that requested them.
  */
 
 import { assert } from "@kvorum/base";
@@ -45,7 +46,7 @@ export interface WatchConnectionOptions {
    * `waitsForLeader` is set, in which case they resume on the next member that has a leader.
    */
   readonly requireLeader: boolean;
-  /** How long to wait for a leader: true for indefinitely, or a number of milliseconds. */
+  /** How long to wait for a leader, in milliseconds. `true` means to wait indefinitely. */
   readonly waitsForLeader?: boolean | number;
   /** As in CallOptions. */
   readonly token?: string;
@@ -144,7 +145,8 @@ export class WatchConnection {
         }
       }
       this.#stream = null;
-      // Watches added after an unused stream was closed need no retry delay.
+      // Skip the retry delay if the stream was closed because it was unused and new watches have
+      // been added since.
       if (this.#watches.size > 0 && !this.#isClosed && !signal.aborted)
         await pause(STREAM_RETRY_PAUSE_MS, this.#client.closing, this.#client.timers);
     }
@@ -275,8 +277,8 @@ class WatchState implements Watch {
   /** The server's watch ID on the current stream; null until the server responds. */
   id: bigint | null = null;
   /**
-   * The revision at which the next stream must resume. Zero means that the watch starts right after
-   * it is created.
+   * The revision at which the watch must resume on the next stream. Zero means that the watch
+   * receives only events that occur after it is created.
    */
   nextRevision: number;
   isDone = false;
@@ -326,7 +328,8 @@ class WatchState implements Watch {
       response.events.length > 0
         ? (response.events[response.events.length - 1]!.kv?.modRevision ?? 0)
         : (response.header?.revision ?? 0);
-    // A response without a watch ID may have overtaken events, so it is not a safe resume point.
+    // A response without a watch ID may arrive before events with lower revisions, so its revision
+    // is not a safe resume point.
     if (response.watchId >= 0n) this.#hasSeen(revision);
     this.#push(response);
   }
@@ -337,13 +340,17 @@ class WatchState implements Watch {
 
   /** Handles a progress notification. All events up to its revision have already been received. */
   async notified(response: WatchResponse): Promise<void> {
-    // Only a complete response shows the watch's progress.
+    // Ignore the notification while a fragmented response is incomplete, because the watch has not
+    // yet seen those events.
     if (this.#parts.length > 0) return;
     if (this.request.progressNotify) await this.deliver(response);
     else this.#hasSeen(response.header?.revision ?? 0);
   }
 
-  /** Delivers the watch's final response. Never waits, since nothing follows it. */
+  /**
+   * Delivers the watch's final response. Does not wait for queue space, because no further response
+   * follows.
+   */
   last(response: WatchResponse): void {
     if (this.isDone) return;
     this.#push(response);

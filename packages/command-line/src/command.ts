@@ -20,11 +20,11 @@ export type Run = (call: CommandCall) => Promise<number>;
 
 export interface Command {
   readonly name: string;
-  /** Positionals as help shows them, such as `<key> [range_end]`. */
+  /** The positional arguments as shown in the help text, such as `<key> [range_end]`. */
   readonly positionals?: string;
   /** Allowed values of the only positional argument, for shell completion. */
   readonly choices?: readonly string[];
-  /** One line, without a period. */
+  /** A one-line description of the command, without a final period. */
   readonly summary: string;
   /** Extra lines for the help text. */
   readonly notes?: string;

@@ -1,7 +1,8 @@
 /**
  * Implements `__complete`, which completes the last argument of a command line using cobra's
- * protocol. The output has one candidate per line, with a tab before its description, followed by a
- * line with a colon and a directive number. Candidates for `--flag=value` omit the flag.
+ * protocol. Each output line has one candidate, a tab and the candidate's description. The last
+ * line has a colon and a directive number. When completing `--flag=value`, the candidates contain
+ * only the value.
  */
 
 import type { Command } from "./command.ts";

@@ -16,7 +16,10 @@ export interface Tool {
   readonly help: (path: readonly Command[]) => string;
   readonly unknownCommandExitCode: number;
   readonly flagErrorExitCode: number;
-  /** Whether an unknown subcommand of a group is an error. If not, it prints the group's help. */
+  /**
+   * Whether an unknown subcommand of a group is an error. If false, the group's help is printed
+   * instead.
+   */
   readonly rejectsUnknownSubcommands: boolean;
 }
 

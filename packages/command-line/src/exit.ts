@@ -46,7 +46,10 @@ export function callFailed(error: unknown, exitCode: number = ExitCode.Error): C
   throw error;
 }
 
-/** Compares error names, so that commands that need no client do not load the client package. */
+/**
+ * Whether `error` is an expected client error. Compares error names instead of classes, so that
+ * commands that need no client do not load the client package.
+ */
 function isExpected(error: Error): boolean {
   return error.name === "ClientError" || error.name === "EndpointError";
 }

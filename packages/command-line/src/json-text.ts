@@ -51,7 +51,10 @@ export function jsonMessage(
   return `{${members.join(",")}}`;
 }
 
-/** Like jsonMessage(), but returns chunks, because a string is limited to half a gigabyte. */
+/**
+ * Like jsonMessage(), but returns the JSON in chunks, because a JavaScript string is limited to
+ * half a gigabyte.
+ */
 export function jsonChunks(
   descriptor: MessageDescriptor,
   message: object,

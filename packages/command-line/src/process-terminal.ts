@@ -59,8 +59,8 @@ function readChunk(length: number): Uint8Array {
 }
 
 /**
- * Returns the process arguments with invalid UTF-8 preserved. Node decodes arguments lossily, so if
- * one contains a replacement character, the original bytes are read from the kernel.
+ * Returns the process arguments with invalid UTF-8 preserved. Node.js decodes arguments lossily, so
+ * if any argument contains a replacement character, the original bytes are read from the kernel.
  */
 export function processArguments(): string[] {
   const decoded = process.argv.slice(2);

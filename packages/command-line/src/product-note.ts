@@ -1,4 +1,7 @@
-/** Distinguishes this tool from another one with the same name on the PATH. */
+/**
+ * Prints a note that identifies this tool as Kvorum's, because another tool with the same name may
+ * be on the PATH.
+ */
 
 import { KVORUM_COMMIT, KVORUM_VERSION } from "@kvorum/base";
 import type { Terminal } from "./terminal.ts";

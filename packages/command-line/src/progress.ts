@@ -31,7 +31,10 @@ export class Progress {
     this.show(`${this.#action}: ${Math.floor(share * 100)}%`);
   }
 
-  /** Shows any short line, for work whose total is unknown. */
+  /**
+   * Shows a short status line. Use it instead of a percentage if the total amount of work is
+   * unknown.
+   */
   show(line: string): void {
     if (this.#terminal.isInteractive !== true) return;
     const nowNs = this.#terminal.monotonicNs();

@@ -21,7 +21,10 @@ const list = ["1", "2", "3"].map((id) => ({
   isLearner: false,
 }));
 
-/** A member that serves 1,000 writes a second, `seconds` after its start. */
+/**
+ * Returns the metrics of a member that has served 1,000 writes per second for `seconds` since it
+ * started.
+ */
 function reading(seconds: number): Values {
   const count = 1000 * seconds;
   const rtt = list.flatMap(({ id }) => [

@@ -53,7 +53,8 @@ const schema: Schema = {
 export async function startMember(options: EmbeddedMemberOptions = {}): Promise<EmbeddedMember> {
   checkOptions("startMember()", options, schema);
   for (const [name, value] of Object.entries(options.flags ?? {})) {
-    // Otherwise an unset variable would become a data directory named "undefined".
+    // Reject null and undefined values. Otherwise, an unset variable could create a data directory
+    // named "undefined".
     checkArgument("startMember()", name, value, {
       expected: "a value",
       accepts: () => value != null,

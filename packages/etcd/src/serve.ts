@@ -134,8 +134,8 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
 }
 
 /**
- * Exits after this member was removed from the cluster. A restart with the same data would exit in
- * the same way, unless an extension moves the data aside.
+ * Exits after this member was removed from the cluster. If the member were restarted with the same
+ * data, it would exit again, unless an extension moves the data aside.
  */
 async function endRemoved(config: ServerConfig, log: Logger): Promise<never> {
   const { dataDir, inMemory } = config;
@@ -146,7 +146,8 @@ async function endRemoved(config: ServerConfig, log: Logger): Promise<never> {
 }
 
 /**
- * Compares the error name, because the module that throws the error is loaded only for discovery.
+ * Whether `error` is a `SurplusMember`. Checks the error's name, because the module that defines
+ * the class is loaded only for discovery.
  */
 function isSurplus(error: unknown): error is SurplusMember {
   return error instanceof Error && error.name === "SurplusMember";
@@ -180,7 +181,8 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
 }
 
 /**
- * Shuts down gracefully, then re-raises the signal so that the process appears to be killed by it.
+ * Shuts down gracefully, then re-raises the signal so that the exit status shows that the signal
+ * killed the process.
  */
 async function stopBySignal(
   server: { stop(): Promise<void> },

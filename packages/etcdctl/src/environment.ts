@@ -3,8 +3,8 @@
  * the command line takes precedence over its variable. If a value cannot be parsed, the flag is
  * silently set to its type's zero value (docs/spec/etcdctl.md 3).
  *
- * The command timeout is the exception. If its value cannot be parsed, it keeps its default and a
- * warning is logged. This is because etcd's `get` and `put` ignore that variable, and a zero
+ * The command timeout is an exception. If its variable cannot be parsed, the timeout keeps its
+ * default and a warning is logged, because etcd's `get` and `put` ignore that variable and a zero
  * timeout would fail every command.
  */
 

@@ -22,7 +22,10 @@ import {
 } from "./testing/member-process.ts";
 
 const SCENARIOS = ["kv", "txn", "lease", "watch"] as const;
-/** The common scenarios, plus others in which a different Go etcd release responds identically. */
+/**
+ * The scenarios to run against Go etcd: the common scenarios, plus those in which the installed
+ * release responds like the recorded release.
+ */
 const GO_SCENARIOS = [...SCENARIOS, "member", "lock-elect"] as const;
 const etcdctl = [join(repositoryRoot, "bin/etcdctl")];
 const lines = loadGoldenLines();
@@ -38,7 +41,10 @@ const ENDLESS_LINES: ReadonlySet<number> = new Set([172]);
  */
 const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([253]);
 
-/** Scenario concurrency. Commands mostly wait, but each scenario also starts a member. */
+/**
+ * The number of scenarios that run concurrently. The commands are mostly idle, but each scenario
+ * also starts a member.
+ */
 const SCENARIOS_AT_ONCE = 4;
 
 function suite(

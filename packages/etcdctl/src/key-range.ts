@@ -11,7 +11,8 @@ export const WHOLE_KEYSPACE: { readonly key: Uint8Array; readonly rangeEnd: Uint
 };
 
 /**
- * Returns the smallest key greater than every key with this prefix, or OPEN_END if there is none.
+ * Returns the smallest key greater than every key with this prefix, or OPEN_END if no such key
+ * exists.
  */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {

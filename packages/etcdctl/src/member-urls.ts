@@ -1,5 +1,6 @@
 /**
- * Validates peer URLs before they are sent, since a change with a bad URL would have to be undone.
+ * Validates peer URLs before they are sent, because a membership change with an invalid URL would
+ * have to be undone.
  */
 
 import { quoteText } from "@kvorum/base";

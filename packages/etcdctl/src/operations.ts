@@ -1,6 +1,6 @@
 /**
- * Builds get, put and del requests. The commands and the lines of a transaction share the same
- * flags and validation.
+ * Builds get, put and del requests. The standalone commands and the operations inside a `txn` use
+ * the same flags and validation.
  */
 
 import { parseInt64, quoteText, textToBytes, ValueError } from "@kvorum/base";

@@ -1,7 +1,8 @@
 /**
- * A command's session with the cluster: its settings from flags and environment variables, its
- * clients, and its output. Settings are validated in the same order as in Go's etcdctl:
- * environment, TLS and login, output format. The connection is opened on the first call.
+ * A command's session with the cluster. It holds the settings from flags and environment variables,
+ * the clients, and the output. Settings are validated in the same order as in Go's etcdctl: first
+ * the environment, then TLS and login, then the output format. The connection is opened on the
+ * first call.
  */
 
 import {
@@ -245,8 +246,8 @@ export function clientOptions(
 }
 
 /**
- * Creates a logged-in client. Passes it to `register` before logging in, so that the caller can
- * close it on failure.
+ * Creates a logged-in client. The client is passed to `register` before the login, so that the
+ * caller can close the client if the login fails.
  */
 export async function openClient(options: {
   terminal: Terminal;

@@ -32,7 +32,8 @@ export class SnapshotFile {
    *   failure.
    */
   constructor(path: string) {
-    // Check up front to fail before the download and to avoid replacing a device such as /dev/null.
+    // Check the destination first, to fail before the download starts and to avoid replacing a
+    // device such as /dev/null.
     const obstacle = obstacleAt(path);
     if (obstacle !== null) throw interrupted(`could not save to ${path}: it is ${obstacle}`);
     this.#path = path;
@@ -97,7 +98,10 @@ export class SnapshotFile {
   }
 }
 
-/** Describes the entry at `path` if it must not be replaced. Returns null otherwise. */
+/**
+ * If the file at `path` must not be replaced, returns a description of that file. Otherwise returns
+ * null.
+ */
 function obstacleAt(path: string): string | null {
   try {
     const status = statSync(path, { throwIfNoEntry: false });

@@ -40,7 +40,8 @@ export function readStatement(
       if (end >= 0) rest = line.slice(end + 1);
       lines.push(end >= 0 ? line.slice(0, end) : line);
     }
-    // A forgotten quote must not pair up with the opening quote of a later statement.
+    // Reject the string if other text directly follows its closing quote. Otherwise, an unclosed
+    // quote could pair up with the opening quote of a later statement.
     if (!/^(?:[\s)]|$)/.test(rest)) throw unterminated();
     const content = lines.join("\n").replaceAll("\r\n", "\n");
     const literal = quote === '"' ? escapeLineBreaks(content) : content;

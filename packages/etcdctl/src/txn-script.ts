@@ -30,9 +30,9 @@ export async function readTransaction(
     prompt: (title: string) => void;
     usage: (command: string) => string;
     /**
-     * Whether stdin is a file. A file may omit the final empty lines, because editors drop them. A
-     * pipe may not, because closing before the last empty line could mean that part of the
-     * transaction was lost.
+     * Whether stdin is a file. A file may omit the final empty lines, because editors strip them.
+     * Piped input must include them, because an early EOF could mean that part of the transaction
+     * was lost.
      */
     isSavedFile: boolean;
   },

@@ -11,7 +11,10 @@ import { foreseen } from "./commands/expected-errors.ts";
 import { handBack } from "./hand-back/hand-back.ts";
 import { Release } from "./hand-back/release.ts";
 
-/** The target release. Its format is accepted by every supported release that has the v2 API. */
+/**
+ * The release whose format the backup uses. Every supported release that has the v2 API accepts
+ * this format.
+ */
 const RELEASE = "3.4.0";
 
 export interface BackupOptions {

@@ -28,8 +28,8 @@ test("members of a Go cluster are replaced one by one under load, then rolled ba
     await load.end();
     const { hash, revision } = await cluster.agreement();
     const before = await Promise.all(cluster.members.map((one) => new DataOwner(one).state()));
-    // Every member now runs Kvorum and the cluster version has increased, so all must roll back
-    // together.
+    // Every member now runs Kvorum and the cluster version has increased, so all members must roll
+    // back together.
     await Promise.all(cluster.members.map((member) => member.kill()));
     for (const member of cluster.members) new DataOwner(member).handBack("--target-version", "3.4");
     for (const member of cluster.members) {

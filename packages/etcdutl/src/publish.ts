@@ -1,7 +1,7 @@
 /**
  * The last step in creating a data directory: moves the temporary directories to their final paths.
- * The WAL may be in a separate directory. A Go member that finds only the WAL or only the data
- * starts empty, so no other work is done between the two moves.
+ * The WAL may be in a separate directory, which requires two moves. No other work is done between
+ * them, because a Go member that finds only the WAL or only the data starts with an empty store.
  */
 
 import { dirname, join, relative, sep } from "node:path";
@@ -9,7 +9,10 @@ import type { FileSystem } from "@kvorum/storage";
 
 export interface NewDirectory {
   readonly from: string;
-  /** If this is the parent of `from`, the files of `from` are moved up into it. */
+  /**
+   * The final path. If this is the parent of `from`, the files in `from` are moved up into the
+   * parent.
+   */
   readonly to: string;
 }
 
@@ -49,10 +52,10 @@ export function syncWayTo(fileSystem: FileSystem, log: string, directory: string
 }
 
 /**
- * Moves the directories to their final paths. The result is durable when this function returns.
- * After an error, nothing is published.
- * @param built - the completed directories, with the WAL before the data. The targets must be
- *   absent or empty.
+ * Moves the directories to their final paths. The result is durable when this function returns. If
+ * an error occurs, no directory is published.
+ * @param built - the completed directories, with the WAL listed before the data. The target
+ *   directories must be absent or empty.
  */
 export function publish(fileSystem: FileSystem, built: readonly NewDirectory[]): void {
   const published: string[] = [];

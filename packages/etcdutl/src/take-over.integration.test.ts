@@ -135,7 +135,7 @@ test("Kvorum does not start on the data directory of a running Go member", {
     await owner.put("key", "value");
     const [program, ...args] = member.argv;
     assert.equal(program, go!.argv[0]);
-    // Use the same flags except for the ports, which are in use.
+    // Use the same flags, but with different ports, because the original ports are in use.
     const elsewhere = args.map((word) => word.replace(/^http:\/\/127\.0\.0\.1:\d+$/, FREE_URL));
     const result = spawnSync(kvorum!.argv[0], [...kvorum!.argv.slice(1), ...elsewhere], {
       encoding: "utf8",

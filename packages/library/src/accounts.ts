@@ -80,8 +80,8 @@ export class Accounts {
 
   /** Sets a new password for a user. */
   async changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    // Validate `options`, so that a mistaken changePassword(name, old, new) call fails instead of
-    // setting the old password again.
+    // Validate `options` to catch a mistaken changePassword(name, old, new) call, which would
+    // otherwise set the old password again.
     checkArgument("auth.changePassword()", "options", options, must.object);
     await this.#call("changePassword", auth.userChangePassword, { name, password }, options);
   }

@@ -17,8 +17,9 @@ export type AdminCall = <Request, Response>(
 ) => Promise<Response>;
 
 /**
- * Returns a function that sends a request after validating the options and the request's fields. Every
- * listed field comes from a required argument, so undefined is rejected instead of sent as an empty value.
+ * Returns a function that validates the options and the request's fields, then sends the request.
+ * Each field of the request comes from a required argument, so an undefined field is rejected
+ * instead of being sent as an empty value.
  */
 export function adminCall(client: Client, group: string): AdminCall {
   return async (name, method, request, options, schema = callSchema) => {

@@ -120,8 +120,8 @@ export class AtomicView<Value> {
     const first = this.#store.list({ from: key, to: successor(key) }, this.#options);
     this.#revision = first.then(({ revision }) => revision);
     this.#revision.catch(() => {
-      // Ignore the rejection here. The first read reports the error, and there might be no other
-      // read that awaits the revision.
+      // Ignore the rejection here, because the first read reports the error. If no other read
+      // awaited the revision, the rejection would be unhandled.
     });
     return (await first).entries[0] ?? null;
   }

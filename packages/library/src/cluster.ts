@@ -43,7 +43,10 @@ export class Cluster {
     );
   }
 
-  /** Adds a member, which you start afterwards. With `isLearner`, it does not vote until it is promoted. */
+  /**
+   * Adds a member to the cluster. Start the new member after this call. If `isLearner` is set, the
+   * member does not vote until it is promoted.
+   */
   async add(
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
@@ -64,7 +67,10 @@ export class Cluster {
     await this.#call("update", cluster.memberUpdate, { ID: id, peerURLs: peerUrls }, options);
   }
 
-  /** Promotes a learner to a voting member. Rejects with `LearnerNotReady` until it has caught up. */
+  /**
+   * Promotes a learner to a voting member. Rejects with `LearnerNotReady` if the learner has not
+   * caught up with the leader yet.
+   */
   async promote(id: bigint, options: CallOptions = {}): Promise<void> {
     await this.#call("promote", cluster.memberPromote, { ID: id }, options);
   }

@@ -66,7 +66,7 @@ export function jsonCodec<Value>(): Codec<Value> {
       const text = JSON.stringify(value);
       if (text === undefined) throw wrongType("a value that JSON can hold", value);
       // A replacer is slow, so run it only if the output contains `null` or `{}`. Every value that
-      // it rejects is serialized as one of these.
+      // the replacer rejects is serialized as `null` or `{}`.
       if (text.includes("null") || text.includes("{}")) JSON.stringify(value, rejectLossy);
       return utf8ToBytes(text);
     },
@@ -123,8 +123,8 @@ export function checkedJsonCodec<Value>(
 }
 
 /**
- * Wraps an application's codec to validate it. Otherwise, a string returned by encode() would be
- * stored as a run of zero bytes.
+ * Wraps an application's codec and validates its results. Without this check, a string returned by
+ * encode() would be stored as a sequence of zero bytes.
  *
  * @internal
  */

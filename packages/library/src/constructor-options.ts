@@ -63,8 +63,8 @@ const schema: Schema = {
 
 /** Returns options whose `endpoints` is an array without credentials. */
 export function normalizeOptions(argument: unknown, extra: unknown): EtcdOptions {
-  // Reject only an object here, because Array.prototype.map() passes an index as the second
-  // argument.
+  // Reject a second argument only if it is an object, because Array.prototype.map() passes an index
+  // as the second argument.
   if (typeof extra === "object") {
     throw new TypeError(
       `${CALL} takes one argument, as in new Etcd({ endpoints, user, password })`,

@@ -41,9 +41,9 @@ export function createClient(options: EtcdOptions): Client {
 }
 
 /**
- * Uses TLS for each endpoint whose scheme requires it. If `tls` is set, `http://` endpoints use TLS
- * too, unless the list also has an `https://` endpoint. This avoids sending a password in plaintext
- * by accident.
+ * Returns a connect function that uses TLS for each endpoint whose scheme requires it. If `tls` is
+ * set and no endpoint starts with `https://`, the `http://` endpoints use TLS too. This avoids
+ * sending a password in plaintext by accident.
  */
 function connector(options: EtcdOptions, endpoints: readonly string[]): Connect {
   const { tls, keepAliveMs, connectTimeoutMs } = options;

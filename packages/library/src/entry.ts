@@ -56,8 +56,9 @@ export class Entry<Value = string> {
   }
 
   /**
-   * Returns the entry as plain data, for `JSON.stringify()` and `console.log()`. The lease ID, and a key or
-   * value that cannot be decoded, are hexadecimal strings.
+   * Returns the entry as plain data, for `JSON.stringify()` and `console.log()`. The lease ID is
+   * formatted as a hexadecimal string. A key or value that cannot be decoded is also formatted as
+   * hexadecimal.
    */
   toJSON(): object {
     const { revision, createRevision, version } = this;
@@ -96,7 +97,8 @@ export class Entry<Value = string> {
 export function unreadableValue(keyBytes: Uint8Array, error: unknown): ValueError {
   if (error instanceof ValueError && error.key !== undefined) return error;
   const key = printableKey(keyBytes);
-  // A codec's own error object is reused, because it may be a subclass with more fields.
+  // If the codec threw a ValueError, reuse that object, because it may be a subclass with more
+  // fields.
   const named =
     error instanceof ValueError ? error : new ValueError(String(error), { cause: error });
   const { message } = named;

@@ -26,7 +26,7 @@ export type KeyRange =
       readonly to?: Key;
     };
 
-/** A range as etcd's messages express it. */
+/** A key range as it is represented in etcd's protobuf messages. */
 export interface ByteRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -165,7 +165,8 @@ function checkRange(range: KeyRange): void {
   if ("prefix" in range && (from !== undefined || to !== undefined)) {
     throw new TypeError("a range must have either prefix, or from and to");
   }
-  // A Map or a Promise has no own properties, so it would select every key.
+  // A Map or a Promise has no own properties, so it would be treated like `{}` and select every
+  // key.
   const prototype: unknown = Object.getPrototypeOf(range);
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   if (names.length === 0 && !isPlain) throw wrongType(wanted, range);

@@ -71,8 +71,9 @@ export class Lease {
     this.#ports = ports;
     this.#expiresMs = granted.sentMs + granted.ttlSeconds * 1000;
     allowManyListeners(this.signal);
-    // AbortSignal.any() would leak on Node.js 20 for as long as the client lives. The loss is reported after
-    // close() has returned, because a listener may make another call.
+    // Avoid AbortSignal.any(), which on Node.js 20 would leak memory for the lifetime of the
+    // client. The loss of the lease is reported only after close() has returned, because a listener
+    // may make another call.
     const { closing } = client;
     const onClosing = (): void => queueMicrotask(() => this.#lose("the client was closed"));
     if (closing.aborted) onClosing();
@@ -101,7 +102,10 @@ export class Lease {
     return this.#end.signal;
   }
 
-  /** False once the lease is lost or released. It checks the clock, so it is accurate even after a long pause. */
+  /**
+   * False once the lease is lost or released. This getter checks the clock, so it is accurate even
+   * after a long process pause.
+   */
   get isAlive(): boolean {
     return !this.signal.aborted;
   }
@@ -112,8 +116,8 @@ export class Lease {
   }
 
   /**
-   * Revokes the lease and deletes its keys. Does nothing if the lease is already lost. A failed release can be
-   * retried; renewal has stopped either way, so the lease expires after its TTL.
+   * Revokes the lease and deletes its keys. Does nothing if the lease is already lost. If the call
+   * fails, it can be retried. Renewal stops even then, so the lease expires after its TTL.
    */
   async release(options: CallOptions = {}): Promise<void> {
     checkOptions("release()", options, callSchema);
@@ -190,8 +194,9 @@ export class Lease {
   }
 
   /**
-   * Returns the new TTL in seconds, or 0 if the lease no longer exists. With several endpoints, one attempt
-   * may use only part of the remaining time.
+   * Makes one renewal attempt. Returns the new TTL in seconds, or 0 if the lease no longer exists.
+   * If the client has several endpoints, the attempt is limited to a fraction of the time until the
+   * lease expires.
    */
   async #renewOnce(signal: AbortSignal): Promise<number> {
     const leftMs = Math.max(1, this.#expiresMs - this.#ports.clock.monotonicMs());

@@ -15,7 +15,10 @@ export const LEASE_LOOKUPS = 32;
 /** The number of conflicts with other writers after which update() and atomically() fail. */
 export const MAX_UPDATE_ATTEMPTS = 1_000;
 
-/** How long a lock, leadership or registration outlives a crashed process. */
+/**
+ * The default lease TTL of recipes. A lock, leadership or registration remains for this long after
+ * its process crashes.
+ */
 export const DEFAULT_TTL_SECONDS = 15;
 
 /**
@@ -28,8 +31,8 @@ export const RENEWAL_FRACTION = 1 / 3;
 export const RENEWAL_RETRY_MS = 250;
 
 /**
- * How long a canceled wait delays its rejection in order to delete its key. The delay is needed
- * because the application may close the client right after the rejection. A slower cleanup
+ * How long a canceled wait may spend deleting its key before it rejects. The rejection is delayed
+ * because the application may close the client right afterwards. If the deletion takes longer, it
  * continues in the background.
  */
 export const CLEANUP_GRACE_MS = 500;
@@ -47,7 +50,10 @@ export const PROGRESS_INTERVAL_MS = 50;
 /** The number of changes buffered for a slow reader of a LiveMap before they are merged per key. */
 export const MAX_WAITING_CHANGES = 1_024;
 
-/** The number of keys in a worker's first read of a queue. Each further page doubles, up to the maximum. */
+/**
+ * The number of keys in a worker's first read of a queue. The page size then doubles with each
+ * read, up to `MAX_QUEUE_PAGE_ITEMS`.
+ */
 export const QUEUE_PAGE_ITEMS = 32;
 export const MAX_QUEUE_PAGE_ITEMS = 1_024;
 

@@ -22,7 +22,7 @@ export interface MemberStatus {
   readonly memberId: bigint;
   /** The etcd version that the member implements. */
   readonly version: string;
-  /** The ID of the leader, or null if the member knows of none. */
+  /** The ID of the leader, or null if the member has no known leader. */
   readonly leaderId: bigint | null;
   /** True if the member replicates the log but does not vote. */
   readonly isLearner: boolean;
@@ -30,7 +30,10 @@ export interface MemberStatus {
   readonly sizeBytes: number;
   /** The bytes of the database file that are in use. `defragment()` frees the remainder. */
   readonly sizeInUseBytes: number;
-  /** The database size at which the member raises a "no space" alarm; 0 if it does not report one. */
+  /**
+   * The database size at which the member raises a "no space" alarm, or 0 if the member does not
+   * report its quota.
+   */
   readonly quotaBytes: number;
   /** The member's current Raft term. */
   readonly raftTerm: number;
@@ -105,7 +108,7 @@ export class Maintenance {
     await this.#call("compact", kv.compact, request, options, compactSchema);
   }
 
-  /** Returns the free space in one member's database to the file system. */
+  /** Defragments one member's database, which releases its free space to the file system. */
   async defragment(options: CallOptions = {}): Promise<void> {
     await this.#call("defragment", maintenance.defragment, {}, options, memberSchema);
   }

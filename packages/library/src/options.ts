@@ -17,8 +17,9 @@ export interface EtcdOptions {
   /** An authentication token to send instead of `user` and `password`. */
   readonly token?: string;
   /**
-   * TLS settings. Setting them enables TLS for all endpoints, even `http://` ones, unless the list also has
-   * an `https://` endpoint; in that case each URL's scheme decides.
+   * TLS settings. If they are set and no endpoint starts with `https://`, all endpoints use TLS,
+   * including `http://` endpoints. If any endpoint starts with `https://`, each URL's scheme
+   * determines whether it uses TLS.
    */
   readonly tls?: EtcdTls;
   /** A prefix that the client adds to every key that it sends and removes from every key that it returns. */
@@ -41,7 +42,10 @@ export interface EtcdOptions {
   readonly maxRequestBytes?: number;
   /** Called for each failed attempt of a call, including attempts that are retried. */
   readonly onFailedAttempt?: (failed: FailedAttempt) => void;
-  /** Called for each call, including those of leases and recipes, but not for streams such as watches. */
+  /**
+   * Called for each unary call, including calls made by leases and recipes. It is not called for
+   * streams such as watches.
+   */
   readonly onCall?: OnCall;
   /**
    * Called when an endpoint becomes connected, disconnected or unresponsive. The client connects on demand,

@@ -65,11 +65,14 @@ type SortTarget = "key" | "value" | "version" | "createRevision" | "revision";
 export interface Listing<Value> {
   /** The entries that matched. */
   readonly entries: readonly Entry<Value>[];
-  /** The store's revision at the time of the read. Watch from `revision + 1` to miss no change. */
+  /**
+   * The store's revision at the time of the read. To receive every later change, watch from
+   * `revision + 1`.
+   */
   readonly revision: number;
   /** The number of keys in the range, regardless of `limit` and revision filters. */
   readonly count: number;
-  /** True if `limit` cut off further entries. */
+  /** True if more entries matched than `limit` allowed. */
   readonly more: boolean;
 }
 
@@ -393,7 +396,10 @@ export class Store<Value = string> {
     return found;
   }
 
-  /** Revokes any lease and deletes its keys. Rejects with `LeaseNotFound` if there is no such lease. */
+  /**
+   * Revokes a lease, including one granted by another client, and deletes its keys. Rejects with
+   * `LeaseNotFound` if there is no such lease.
+   */
   async revoke(lease: LeaseReference, options: CallOptions = {}): Promise<void> {
     checkOptions("revoke()", options, schemas.callSchema);
     await this.#call(leases.revoke, { ID: leaseId(lease) }, options);
@@ -422,7 +428,8 @@ export class Store<Value = string> {
 
   /** @internal */
   recipeCalls(options: Omit<RecipeCallsOptions, "requireLeader">): ClientRecipeCalls {
-    // With waitsForLeader, watches leave a member that is cut off from the leader.
+    // With `waitsForLeader`, a watch switches to another member if its member loses contact with
+    // the leader.
     return new ClientRecipeCalls(this.#shared.client, { ...options, waitsForLeader: true });
   }
 
@@ -450,7 +457,8 @@ export class Store<Value = string> {
   }
 
   /**
-   * Renews any lease once. Returns false if it has expired or was revoked.
+   * Renews a lease once, regardless of which client granted it. Returns false if the lease has
+   * expired or was revoked.
    *
    * @internal
    */

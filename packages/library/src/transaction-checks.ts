@@ -25,7 +25,10 @@ import {
 
 const CALL = "transaction()";
 
-/** For keys and values, which the key space and the codec validate. */
+/**
+ * A rule that accepts any value. It is used for keys and values, which `KeySpace` and the codec
+ * validate.
+ */
 const anything: Rule = { expected: "", accepts: () => true };
 const integer: Rule = { expected: "an integer", accepts: Number.isSafeInteger };
 
@@ -45,8 +48,8 @@ export function checkSpec(spec: object): void {
   });
   checkOptions(CALL, spec, specSchema);
   for (const [name, value] of Object.entries(spec)) {
-    // An array under an unknown name must be meant as a branch or a set of conditions, so reject
-    // it.
+    // Reject an unknown property that holds an array, because the caller must have meant it as a
+    // branch or a list of conditions.
     if (!Array.isArray(value) || Object.hasOwn(specSchema.options, name)) continue;
     throw new TypeError(`${CALL}: unknown option "${name}"; use "if", "do" or "else"`);
   }
@@ -83,7 +86,7 @@ const conditionSchema: Schema = {
   ],
 };
 
-/** Returns the tests that a condition has. */
+/** Validates a condition and returns the names of the tests that it contains. */
 export function checkCondition(condition: object): readonly Test[] {
   const tests = must.object.accepts(condition) ? TESTS.filter((test) => test in condition) : [];
   if (tests.length === 0) {
@@ -94,7 +97,8 @@ export function checkCondition(condition: object): readonly Test[] {
   }
   checkOptions(CALL, condition, conditionSchema);
   const fields = condition as Readonly<Record<string, unknown>>;
-  // A test that is undefined must not be skipped: the transaction would run unguarded.
+  // Reject a test whose operand is undefined. Skipping that test would run the transaction
+  // unguarded.
   for (const test of tests) {
     if (test !== "value") checkArgument(CALL, test, fields[test], testRules[test]);
   }

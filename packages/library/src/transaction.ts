@@ -53,25 +53,25 @@ export type Condition<Value = string> = {
   | {
       /** Compares the encoded value byte by byte. Always fails for a missing key, even with `"!="`. */
       readonly value: Value;
-      /** The comparison, with the stored value on its left. Default `"="`. */
+      /** The comparison operator. The stored value is the left operand. Default `"="`. */
       readonly is?: Comparison;
     }
   | {
       /** Compares the revision of the last write, which is 0 for a missing key. */
       readonly revision: number;
-      /** The comparison, with the stored revision on its left. Default `"="`. */
+      /** The comparison operator. The stored revision is the left operand. Default `"="`. */
       readonly is?: Comparison;
     }
   | {
       /** Compares the revision at which the key was created, which is 0 for a missing key. */
       readonly createRevision: number;
-      /** The comparison, with the stored revision on its left. Default `"="`. */
+      /** The comparison operator. The stored create revision is the left operand. Default `"="`. */
       readonly is?: Comparison;
     }
   | {
       /** Compares the number of writes since the key was created, which is 0 for a missing key. */
       readonly version: number;
-      /** The comparison, with the stored version on its left. Default `"="`. */
+      /** The comparison operator. The stored version is the left operand. Default `"="`. */
       readonly is?: Comparison;
     }
   | {

@@ -48,7 +48,10 @@ export class PutChange<Value = string> {
   readonly isNew: boolean;
   /** The new entry, with its version and lease. */
   readonly entry: Entry<Value>;
-  /** The overwritten entry if the watch has `previous: true`. Null for a new key or after a compaction. */
+  /**
+   * The overwritten entry, if the watch has `previous: true`. Null if the key is new or the
+   * overwritten entry has been compacted.
+   */
   readonly previous: Entry<Value> | null;
 
   /** @internal */
@@ -91,7 +94,9 @@ export class DeleteChange<Value = string> {
   readonly keyBytes: Uint8Array;
   /** The revision of the deletion. */
   readonly revision: number;
-  /** The deleted entry if the watch has `previous: true`. Null after a compaction. */
+  /**
+   * The deleted entry, if the watch has `previous: true`. Null if that entry has been compacted.
+   */
   readonly previous: Entry<Value> | null;
 
   /** @internal */
@@ -112,7 +117,7 @@ export class DeleteChange<Value = string> {
 /** One event of a watch. Check `type` to distinguish a put from a delete. */
 export type Change<Value = string> = PutChange<Value> | DeleteChange<Value>;
 
-/** The changes of one revision. Without changes, it is a progress notification. */
+/** The changes of one revision. If `changes` is empty, this is a progress notification. */
 export interface RevisionChanges<Value = string> {
   /** The revision up to which the watch has now reported every change. */
   readonly revision: number;
@@ -140,9 +145,9 @@ export class CompactedError extends Error {
 }
 
 /**
- * Thrown when an old etcd version sends a progress notification, because events from earlier
- * revisions may still arrive after it. The caller must read the keys again to determine their
- * state.
+ * Thrown when a member that runs an old etcd version sends a progress notification. Such a member
+ * may still send events of earlier revisions afterwards, so the caller must read the keys again to
+ * determine their state.
  *
  * @internal
  */

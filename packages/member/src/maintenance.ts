@@ -21,7 +21,10 @@ export interface Maintenance {
    * file.
    */
   defragment(): Promise<void>;
-  /** Calls back once the deletions of a compaction are committed. */
+  /**
+   * Calls `done` once the compaction at `revision` has deleted its obsolete records and the backend
+   * has committed those deletions.
+   */
   whenCompacted(revision: number, done: () => void): void;
   /** Call when a watcher may have history to read, or a blocked watcher can accept events again. */
   wakeCatchUp(): void;

@@ -1,11 +1,11 @@
 /**
- * The lifecycle of a member: its on-disk state, its raft node and the loop between them. See
- * interfaces.ts for its API, parts.ts for its assembly, and raft-event-handler.ts for the handling of raft's
- * effects.
+ * Manages the lifecycle of a member: its on-disk state, its raft node and the effect loop that
+ * connects them. The member's API is in interfaces.ts, its components are constructed in parts.ts,
+ * and raft's effects are handled in raft-event-handler.ts.
  *
- * `open` reads the disk, `start` runs the loop and publishes the member, and `stop` shuts it down.
- * A storage error or violated invariant at any time calls `failed` once, and nothing is
- * acknowledged after that.
+ * `open` reads the disk, `start` runs the loop and publishes the member, and `stop` shuts the
+ * member down. After a storage error or a violated invariant, `failed` is called once and nothing
+ * more is acknowledged.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -158,8 +158,8 @@ export class Member {
   }
 
   /**
-   * Starts the loop. Resolves when the member has published itself and can serve clients, or
-   * rejects with the error that stopped it first.
+   * Starts the loop. Resolves when the member has published itself and can serve clients. If an
+   * error stops the member before then, rejects with that error.
    */
   start(): Promise<void> {
     const {

@@ -1,7 +1,8 @@
 /**
  * Constructs a member's components in dependency order. Two circular dependencies are wired up
- * afterwards: the effect loop's event handlers (`attach` in member.ts), and the transport for
- * outgoing snapshots, which reports each transfer's outcome.
+ * afterwards:
+ * - The effect loop's event handlers (`attach` in member.ts).
+ * - The transport for outgoing snapshots, which reports the outcome of each transfer.
  */
 
 import { type Clock, Scheduler } from "@kvorum/base";

@@ -48,7 +48,7 @@ test("a leader promotes its lessor once per term, even if more empty entries fol
   apply(2);
   assert.equal(startsCount, 0, "an entry from an earlier term does not promote the lessor");
   apply(3);
-  // A conf change that raft rejected becomes another empty entry.
+  // Raft replaces a rejected conf change with an empty entry.
   apply(3);
   assert.equal(startsCount, 1);
   loop.term = 5;

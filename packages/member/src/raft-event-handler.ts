@@ -13,12 +13,12 @@ import type { EffectLoopEvents } from "./log/effect-loop.ts";
 import type { MemberParts } from "./parts.ts";
 
 /**
- * How long a member keeps running after applying its own removal, so that peers learn of the
- * commit.
+ * How long a member keeps running after applying its own removal, so that peers learn that the
+ * removal is committed.
  */
 const REMOVAL_DELAY_MS = 1000;
 
-/** A WAL sync that takes longer is logged, as in etcd. */
+/** A WAL sync that takes longer than this is logged, as in etcd. */
 const SLOW_SYNC_MS = 1000;
 
 export class RaftEventHandler implements EffectLoopEvents {
@@ -112,7 +112,10 @@ export class RaftEventHandler implements EffectLoopEvents {
     duties.publication.check();
   }
 
-  /** Uses etcd's text, which scripts and log alerts search for. */
+  /**
+   * Logs a leader change with the same message as etcd, because scripts and log alerts search for
+   * it.
+   */
   #logLeaderChange(leaderId: bigint): void {
     const { id, logger, node } = this.#parts;
     const [from, to] = [this.#leaderId.toString(16), leaderId.toString(16)];
@@ -129,8 +132,8 @@ export class RaftEventHandler implements EffectLoopEvents {
    */
   #onLeading(): void {
     const { clock, duties, failover, failure, jobs, settings, store } = this.#parts;
-    // A partitioned former leader keeps renewing leases until it detects the partition. The
-    // extension covers that period. After an early election, it also covers the election timeout
+    // A partitioned former leader keeps renewing leases until it detects the partition, so extend
+    // all leases by that period. After an early election, also extend them by the election timeout
     // that was skipped.
     const extendMs = (failover.wasElectionEarly ? 2 : 1) * settings.electionTimeoutMs;
     const failed = failure.report;
@@ -179,7 +182,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
     const { duties, jobs, links, background } = this.#parts;
     this.#metrics.snapshotApplyInProgress.set(0);
-    // Abort jobs that started while the replacement was pending.
+    // Abort jobs that started while the store was waiting to be replaced.
     jobs.abortAll(new RequestError("Stopped"));
     this.#parts.largeReads.storeReplaced();
     background.storeReplaced(snapshot);

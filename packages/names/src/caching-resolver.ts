@@ -1,6 +1,6 @@
 /**
- * A caching host name resolver, separate from dialling. Concurrent callers share one lookup per
- * name, and each lookup has a deadline.
+ * A caching host name resolver that is independent of the code that opens connections. Concurrent
+ * callers share one lookup per name, and each lookup has a deadline.
  *
  * A cached name keeps working during a DNS outage: if a lookup is slow, fails or returns nothing
  * useful, the last good addresses are used. If a response omits the address of the last successful
@@ -30,7 +30,7 @@ interface Entry {
   /** The address of the last successful connection. */
   proven: string | null;
   respondedAtMs: number;
-  /** Callers waiting for the in-flight lookup, or null if there is none. */
+  /** Callers waiting for the in-flight lookup. Null if no lookup is in flight. */
   waiters: Set<Waiter> | null;
 }
 
@@ -51,7 +51,10 @@ export class CachingResolver {
     this.#resolve = ports.resolve ?? systemNames(ports.timers);
   }
 
-  /** For the `lookup` option of Node.js connections. Calls back once, always asynchronously. */
+  /**
+   * A function for the `lookup` option of Node.js connections. It calls the callback once, always
+   * asynchronously.
+   */
   readonly lookup: LookupFunction = (name, options, callback) => {
     this.addresses(name).then(
       (addresses) => {
@@ -110,8 +113,8 @@ export class CachingResolver {
   }
 
   /**
-   * Resolves when the lookup finishes, with its error or with null on success. May resolve earlier
-   * if addresses are cached.
+   * Waits for the lookup to finish. Resolves with the lookup's error, or with null on success. If
+   * addresses are cached, may resolve before the lookup finishes.
    */
   #answered(name: string, entry: Entry): Promise<Error | null> {
     return new Promise((resolve) => {

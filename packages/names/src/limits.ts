@@ -1,11 +1,11 @@
 /**
- * Limits for name lookups. Each documents its unit, default, rationale and what happens when it is
- * reached.
+ * Limits for name lookups. The comment on each limit gives its unit, default and rationale, and
+ * says what happens when the limit is reached.
  */
 
 /**
- * Timeout for one DNS query, in milliseconds. The query is then retried on the next server or the
- * same one.
+ * Timeout for one DNS query, in milliseconds. After a timeout, the query is retried on the next
+ * server or on the same server.
  */
 export const QUERY_TIMEOUT_MS = 2_000;
 
@@ -25,8 +25,9 @@ export const OTHER_FAMILY_MS = 300;
 export const LOOKUP_DEADLINE_MS = 15_000;
 
 /**
- * Milliseconds that a connection waits for a lookup if cached addresses exist. It then uses the
- * cached addresses, and the lookup continues for the next connection.
+ * How long a connection waits for a lookup if cached addresses exist, in milliseconds. After this
+ * time the connection uses the cached addresses. The lookup keeps running, so that the next
+ * connection can use its result.
  */
 export const REMEMBERED_AFTER_MS = 250;
 

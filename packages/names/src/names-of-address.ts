@@ -1,4 +1,4 @@
-/** Reverse lookups through the hosts file and DNS. Neither occupies a thread pool thread. */
+/** Reverse lookups through the hosts file and DNS. Neither kind of lookup uses the thread pool. */
 
 import { Resolver } from "node:dns/promises";
 import { QUERY_TIMEOUT_MS, QUERY_TRIES } from "./limits.ts";

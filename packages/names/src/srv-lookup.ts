@@ -15,7 +15,7 @@ export interface SrvLookupOptions {
 }
 
 /**
- * Returns the records of the first candidate name that has any.
+ * Tries each candidate name in order, and returns the first non-empty list of SRV records.
  * @throws Error with Go's message, such as `lookup NAME on 10.0.0.53:53: no such host`
  */
 export async function lookUpSrv(
@@ -24,8 +24,7 @@ export async function lookUpSrv(
 ): Promise<readonly SrvRecord[]> {
   const { resolvConf = readNamesFile(RESOLV_CONF) ?? "", servers = dns.getServers() } = options;
   const config = parseResolverConfig(resolvConf);
-  // This function does the retrying, because Node doubles the timeout with each of its built-in
-  // retries.
+  // Retry here instead of using Node's built-in retries, which double the timeout on each attempt.
   const resolver = new dns.Resolver({ timeout: config.timeoutSeconds * 1000, tries: 1 });
   resolver.setServers(servers);
   let failure: Error | null = null;

@@ -17,8 +17,8 @@ import { OTHER_FAMILY_MS, QUERY_TIMEOUT_MS, QUERY_TRIES } from "./limits.ts";
 import { candidateNames, hostsAddresses, parseResolverConfig } from "./resolver-files.ts";
 
 /**
- * Resolves to at least one address, best first, or rejects if there is none. May take as long as
- * the name servers do, but settles when the signal is aborted.
+ * Resolves with at least one address, best first, or rejects if the name has no address. The
+ * promise waits for the name servers however slow they are, but settles when the signal is aborted.
  */
 export type ResolveName = (name: string, signal: AbortSignal) => Promise<readonly string[]>;
 
@@ -106,7 +106,7 @@ function systemSources(timers: Timers): NameSources {
       try {
         return (await lookup(name, { all: true })).map(({ address }) => address);
       } catch {
-        // The error from the name servers is more informative.
+        // Ignore this error, because the error from the name servers is more informative.
         return [];
       }
     },

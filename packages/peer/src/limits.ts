@@ -12,9 +12,9 @@ export interface TransportLimits {
   readonly streamQueueMessages: number;
   /**
    * Maximum bytes queued for one stream's socket. Above the limit, messages are dropped and the
-   * peer is reported as unreachable. A single larger message is still sent if the queue is empty.
-   * Defaults to 16 MiB, which takes a few seconds on a slow link and is small relative to a
-   * member's memory.
+   * peer is reported as unreachable. A single message that exceeds the limit is still sent if the
+   * queue is empty. Defaults to 16 MiB, which takes a few seconds to send on a slow link and is
+   * small relative to a member's memory.
    */
   readonly streamQueueBytes: number;
   /**
@@ -38,8 +38,9 @@ export interface TransportLimits {
    */
   readonly snapshotMessageBytes: number;
   /**
-   * Maximum number of members that this member knows only because they sent it a request. Further
-   * members are not recorded. Defaults to 128, far more than any cluster has.
+   * Maximum number of remotes. A remote is a member that is known only because it sent a request to
+   * this member. Further remotes are not recorded. Defaults to 128, which is far more than any
+   * cluster has.
    */
   readonly remotes: number;
   /** Maximum bytes read from a peer's response headers or error body. Defaults to 16 KiB. */
@@ -54,8 +55,8 @@ export interface TransportLimits {
    */
   readonly handshakeTimeoutMs: number;
   /**
-   * A stream's connection is considered dead after this long without a byte. Defaults to 5 s, or
-   * three link heartbeats.
+   * A stream's connection is considered dead if it receives no data for this long. Defaults to 5 s,
+   * which is three link heartbeat intervals.
    */
   readonly stalledMs: number;
   /** Timeout for writing each MiB of a stream. Defaults to 5 s. */

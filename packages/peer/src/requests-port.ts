@@ -15,11 +15,13 @@ export interface PeerVersions {
   /** Null if the member does not report it (releases before 3.6). */
   readonly storage: string | null;
   /**
-   * Whether the member identifies itself as Kvorum rather than Go etcd, and so reads every log
-   * entry format.
+   * Whether the member identifies itself as Kvorum rather than Go etcd. A Kvorum member can read
+   * every log entry format.
    */
   readonly isKvorum?: boolean;
-  /** Whether a Kvorum member applies v2 API requests, which the first release could not. */
+  /**
+   * Whether a Kvorum member applies v2 API requests. The first Kvorum release does not apply them.
+   */
   readonly appliesV2?: boolean;
 }
 
@@ -38,8 +40,8 @@ export class PeerLease {
   readonly ttl: number;
   readonly grantedTtl: number;
   /**
-   * The encoded `keys` fields of a LeaseTimeToLiveResponse, concatenated. Not validated if received
-   * from a peer.
+   * The encoded `keys` fields of a LeaseTimeToLiveResponse, concatenated. Bytes received from a
+   * peer have not been validated.
    */
   readonly packedKeys: Uint8Array;
 
@@ -97,7 +99,10 @@ export interface PeerRequests {
     request: { readonly id: bigint; readonly keys: boolean },
     options: RequestLimits,
   ): Promise<PeerLease>;
-  /** The JSON object of `GET /kvorum/status`. For a Go member, rejects with status 404. */
+  /**
+   * Returns the JSON object from `GET /kvorum/status`. Rejects with status 404 if the member runs
+   * Go etcd.
+   */
   status(urls: readonly string[], options: RequestLimits): Promise<object>;
   /** Closes pooled connections. */
   close(): void;
@@ -129,7 +134,7 @@ export interface PeerServices {
   isDowngradeEnabled(): Promise<boolean>;
   /** @param token - the caller's token, or "" for none */
   promote(id: bigint, token: string): Promise<readonly etcdserverpb.Member[]>;
-  /** Computes the hash. The signal is aborted once no caller is waiting for it. */
+  /** Computes the hash. The signal is aborted once no caller is waiting for the result. */
   hashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
   renewLease(id: bigint): Promise<number>;
   timeToLive(request: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;

@@ -1,7 +1,7 @@
 /**
- * The interface between a member and the peer network: the member's calls to a transport, and the
- * transport's callbacks. `HttpTransport` implements it over sockets, and the simulator without
- * them. See docs/spec/peer-protocol.md 2, 3 and 7.
+ * The interface between a member and the peer network. It consists of the member's calls to a
+ * transport and the transport's callbacks. `HttpTransport` implements the interface over sockets,
+ * and the simulator implements it without sockets. See docs/spec/peer-protocol.md 2, 3 and 7.
  *
  * Everything runs on the member's single thread. Nothing here blocks or throws. A message that
  * cannot be sent is dropped and reported, because Raft recovers from message loss.
@@ -22,8 +22,8 @@ export interface PeerTransport {
    */
   removePeer(id: bigint): void;
   /**
-   * Opens a pipeline but no streams, so that this member can respond to a sender that it does not
-   * yet know as a member.
+   * Opens a pipeline but no streams. This lets the local member respond to a sender that is not in
+   * its member list yet.
    */
   addRemote(id: bigint, urls: readonly string[]): void;
 
@@ -36,14 +36,15 @@ export interface PeerTransport {
   send(messages: readonly raftpb.Message[]): void;
 
   /**
-   * Sends a MsgSnap with its database. On completion, calls reportSnapshot, and also
-   * reportUnreachable on failure. The body is closed exactly once.
+   * Sends a MsgSnap with its database. Calls reportSnapshot when the transfer completes or fails.
+   * If it fails, also calls reportUnreachable. The body is closed exactly once.
    */
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void;
 
   /**
    * Returns the database format that the member accepts in addition to bbolt. A member advertises
-   * this format when it connects. Returns null if the member advertises none, as Go members do.
+   * this format when it connects. Returns null if the member advertises no format, which is always
+   * the case for Go members.
    */
   snapshotFormatOf(id: bigint): string | null;
 

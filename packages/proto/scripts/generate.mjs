@@ -46,7 +46,7 @@ function enumsIn(namespace) {
   );
 }
 
-/** Omits the properties that have their default, which keeps the client library small. */
+/** Omits properties that have their default value, to keep the client library small. */
 function fieldProperties(f) {
   return [
     `number: ${f.number}, name: "${f.name}", local: "${f.local}", type: "${f.type}"`,

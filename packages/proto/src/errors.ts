@@ -22,8 +22,8 @@ interface ErrorEntry {
   readonly status: number;
   readonly text: string;
   /**
-   * Whether the operation took effect. After "may have happened", a retry can apply a mutation
-   * twice.
+   * Whether the operation took effect. If the outcome is "may have happened", a retry can apply a
+   * mutation twice.
    */
   readonly outcome: "did not happen" | "may have happened";
 }
@@ -85,7 +85,7 @@ export const errorTable = {
     text: "etcdserver: memory limit exceeded",
     outcome: "did not happen",
   },
-  /** Specific to Kvorum: the v2 store has reached its share of the heap. */
+  /** Specific to Kvorum: the v2 store has used up its share of the heap. */
   V2StoreFull: {
     status: GrpcStatus.ResourceExhausted,
     text: "etcdserver: v2 store memory limit exceeded; delete v2 keys or raise the heap limit",
@@ -447,8 +447,8 @@ export const errorTable = {
 export type ErrorCode = keyof typeof errorTable;
 
 /**
- * An expected request failure. It is counted, but never logged as a member error. Compare `code`,
- * not the message.
+ * An expected request failure. It is counted in metrics, but never logged as a member error. To
+ * identify an error, compare `code` rather than the message.
  */
 export class RequestError extends Error {
   override readonly name = "RequestError";

@@ -77,7 +77,10 @@ export function isLeftOut(field: FieldDescriptor, value: unknown): boolean {
   }
 }
 
-/** A field as the generated code lists it: without the properties that are false or null. */
+/**
+ * A field descriptor as it appears in generated code, which omits properties that are false or
+ * null.
+ */
 type SparseField = Pick<FieldDescriptor, "number" | "name" | "local" | "type"> &
   Partial<FieldDescriptor>;
 
@@ -383,7 +386,8 @@ export class Writer {
   }
 
   bytes(value: Uint8Array): void {
-    // A string would silently be written as zero bytes of the same length.
+    // Without this check, a string would silently be written as a run of zero bytes of the same
+    // length.
     if (typeof value === "string") throw new TypeError("expected bytes, got a string");
     this.uint32(value.length);
     this.buffer.set(value, this.position);
@@ -418,8 +422,8 @@ export function varintSize(value: number): number {
 }
 
 /**
- * Returns the varint size of `value`. Uses thresholds instead of a loop, because it runs for every
- * entry and record written.
+ * Returns the varint size of `value`. This function runs for every entry and record written, so it
+ * uses thresholds instead of a loop.
  */
 export function int64Size(value: number): number {
   if (value < 0x80) return value < 0 ? 10 : 1;

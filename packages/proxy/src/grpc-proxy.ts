@@ -44,8 +44,8 @@ export interface GrpcProxyOptions {
    */
   readonly leasingPrefix: string;
   /**
-   * The URL that is advertised to clients as a member's address. If it is empty, clients see the
-   * cluster's members.
+   * The URL that is advertised to clients as a member's address. If it is empty, clients receive
+   * the cluster's real member list.
    */
   readonly advertiseClientUrl: string;
   /** TLS settings for the health check of the proxy's own address. */
@@ -150,7 +150,7 @@ export class GrpcProxy {
   async close(): Promise<void> {
     this.#follower?.stop();
     await this.#registration?.close().catch(() => {
-      // If the cluster is unreachable, the registration's lease expires instead.
+      // If the cluster is unreachable, the registration is removed when its lease expires.
     });
     await this.leasing?.close();
     this.hub.close();

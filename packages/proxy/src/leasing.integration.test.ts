@@ -1,4 +1,4 @@
-/** Tests leasing proxies, including Go's, in front of a cluster of real members. */
+/** Tests Kvorum and Go leasing proxies in front of a cluster of real members. */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -38,7 +38,7 @@ async function write(client: Client, key: string, value: string): Promise<void> 
   await client.unary(kv.put, { key: bytes(key), value: bytes(value) });
 }
 
-/** Reads `key` until the proxy owns it and serves it locally. */
+/** Reads `key` repeatedly until the proxy owns the key and serves it locally. */
 async function own({ proxy }: RunningProxy, client: Client, key: string): Promise<void> {
   const { leasing } = proxy;
   const before = leasing!.localResponsesCount;

@@ -5,11 +5,11 @@ export const MAX_CACHED_RANGES = 2048;
 /** Responses larger than this many bytes are not cached. */
 export const MAX_CACHED_RESPONSE_BYTES = 64 * 1024;
 /**
- * TTL of a cached response, in milliseconds. Writes through this proxy invalidate it immediately;
- * the TTL bounds staleness for writes that bypass the proxy.
+ * TTL of a cached response, in milliseconds. A write through this proxy invalidates the response
+ * immediately. The TTL limits how stale the response can be after a write that bypasses the proxy.
  */
 export const CACHED_RESPONSE_MS = 1000;
-/** A lease that was renewed this recently, in milliseconds, is not renewed again. */
+/** A lease is not renewed again if it was renewed within this many milliseconds. */
 export const SHARED_RENEWAL_MS = 500;
 /** Delay before reopening a closed lease renewal stream, in milliseconds. */
 export const RENEWAL_RETRY_MS = 100;
@@ -26,7 +26,7 @@ export const SRV_REFRESH_MS = 60_000;
  * that many attempts, the read is made linearizable.
  */
 export const MAX_ORDERING_TRIES = 5;
-/** Maximum number of watches per client stream. Further ones are rejected. */
+/** Maximum number of watches per client stream. Further watches are rejected. */
 export const MAX_WATCHES_PER_STREAM = 100_000;
 /**
  * Maximum number of responses buffered for a watch until the earlier watches on its stream are
@@ -34,8 +34,8 @@ export const MAX_WATCHES_PER_STREAM = 100_000;
  */
 export const MAX_HELD_RESPONSES = 64;
 /**
- * How long watches search for a member with a leader, in milliseconds, before clients that require
- * a leader are notified that there is none.
+ * How long watches search for a member that has a leader, in milliseconds. After this time, clients
+ * that require a leader are notified that there is no leader.
  */
 export const LEADER_WAIT_MS = 10_000;
 /**
@@ -55,8 +55,8 @@ export const DECLINED_KEY_MS = 2000;
 /** Maximum number of declined keys that are tracked. The oldest are evicted. */
 export const MAX_DECLINED_KEYS = 10_000;
 /**
- * TTL of the ownership lease, in seconds. Other proxies wait this long for a proxy that has
- * crashed.
+ * TTL of the ownership lease, in seconds. If a proxy crashes, other proxies wait this long for its
+ * keys to be released.
  */
 export const OWNER_LEASE_SECONDS = 60;
 /** Maximum number of operations and comparisons per request. The cluster's default limit is 128. */
@@ -70,11 +70,12 @@ export const OWNER_RETRY_MS = 1000;
 export const OWN_CALL_TIMEOUT_MS = 10_000;
 /**
  * Minimum and maximum backoff, in milliseconds, before a writer checks again whether the owners
- * have released its keys. Usually a watch event wakes it immediately.
+ * have released the keys that it needs. Usually a watch event wakes the writer as soon as the keys
+ * are released.
  */
 export const MIN_RELEASE_WAIT_MS = 50;
 export const MAX_RELEASE_WAIT_MS = 1000;
-/** Timeout for revoking the ownership lease, in milliseconds. Shutdown waits for it. */
+/** Timeout for revoking the ownership lease, in milliseconds. Shutdown waits for the revocation. */
 export const OWNER_END_TIMEOUT_MS = 2000;
 /** Interval between liveness checks of the watch on ownership records, in milliseconds. */
 export const OWNER_PULSE_MS = 5000;

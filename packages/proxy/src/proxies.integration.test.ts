@@ -1,5 +1,6 @@
 /**
- * Tests the gRPC proxy and the gateway with real clients, in front of real members that are killed.
+ * Tests the gRPC proxy and the gateway with real clients and real members, including while members
+ * are killed.
  */
 
 import assert from "node:assert/strict";
@@ -151,7 +152,7 @@ test("concurrent renewals of one lease by many clients are coalesced", {
       );
       assert.deepEqual(new Set(renewals), new Set([60]));
       const sentCount = (await receivedKeepAlives(member!.clientUrl)) - before;
-      // On a busy host, some renewals arrive too late to be coalesced with the first.
+      // On a busy host, some renewals arrive too late to be coalesced with the first renewal.
       assert.ok(sentCount >= 1 && sentCount < 25, `${sentCount} renewals`);
     } finally {
       client.close();

@@ -33,20 +33,20 @@ export interface RaftConfig {
   /** Ticks between heartbeats of a leader; at least 1. */
   readonly heartbeatTicks: number;
   /**
-   * Applied index at restart. Entries up to it are not returned for applying again. 0 means the
-   * snapshot's index.
+   * The applied index at restart. Entries up to this index are not applied again. If 0, the
+   * snapshot's index is used.
    */
   readonly applied?: number;
   /** Maximum encoded size of the entries in one append, in bytes. 0 means one entry per append. */
   readonly maxMessageBytes?: number;
   /**
-   * Maximum encoded bytes of entries returned for applying but not yet acknowledged. 0 means
-   * maxMessageBytes.
+   * Maximum encoded size, in bytes, of the entries that have been handed to the application but not
+   * yet acknowledged as applied. If 0, maxMessageBytes is used.
    */
   readonly maxApplyingBytes?: number;
   /**
-   * Maximum payload bytes in a leader's uncommitted tail. Proposals above it are dropped. 0 means
-   * unlimited.
+   * Maximum payload bytes of a leader's uncommitted entries. Proposals that would exceed the limit
+   * are dropped. 0 means unlimited.
    */
   readonly maxUncommittedBytes?: number;
   /** Maximum number of in-flight appends per follower. Must be at least 1. */
@@ -57,7 +57,7 @@ export interface RaftConfig {
    */
   readonly maxInflightBytes?: number;
   /**
-   * Whether a leader steps down if it loses contact with a quorum, and followers ignore vote
+   * If true, a leader steps down when it loses contact with a quorum, and followers ignore vote
    * requests while they have a live leader.
    */
   readonly checkQuorum?: boolean;
@@ -75,9 +75,9 @@ export interface RaftConfig {
   /** Whether to skip the validation of conf changes when they are proposed. */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * Whether a leader tells followers not to respond to an append that only carries the commit
-   * index, if the response would add no information. Followers that do not support this still
-   * respond.
+   * If true, a leader marks an append that only carries the commit index as needing no response,
+   * provided that the response would add no information. Followers that do not support the mark
+   * still respond.
    */
   readonly quietCommits?: boolean;
   /** Whether a leader steps down immediately when it is no longer a voter. */

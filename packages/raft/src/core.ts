@@ -1,13 +1,13 @@
 /**
  * A member's Raft state and the transitions shared by all roles: reset, role change, send, append
- * and commit. Per-role message handling is in step.ts and the files that it calls. They all operate
- * on this object, which is private to the package. docs/spec/raft.md 4, 6.3, 10.6 and 10.7.
+ * and commit. Per-role message handling is in step.ts and the files that it calls. Those files all
+ * operate on this object, which is private to the package. docs/spec/raft.md 4, 6.3, 10.6 and 10.7.
  *
  * Invariants (checked by testing/invariants.ts after every step of every test):
  * - A leader has lead = self and vote = self.
  * - A candidate has no known leader.
- * - Messages that require durability are never in `messages`, and `messagesAfterAppend` holds no
- *   other messages.
+ * - Messages that require durability are in `messagesAfterAppend`. All other messages are in
+ *   `messages`.
  */
 
 import { AssertionError, assert } from "@kvorum/base";
@@ -227,8 +227,8 @@ export class Core {
   // Sending
 
   /**
-   * Queues a message and fills in its sender and term. Takes ownership, so the message must be
-   * newly created.
+   * Queues a message and fills in its sender and term. The core takes ownership of the message, so
+   * the caller must pass a newly created object.
    */
   send(message: Message): void {
     if (message.from === NONE) message.from = this.id;

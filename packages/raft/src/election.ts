@@ -22,7 +22,10 @@ export type Campaign = "pre-election" | "election" | "transfer";
  */
 const TRANSFER_CONTEXT = latin1ToBytes("CampaignTransfer");
 
-/** True if a vote request bypasses leases, since the leader itself asked for the election. */
+/**
+ * Whether a vote request bypasses leader leases. It does if the leader itself requested the
+ * election to transfer leadership.
+ */
 export function isForced(message: Message): boolean {
   const { context } = message;
   return (
@@ -142,7 +145,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
 
 /**
  * Rejects a vote request. The rejection carries the local term, so that a lagging candidate learns
- * it.
+ * the current term.
  */
 export function refuseVote(core: Core, message: Message): void {
   core.events.event({
@@ -187,7 +190,7 @@ export function handleVoteResponse(core: Core, message: Message): void {
   }
 }
 
-/** Makes the leader step down if a quorum has not been active within an election timeout. */
+/** Makes the leader step down unless a quorum has been active within the last election timeout. */
 export function checkQuorum(core: Core): void {
   const { tracker } = core;
   if (!tracker.isQuorumActive()) {

@@ -1,7 +1,7 @@
 /**
- * Typed events that the core emits to a single sink, and their rendering with the levels and
- * wording of etcd's log lines. See docs/spec/raft-scripts.md 8 for the lines that appear in
- * upstream test data. The wording of the other lines is Kvorum's.
+ * Defines the typed events that the core emits to a single sink, and renders them with the levels
+ * and wording of etcd's log lines. See docs/spec/raft-scripts.md 8 for the lines that appear in
+ * upstream test data. The wording of the other lines is specific to Kvorum.
  *
  * Events are emitted synchronously and in order. They reference live objects, so a sink that
  * retains an event must render or copy it before returning. A sink must not call back into the
@@ -273,7 +273,7 @@ function namesByNumber(table: { readonly [name: string]: number }): string[] {
   return names;
 }
 
-/** The name of a message type, such as `MsgApp`; its number if it has none. */
+/** Returns the name of a message type, such as `MsgApp`, or its number if the type has no name. */
 export function messageTypeName(type: number): string {
   return messageTypeNames[type] ?? String(type);
 }

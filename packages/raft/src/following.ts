@@ -29,9 +29,11 @@ export function handleAppend(core: Core, message: Message): void {
   const previous = { index: message.index, term: message.logTerm };
   const lastMatching = log.maybeAppend(previous, message.entries);
   if (lastMatching !== -1) {
-    // Commit only what this message proves to match. Later entries may be from another leader.
+    // Commit only the entries that this message proves to match the leader's log. Later entries may
+    // be from another leader.
     log.commitTo(Math.min(message.commit, lastMatching));
-    // `reject` on an append means that the leader wants a response only for a rejection.
+    // If `reject` is set on an append, the leader expects a response only if the append is
+    // rejected.
     if (!message.reject) acknowledge(core, message.from, lastMatching);
     return;
   }

@@ -1,6 +1,6 @@
 /**
  * Limits of the Raft core. Flow-control limits are configurable in RaftConfig and default to the
- * values that an etcd member uses. The others are fixed.
+ * values that an etcd member uses. All other limits are fixed.
  */
 
 /** Maximum encoded bytes of entries in one append. Remaining entries go into the next message. */

@@ -80,7 +80,7 @@ export class RaftLog {
     return this.term(at.index) === at.term;
   }
 
-  /** Whether a log that ends at `last` is at least as up to date as this one. */
+  /** Whether a log that ends at `last` is at least as up to date as this log. */
   isUpToDate(last: { readonly index: number; readonly term: number }): boolean {
     const ownTerm = this.lastTerm();
     return last.term > ownTerm || (last.term === ownTerm && last.index >= this.lastIndex());
@@ -108,7 +108,10 @@ export class RaftLog {
     return previous.index + entries.length;
   }
 
-  /** Appends `entries[start..]`, replacing whatever is at or above their first index. */
+  /**
+   * Appends `entries[start..]`. Existing entries at or above the index of the first appended entry
+   * are replaced.
+   */
   append(entries: readonly Entry[], start = 0): void {
     if (start >= entries.length) return;
     const first = entries[start]!.Index;
@@ -143,8 +146,8 @@ export class RaftLog {
 
   /**
    * Returns the highest index at or below `from.index` whose term is at most `from.term`. This is
-   * the last index at which the two logs may match. If the search reaches an index whose term is
-   * unknown, it returns that index with term 0.
+   * the last index at which this log may match the other member's log. If the search reaches an
+   * index whose term is unknown, it returns that index with term 0.
    */
   findByTerm(from: { readonly index: number; readonly term: number }): {
     index: number;
@@ -213,7 +216,8 @@ export class RaftLog {
     }
     this.applying = index;
     this.#applyingBytes += entriesSizeBytes(entries);
-    // If the batch was truncated, the next entry does not fit, so pause until the acknowledgement.
+    // A truncated batch means that the next entry exceeds the byte limit, so pause until the batch
+    // is acknowledged.
     this.#isApplyingPaused =
       this.#applyingBytes >= this.#maxApplyingBytes || index < this.#maxAppliable();
   }

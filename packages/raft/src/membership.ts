@@ -14,7 +14,8 @@ import { broadcastAppend, sendWhatIsMissing } from "./sending.ts";
 import { toConfState } from "./tracker/configuration.ts";
 
 /**
- * Applies a committed conf change. Throws an AssertionError if the configuration does not allow it.
+ * Applies a committed conf change. Throws an AssertionError if the current configuration does not
+ * allow the change.
  */
 export function applyConfChange(core: Core, change: AnyConfChange): ConfState {
   const { configuration, members } = core.tracker;
@@ -77,8 +78,8 @@ export function appliedTo(core: Core, index: number, bytes: number): void {
   if (!configuration.autoLeave || core.role !== "leader" || log.applied < core.pendingConfIndex) {
     return;
   }
-  // The proposal may be dropped, for example during a leadership transfer. The next advance
-  // retries.
+  // The proposal may be dropped, for example during a leadership transfer. It is retried the next
+  // time the applied index advances.
   const isProposed = proposeEntries(core, [leaveJointEntry()]);
   core.events.event({
     kind: isProposed ? "auto-leave-proposed" : "auto-leave-dropped",

@@ -84,9 +84,9 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Stores entries with consecutive indexes, replacing any stored at or above the first index.
-   * Entries at or below the dummy entry are skipped. Throws an AssertionError if there would be a
-   * gap.
+   * Stores entries with consecutive indexes. Existing entries at or above the first new index are
+   * replaced. New entries at or below the dummy entry's index are skipped. Throws an AssertionError
+   * if the log would have a gap.
    */
   append(entries: readonly Entry[]): void {
     const count = entries.length;
@@ -144,7 +144,7 @@ export class MemoryStorage implements Storage {
 
   /**
    * Discards entries up to and including `index`, which becomes the dummy entry. Returns
-   * "compacted" if they were already discarded. Never compact above the applied index.
+   * "compacted" if those entries were already discarded. `index` must not exceed the applied index.
    */
   compact(index: number): "compacted" | null {
     if (index <= this.#dummyIndex) return "compacted";

@@ -34,8 +34,8 @@ export function isLocalThread(id: bigint): boolean {
 }
 
 /**
- * Creates a message with default values in all other fields. The caller fills in the fields that
- * the message type uses.
+ * Creates a message with the given type and recipient, and default values in all other fields. The
+ * caller fills in the fields that the message type uses.
  */
 export function createMessage(type: number, to: bigint): Message {
   return {
@@ -114,8 +114,8 @@ export function isGatedType(type: number): boolean {
 }
 
 /**
- * Returns the encoded size of an entry in bytes. It always includes the type field, because
- * Kvorum's encoder always writes it.
+ * Returns the encoded size of an entry in bytes. The size always includes the type field, because
+ * Kvorum's encoder always writes that field.
  */
 export function entrySizeBytes(entry: Entry): number {
   const data = entry.Data;

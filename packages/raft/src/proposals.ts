@@ -47,7 +47,7 @@ export function proposeEntries(core: Core, entries: Entry[]): boolean {
   return true;
 }
 
-/** Replaces a conf change with an empty entry if it may not be appended now. */
+/** Replaces a conf change with an empty entry if the change is not currently allowed. */
 function guardConfChange(core: Core, entries: Entry[], position: number): void {
   const change = toConfChangeV2(decodeConfChange(entries[position]!));
   changeKind(change); // An unknown transition must not enter the log.
@@ -87,7 +87,7 @@ function refusalReason(core: Core, change: ConfChangeV2): string | null {
 function removesAllVoters({ tracker }: Core, { changes }: ConfChangeV2): boolean {
   const voters = new Set(tracker.configuration.voters);
   for (const { type, nodeId } of changes) {
-    // Applying a change skips operations without an ID.
+    // Ignore operations without a node ID, because they are skipped when the change is applied.
     if (nodeId === NONE || type === ConfChangeType.ConfChangeUpdateNode) continue;
     if (type === ConfChangeType.ConfChangeAddNode) voters.add(nodeId);
     else voters.delete(nodeId);

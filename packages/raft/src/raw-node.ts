@@ -54,7 +54,8 @@ export class RawNode {
   #previousSoft: SoftState;
   #previousHard: HardState;
   /**
-   * Synchronous mode: the messages that advance() will step, or null if no Ready is outstanding.
+   * The messages that advance() will step, or null if no Ready is outstanding. Used only in
+   * synchronous mode.
    */
   #stepsOnAdvance: Message[] | null = null;
 
@@ -149,11 +150,12 @@ export class RawNode {
   // Inputs
 
   /**
-   * Processes a message from another member or from a local thread. The message must not be
-   * modified afterwards, and its entries may be retained.
+   * Processes a message from another member or from a local thread. The caller must not modify the
+   * message afterwards, because its entries may be retained.
    *
    * The transport must reject types that match isLocalType(), messages addressed to another id, and
-   * messages from removed members. The local thread addresses are trusted here.
+   * messages from removed members. This method trusts any message whose sender is a local thread
+   * address.
    */
   step(message: Message): StepRefusal | null {
     const { type, from } = message;
@@ -207,21 +209,22 @@ export class RawNode {
   }
 
   /**
-   * Applies a committed conf change. Call it for every conf change, in order, before acknowledging
-   * its batch. To reject a change, set its node ids to 0, consistently on all members. Store the
-   * result in later snapshots. Throws an AssertionError if the configuration does not allow the
-   * change.
+   * Applies a committed conf change. Call this method for every conf change, in order, before
+   * acknowledging the batch that contains the change. To reject a change, set its node ids to 0 on
+   * all members. Store the returned ConfState in later snapshots. Throws an AssertionError if the
+   * configuration does not allow the change.
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.core, change);
   }
 
   /**
-   * Removes the other voter from the local configuration of a two-voter cluster. Use this if that
-   * voter has never participated, because a normal removal would need its vote. No data is lost,
-   * because every commit so far required this member. The caller must propose the removal as soon
-   * as this member is the leader, and must ensure that the other voter does not remove this member
-   * in the same way.
+   * Removes the other voter from the local configuration of a two-voter cluster. Use this method if
+   * that voter has never participated, because a normal removal would need its vote. No data is
+   * lost, because this member took part in every commit so far.
+   *
+   * The caller must propose the removal as soon as this member is the leader. The caller must also
+   * ensure that the other voter does not remove this member in the same way.
    */
   goOnWithout(voterId: bigint): void {
     const { voters, votersOutgoing } = this.core.tracker.configuration;
@@ -249,8 +252,8 @@ export class RawNode {
   }
 
   /**
-   * Clears this follower's known leader, so that it can vote for others as if the leader had timed
-   * out.
+   * Clears this follower's known leader, so that the follower can vote for other members as if the
+   * leader had timed out.
    */
   forgetLeader(): void {
     step(this.core, this.#localMessage(MessageType.MsgForgetLeader));
@@ -355,8 +358,8 @@ export class RawNode {
           storageAppend.vote = hardState.vote;
           storageAppend.commit = hardState.commit;
         }
-        // The self-acknowledgement comes first, so that it is processed while the entries are still
-        // unstable.
+        // Put the leader's acknowledgement of its own append first, so that it is processed while
+        // the entries are still unstable.
         storageAppend.responses = messagesAfterAppend;
         if (stored !== null) storageAppend.responses.push(stored);
       }

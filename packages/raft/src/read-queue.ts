@@ -3,8 +3,9 @@
  * docs/spec/raft.md 14.3 and 14.4.
  *
  * Reads are numbered by position, starting at 1 in each term of leadership. A heartbeat carries the
- * latest position as eight little-endian bytes, and its echo confirms all reads up to that
- * position. Each member's confirmed position is stored in its Progress.
+ * latest position as eight little-endian bytes. The heartbeat response echoes the position, which
+ * confirms all reads up to that position. Each member's confirmed position is stored in its
+ * Progress.
  */
 
 import type { Message } from "./messages.ts";
@@ -35,7 +36,10 @@ export class ReadQueue {
     this.#waiting.push(read);
   }
 
-  /** Removes and returns the reads up to `position`, which a quorum has confirmed, oldest first. */
+  /**
+   * Removes and returns the reads up to `position`, oldest first. Call once a quorum has confirmed
+   * that position.
+   */
   confirm(position: number): readonly WaitingRead[] {
     const count = Math.min(position, this.position) - this.#confirmedCount;
     if (count <= 0) return [];
@@ -61,7 +65,10 @@ export class ReadQueue {
     return context;
   }
 
-  /** Decodes the position in an echoed context. Returns 0 if this queue cannot have sent it. */
+  /**
+   * Decodes the position from the context of a heartbeat response. Returns 0 if the context cannot
+   * have come from this queue.
+   */
   positionOf(context: Uint8Array): number {
     if (context.length !== POSITION_BYTES) return 0;
     const view = new DataView(context.buffer, context.byteOffset, POSITION_BYTES);

@@ -4,8 +4,8 @@
  *
  * In two cases, upstream responds immediately but this implementation waits, because an immediate
  * result could be stale:
- * - A sole voter has not yet committed in its term. The commit index is not synced, so after a
- *   crash it may be behind earlier reads.
+ * - A sole voter has not yet committed an entry in its term. The commit index is not synced to
+ *   disk, so after a crash it may be lower than the index of earlier reads.
  * - The sole voter is a member other than the leader.
  */
 

@@ -24,7 +24,8 @@ function handleRejection(core: Core, progress: Progress, message: Message): void
   const { events, id, log } = core;
   events.event({ kind: "append-rejection-received", id, message });
   let hint = message.rejectHint;
-  // Use the follower's term at the hint to skip all entries from terms that it cannot have.
+  // Use the term of the follower's entry at the hint index to skip all entries with higher terms,
+  // which cannot match.
   if (message.logTerm > 0) hint = log.findByTerm({ index: hint, term: message.logTerm }).index;
   if (!progress.maybeDecrease({ rejected: message.index, hint })) return;
   events.event({ kind: "progress-decreased", id, progress });
@@ -47,7 +48,7 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
       progress.becomeReplicate();
       break;
     case "snapshot":
-      // The follower can catch up from the log again, whichever snapshot it installed.
+      // Regardless of which snapshot the follower installed, it can now catch up from the log.
       if (progress.match + 1 >= log.firstIndex()) {
         events.event({ kind: "snapshot-recovered", id, progress });
         progress.becomeProbe();
@@ -74,7 +75,8 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
 export function handleHeartbeatResponse(core: Core, progress: Progress, message: Message): void {
   progress.recentActive = true;
   progress.isFlowPaused = false;
-  // Send an append, empty if necessary, to recover from lost appends and full windows.
+  // Send an append even if it is empty. This restarts replication if appends were lost or the
+  // in-flight window is full.
   if (progress.match < core.log.lastIndex() || progress.state === "probe") {
     trySend(core, progress, "question");
   }

@@ -46,8 +46,8 @@ export function trySend(core: Core, progress: Progress, empty: EmptyAppend): boo
   message.logTerm = previousTerm;
   message.entries = entries as Message["entries"];
   message.commit = log.committed;
-  // Request no response if it would only repeat the responses to earlier entries. If those
-  // responses were lost, they are requested again after a heartbeat.
+  // Request no response if it would only duplicate the responses to earlier appends. If those
+  // responses were lost, the leader requests a new one after a heartbeat.
   message.reject =
     core.config.quietCommits &&
     empty === "news" &&
@@ -112,7 +112,8 @@ export function broadcastHeartbeat(core: Core): void {
   const context = core.reads.context();
   for (const progress of core.tracker.members) {
     if (progress.id === core.id) continue;
-    // Cap the commit index at the match index, because the follower accepts it without checking.
+    // Cap the commit index at the match index, because the follower accepts the commit index
+    // without checking its log.
     const commit = Math.min(progress.match, core.log.committed);
     const message = createMessage(MessageType.MsgHeartbeat, progress.id);
     message.commit = commit;

@@ -117,7 +117,7 @@ function tickLeader(core: Core): void {
       });
     }
   }
-  // The check may have changed the role.
+  // The quorum check may have made the leader step down.
   if (core.role !== "leader") return;
   if (core.heartbeatElapsed >= core.config.heartbeatTicks) {
     core.heartbeatElapsed = 0;
@@ -137,8 +137,8 @@ function admitHigherTerm(core: Core, message: Message): boolean {
   const { type } = message;
   const isVoteRequest = type === MessageType.MsgVote || type === MessageType.MsgPreVote;
   if (isVoteRequest && isHeldByLease(core, message)) return false;
-  // A pre-vote request never changes the term. Nor does a granted pre-vote, which carries the
-  // requested term.
+  // A pre-vote request never changes the local term. A granted pre-vote does not change it either,
+  // because the response carries the future term that this member requested.
   if (type === MessageType.MsgPreVote) return true;
   if (type === MessageType.MsgPreVoteResp && !message.reject) return true;
   core.events.event({ kind: "higher-term-received", id: core.id, term: core.term, message });
@@ -161,13 +161,14 @@ function handleLowerTerm(core: Core, message: Message): void {
     return;
   }
   if (type === MessageType.MsgPreVote) {
-    // Without a response, members with and without pre-vote could deadlock.
+    // Reject explicitly. Otherwise a cluster in which only some members use pre-vote could
+    // deadlock.
     refuseVote(core, message);
     return;
   }
   if (type === MessageType.MsgStorageAppendResp) {
-    // Another write to the same index may be queued after this one, so accept only the snapshot,
-    // which is never overwritten.
+    // Ignore the acknowledged entries, because a later write to the same index may be queued.
+    // Accept the snapshot, which is never overwritten.
     if (message.index !== 0) events.event({ kind: "stale-storage-append", id, term, message });
     handleStoredSnapshot(core, message);
     return;

@@ -18,7 +18,7 @@ export type LogGap = "compacted" | "unavailable";
 export interface InitialState {
   /** All zero if nothing was ever stored. */
   readonly hardState: HardState;
-  /** The configuration at the point from which conf changes are (re-)applied. */
+  /** The configuration on top of which conf changes are applied, or reapplied after a restart. */
   readonly confState: ConfState;
 }
 

@@ -40,7 +40,10 @@ export function startTransfer(core: Core, target: Progress): boolean {
   return false;
 }
 
-/** Called when a follower has acknowledged entries. */
+/**
+ * Sends MsgTimeoutNow if the follower is the transfer target and has caught up. Called when a
+ * follower has acknowledged entries.
+ */
 export function maybeFinishTransfer(core: Core, progress: Progress): void {
   if (progress.id !== core.leadTransferee || progress.match !== core.log.lastIndex()) return;
   sendTimeoutNow(core, progress.id);

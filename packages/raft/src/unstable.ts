@@ -61,7 +61,7 @@ export class Unstable {
     if (this.snapshot !== null) this.snapshotInProgress = true;
   }
 
-  /** Marks the entries up to `at` as stable, unless that entry has since been replaced. */
+  /** Marks the entries up to `at` as stable, unless the entry at `at` has since been replaced. */
   stableTo(at: { readonly term: number; readonly index: number }): void {
     const { term, index } = at;
     const known = this.term(index);

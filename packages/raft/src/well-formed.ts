@@ -1,6 +1,6 @@
 /**
- * Structural validation of messages before the core processes them. Messages come from the network,
- * so any that a correct member would never send is rejected here, before it can corrupt state.
+ * Validates the structure of messages before the core processes them. Messages come from the
+ * network, so malformed ones are rejected here before they can corrupt state.
  */
 
 import { type Message, MessageType, snapshotIndex, snapshotTerm, typeTable } from "./messages.ts";

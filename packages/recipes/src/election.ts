@@ -1,6 +1,7 @@
 /**
- * Leader election. Candidates queue under a name, and the oldest is the leader until it resigns or
- * its lease expires or is revoked. Observers see every leader and every value it proclaims.
+ * Leader election. Candidates queue under a name. The oldest candidate is the leader until it
+ * resigns or its lease expires or is revoked. Observers see every leader and every value that a
+ * leader proclaims.
  */
 
 import { equalBytes } from "@kvorum/base";
@@ -75,7 +76,7 @@ export async function proclaim(
   return response.header;
 }
 
-/** Resigns leadership. Does nothing if it was already lost. */
+/** Resigns leadership. Does nothing if leadership was already lost. */
 export async function resign(
   calls: RecipeCalls,
   { key, rev }: Pick<v3electionpb.LeaderKey, "key" | "rev">,

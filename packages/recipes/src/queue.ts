@@ -117,7 +117,10 @@ export function waiterKey({ name, leaseId }: Candidate): Uint8Array {
   return concatBytes([queueRange(name).key, utf8ToBytes(BigInt.asUintN(64, leaseId).toString(16))]);
 }
 
-/** Adds a waiter to the end of the queue, or returns the lease's existing waiter. */
+/**
+ * Adds a waiter to the end of the queue. If the lease already has a waiter in the queue, returns
+ * that waiter instead.
+ */
 export async function enqueue(
   calls: RecipeCalls,
   { name, leaseId }: Candidate,
@@ -153,8 +156,8 @@ export async function enqueue(
 }
 
 /**
- * Waits until all older waiter keys are deleted. Returns the response confirming that this waiter's
- * key still exists, or null if this waiter's key was deleted too.
+ * Waits until all older waiter keys are deleted. Returns the Range response that confirms that this
+ * waiter's key still exists. Returns null if this waiter's key was also deleted.
  */
 export async function waitForPredecessors(
   calls: RecipeCalls,

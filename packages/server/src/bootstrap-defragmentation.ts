@@ -4,8 +4,8 @@ import type { Logger } from "@kvorum/telemetry";
 import type { GrpcMember } from "./member/grpc-member.ts";
 
 /**
- * Implements --bootstrap-defrag-threshold-megabytes: defragments the store if at least that much of
- * it is free space. A threshold of 0 disables this.
+ * Implements --bootstrap-defrag-threshold-megabytes: defragments the store if it contains at least
+ * `thresholdMegabytes` of free space. A threshold of 0 disables defragmentation at startup.
  */
 export async function defragmentAtBootstrap(
   member: GrpcMember,

@@ -1,6 +1,6 @@
 /**
- * Client listeners without a member, for a process that proxies clients to the members. They use
- * the same ports, TLS settings and protocols as a member's.
+ * Client listeners for a proxy process, which runs no member itself. They use the same ports, TLS
+ * settings and protocols as a member's listeners.
  */
 
 import { systemClock, systemTimers } from "@kvorum/http2";

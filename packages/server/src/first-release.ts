@@ -23,10 +23,11 @@ export const newFounding = newBootstrap;
 const EXTENSIONS_PACKAGE: string = "@kvorum/extensions";
 
 /**
- * Opens the member and resolves when it serves clients.
+ * Opens the member and resolves when it is serving clients.
  *
- * Callers from the first release pass no extensions, but expect etcd's own flags to work. For them,
- * the extensions that implement `--enable-pprof` and `--enable-distributed-tracing` are loaded here.
+ * Applications written for the first release pass no extensions, but expect etcd's flags to work.
+ * For those applications, this function loads the extensions that implement `--enable-pprof` and
+ * `--enable-distributed-tracing`.
  *
  * @throws StartRefused (logged), or the error from opening the disk or binding a port.
  */

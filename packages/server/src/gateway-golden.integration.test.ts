@@ -38,7 +38,10 @@ function normalised(text: string, command: string): string {
     .replace(/"(dbSize|dbSizeInUse|raftIndex|raftAppliedIndex)":"\d+"/g, '"$1":"<n>"');
 }
 
-/** A lease's remaining TTL depends on real time, so accept any value that `elapsedMs` can explain. */
+/**
+ * A lease's remaining TTL depends on real time, so accept any TTL that is at most `elapsedMs` below
+ * the granted TTL.
+ */
 function withoutElapsedTtl(text: string, elapsedMs: number): string {
   return text.replace(/"TTL":"(\d+)","grantedTTL":"(\d+)"/g, (fields, remaining, granted) => {
     const spent = Number(granted) - Number(remaining);

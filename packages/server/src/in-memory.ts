@@ -19,7 +19,7 @@ export async function startInMemory<Server extends { stop(): Promise<void> }>(
   start: (config: ServerConfig, ports: Ports) => Promise<Server>,
 ): Promise<Server> {
   logger.warn("--in-memory: nothing is durable; all data is lost when this member stops");
-  // TLS reads certificates from real files, so generated ones need a temporary directory.
+  // TLS reads certificates from real files, so generated certificates need a temporary directory.
   const hasAutoTls = config.clientTls.autoTls || config.peerTls.autoTls;
   const temporary = hasAutoTls ? mkdtempSync(join(tmpdir(), "etcd-auto-tls-")) : null;
   const cleanUp = (): void => {

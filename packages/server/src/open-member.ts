@@ -39,7 +39,7 @@ export interface MemberProcessEnvironment {
   /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
   readonly tls: MemberTls;
-  /** Null if tokens come from the log. */
+  /** The token authority, or null if tokens are issued through the Raft log. */
   readonly tokens: TokenAuthority | null;
   readonly names: CachingResolver;
   readonly proposalHooks: Pick<MemberEnvironment, "entryTimes" | "wrapWaiter">;
@@ -53,8 +53,8 @@ export async function openMember(
   ports: Ports,
   { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberProcessEnvironment,
 ): Promise<OpenedMember> {
-  // Node.js seeds Math.random from system entropy. Using it avoids loading `node:crypto` just for
-  // this.
+  // Node.js seeds Math.random from system entropy, so there is no need to load `node:crypto` for
+  // these seeds.
   const newSeed = (): number => Math.floor(Math.random() * 2 ** 32);
   const { fileSystem, engine } = ports.storage ?? diskStorage(config, ports.timers);
   const opened: { transport: HttpTransport | null; member: GrpcMember | null } = {

@@ -11,9 +11,9 @@ import type { Heap } from "./memory/heap-budget.ts";
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Must be the list that was passed to `decideStart`. */
+  /** The extensions to run. Must be the same list that was passed to `decideStart`. */
   readonly extensions?: readonly Extension[];
-  /** If absent, settings that enable discovery are rejected. */
+  /** The discovery function. If it is absent, settings that enable discovery are rejected. */
   readonly discover?: Discover;
   /** Where the data is stored. Defaults to the local disk. */
   readonly storage?: { readonly fileSystem: FileSystem; readonly engine: BackendEngine };

@@ -78,7 +78,8 @@ const LIBRARY_PING_MIN_INTERVAL_MS = 300_000;
 const RESERVED_DESCRIPTORS = 150;
 
 /**
- * A handler threw something other than a request error. This is a bug and leaves the state unknown.
+ * Wraps an exception from a handler that is not a request error. Such an exception indicates a bug,
+ * and leaves the member in an unknown state.
  */
 class HandlerError extends Error {
   override readonly name = "HandlerError";
@@ -95,8 +96,8 @@ export interface RunningServer {
   /** The bound ports of --listen-client-urls, in order, with 0 for a Unix socket. */
   readonly clientPorts: readonly number[];
   /**
-   * Resolves with the error that stopped the member, which is MemberRemoved if the cluster removed
-   * it. Does not resolve on a requested shutdown.
+   * Resolves with the error that stopped the member. The error is MemberRemoved if the member was
+   * removed from the cluster. The promise stays pending after a requested shutdown.
    */
   readonly failure: Promise<unknown>;
   /** Shuts down gracefully. Resolves when all data is on disk and every socket is closed. */
@@ -136,10 +137,10 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
     for (const listener of listeners.all) await listener.listen();
   };
   try {
-    // With a discovery token, bind the ports first so that a port conflict does not use up the
-    // token. Otherwise, bind them after finding the cluster. New members probe each other at this
-    // stage, and an unbound port refuses the connection immediately, whereas a bound port would
-    // make the peer wait.
+    // If a discovery token is used, bind the ports first, so that a port conflict does not use up
+    // the token. Otherwise, bind the ports after finding the cluster, because new members probe
+    // each other at this stage. An unbound port refuses a probe immediately, whereas a bound port
+    // would make the peer wait.
     const isBoundFirst = isTokenNeeded(config);
     if (isBoundFirst) await listen();
     const findCluster = await clusterFinder(ports.extensions ?? [], config, logger);
@@ -211,7 +212,7 @@ interface Foundation {
   readonly tls: MemberTls;
   /** Resolves the host names of peers. */
   readonly names: CachingResolver;
-  /** Null if tokens come from the log. */
+  /** The token authority, or null if tokens are issued through the Raft log. */
   readonly tokens: TokenAuthority | null;
   /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
@@ -313,7 +314,8 @@ async function serve(
         (exchange) => v2.principalOf(exchange),
       );
       for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
-      // etcd does not redirect `/v2` to `/v2/`, as it does for other prefixes.
+      // etcd redirects other prefixes to add the trailing slash, but does not redirect `/v2` to
+      // `/v2/`.
       httpRoutes.add("/v2", notFound);
     }
     const edges = createEdges(config, logger, ports, routes, member, {
@@ -341,7 +343,8 @@ async function serve(
         isEnabled: config.featureGates[name as FeatureGate],
       })),
     });
-    // Serve peers first, because the quorum may need this member before it can serve clients.
+    // Serve peers first, because the cluster may need this member to form a quorum before clients
+    // can be served.
     routePeers(logger, listeners, edges);
     if (config.featureGates.InitialCorruptCheck && isRestart) {
       const difference = await member.checkBeforeServing();

@@ -56,7 +56,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
     edges.client.close(graceMs, after),
     edges.metrics.close(graceMs, after),
   ]);
-  // By now, clients have been notified to reopen these streams on another member.
+  // By now, clients have been notified to reopen their long-lived streams on another member.
   parts.v2?.close();
   parts.services.endStreams();
   await drained;
@@ -72,8 +72,8 @@ export async function shutDown(parts: ServerParts): Promise<void> {
 }
 
 /**
- * Checkpoints the leases, so that the next leader keeps their remaining TTLs instead of resetting
- * them. The checkpoint is best effort, and times out if there is no quorum.
+ * Checkpoints the leases, so that the next leader does not reset their remaining TTLs. The
+ * checkpoint is best effort, and times out if there is no quorum.
  */
 function writeLeases(member: GrpcMember, timers: Timers): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -9,7 +9,7 @@ import { makePlan, type Plan, takeShares } from "./run/plan.ts";
 import { type RunResult, runSeed } from "./run/run-seed.ts";
 import { shrink } from "./run/shrink.ts";
 
-/** One in this many seeds runs twice, to check determinism. */
+/** Every Nth seed runs twice, to check determinism. */
 const TWICE_EVERY = 100;
 const COMMAND = "node packages/sim/dist/main.js";
 

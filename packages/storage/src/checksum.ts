@@ -1,7 +1,7 @@
 /**
- * CRC-32C that uses the CPU instruction when that is faster. A native call costs about 0.12 us
- * regardless of length. The table-based version costs about 0.75 us per KiB. The two break even
- * near 256 bytes (measured on Node 20, x64).
+ * Computes CRC-32C, using the CPU instruction if that is faster than a lookup table. A native call
+ * costs about 0.12 us regardless of length. The table-based version costs about 0.75 us per KiB.
+ * The two break even near 256 bytes (measured on Node 20, x64).
  */
 
 import { type Crc32c, crc32cRange } from "@kvorum/base";

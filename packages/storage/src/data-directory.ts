@@ -2,16 +2,17 @@
  * A member's data directory (docs/spec/disk-format.md 1 and 2):
  *
  *   <data>/member/kvorum.lock    locked while a Kvorum member runs
- *   <data>/member/snap/          .snap files; kvorum.mdb is our store; `db` is a Go member's
+ *   <data>/member/snap/          .snap files, Kvorum's kvorum.mdb, and a Go member's `db`
  *   <data>/member/wal/           the WAL, unless it has a separate directory
  *
- * The lock on kvorum.lock excludes a second Kvorum member. The locks on the WAL segments also
- * exclude a Go member, which uses the same lock type (see wal/). Both are open file description
- * locks, so the kernel releases them however the process exits and they are never stale.
+ * The lock on kvorum.lock prevents a second Kvorum member from starting. The locks on the WAL
+ * segments also prevent a Go member from starting, because Go members use the same lock type (see
+ * wal/). All of these are open file description locks. The kernel releases them whenever the
+ * process exits, so they are never stale.
  *
- * A Go member's `db` is never opened for writing here. This module reports which stores exist and
- * the caller decides: `bbolt` alone means a takeover, while `both` is ambiguous and must not be
- * resolved by guessing.
+ * This module never opens a Go member's `db` for writing. It only reports which stores exist, and
+ * the caller decides what to do. `bbolt` means that a Go member's data must be taken over. `both`
+ * is ambiguous, and the caller must not guess which store is current.
  */
 
 import { join } from "node:path";
@@ -32,14 +33,14 @@ export interface DataDirectory {
   readonly snapDirectory: string;
   readonly walDirectory: string;
   /**
-   * True on a restart, false on first startup. Only the WAL determines this, not the presence of a
-   * store.
+   * Whether a WAL exists. This alone distinguishes a restart from a first startup, regardless of
+   * whether a store exists.
    */
   readonly hasWal: boolean;
   readonly stores: "none" | "lmdb" | "bbolt" | "both";
   /**
-   * The directory's mode, such as `drwxr-xr-x`, or null if only the owner has access. Access by the
-   * group or others warrants a warning.
+   * The directory's mode, such as `drwxr-xr-x`, if the group or other users have access. The caller
+   * should then log a warning. Null if only the owner has access.
    */
   readonly tooOpenMode: string | null;
   /** Releases the lock. */

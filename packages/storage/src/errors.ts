@@ -1,8 +1,9 @@
 /**
  * Failures of the disk, the directory or LMDB. After `write-failed`, `sync-failed`, `engine-failed`
- * or `commit-stalled`, the object that threw rejects all further operations. The state on disk is
- * unknown, and a retry proves nothing, because the kernel may drop the dirty page and then report
- * success. The member therefore stops and recovers from the log at the next startup.
+ * or `commit-stalled`, the object that threw rejects all further operations, because the state on
+ * disk is unknown. Even a successful retry would not guarantee durability, because the kernel may
+ * drop the dirty page and then report success. The member therefore stops and recovers from the log
+ * at the next startup.
  *
  * Corrupt data is reported with CorruptionError from `base`, not with StorageError.
  */
@@ -14,7 +15,9 @@ export type StorageErrorCode =
   | "exists"
   /** Another process, or another object in this process, holds the lock. */
   | "locked"
-  /** The directory cannot be used: permissions, not a directory, read-only. */
+  /**
+   * The directory cannot be used: permission is denied, it is read-only, or it is not a directory.
+   */
   | "unusable"
   /** A read returned an error. */
   | "read-failed"

@@ -2,12 +2,12 @@
  * The file system interface. All file access in this package goes through it, so that tests and the
  * simulator can drop unsynced data, tear writes and inject errors.
  *
- * Durability: written bytes are durable after a later successful sync of the file. Creates, renames
- * and removals are durable after a later successful sync of the directory. Until then, a crash may
- * keep or lose each 512-byte sector and each directory entry independently.
+ * Written bytes are durable after a later successful sync of the file. Creates, renames and
+ * removals are durable after a later successful sync of the directory. Until then, a crash may keep
+ * or lose each 512-byte sector and each directory entry independently.
  *
- * All methods throw StorageError. Asynchronous methods pass it to their callback, which is never
- * called synchronously.
+ * Synchronous methods throw a StorageError on failure. Asynchronous methods pass the error to their
+ * callback, which is never called synchronously.
  */
 
 export interface FileStatus {
@@ -27,11 +27,11 @@ export interface FileSystem {
   open(path: string, mode: "read" | "write" | "create"): OpenFile;
   /** Returns the names in the directory, sorted by UTF-16 code unit. */
   list(directory: string): readonly string[];
-  /** Returns null if the path does not exist. */
+  /** Returns the status of a file or directory, or null if the path does not exist. */
   status(path: string): FileStatus | null;
   /** Creates the directory and missing parents with mode 0700. Succeeds if it already exists. */
   makeDirectory(path: string): void;
-  /** Replaces `to` if it is a file. */
+  /** Renames `from` to `to`. If `to` is an existing file, it is replaced. */
   rename(paths: { from: string; to: string }): void;
   /** Removes a file. Succeeds if it does not exist. */
   remove(path: string): void;
@@ -47,7 +47,10 @@ export interface FileSystem {
 }
 
 export interface OpenFile {
-  /** The path used to open the file, or the one last passed to renamedTo(). */
+  /**
+   * The file's current path: the path last passed to renamedTo(), or otherwise the path used to
+   * open the file.
+   */
   readonly path: string;
   /** Updates `path` after a rename, so that errors report the right name. */
   renamedTo(path: string): void;

@@ -1,6 +1,7 @@
 /**
- * Free-space checks for optional writes: copies of the live store and WAL preallocation. Neither
- * may fill the disk, because the member stops when its own writes fail.
+ * Free-space checks for two kinds of optional writes: copies of the live store, and WAL
+ * preallocation. These writes must not fill the disk, because the member stops if one of its
+ * required writes fails.
  */
 
 import { dirname } from "node:path";
@@ -29,7 +30,10 @@ export function reservableBytes(
   return Math.floor((fileSystem.freeBytes?.(directory) ?? Number.POSITIVE_INFINITY) / 2);
 }
 
-/** Bytes by which a store of `sizeBytes` may grow while a long read keeps LMDB from reusing pages. */
+/**
+ * Returns the number of bytes by which a store of `sizeBytes` may grow while a long read prevents
+ * LMDB from reusing pages.
+ */
 export function pinnedGrowthLimit(sizeBytes: number): number {
   return Math.max(16 << 20, sizeBytes / 4);
 }

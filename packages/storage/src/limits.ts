@@ -1,27 +1,31 @@
-/** The package's limits, each with its unit, rationale and behaviour at the limit. */
+/**
+ * The limits of this package. Each comment states the unit, the rationale, and what happens when
+ * the limit is reached.
+ */
 
 /**
- * Maximum preallocated size of a segment in bytes, as in etcd. A new segment is started after the
- * batch that fills the current one.
+ * Maximum preallocated size of a WAL segment in bytes, as in etcd. Once a batch fills the current
+ * segment, a new segment is started.
  */
 export const WAL_SEGMENT_BYTES = 64_000_000;
 
 /**
- * Bytes preallocated in the first segment after startup. It is small because startup waits for the
- * zero fill. Each later segment is twice as large as the previous one, up to WAL_SEGMENT_BYTES.
+ * The number of bytes preallocated in the first segment after startup. It is small because startup
+ * waits until this space is zero-filled. Each later segment is twice as large as the previous
+ * segment, up to WAL_SEGMENT_BYTES.
  */
 export const WAL_INITIAL_SPACE_BYTES = 4_000_000;
 
 /**
- * Bytes per asynchronous zero-fill write to the next segment. Takes under a millisecond of disk
- * time.
+ * The size in bytes of each asynchronous write that zero-fills the next segment. One such write
+ * takes less than a millisecond of disk time.
  */
 export const WAL_FILL_SLICE_BYTES = 1 << 20;
 
 /**
- * The next segment is zero-filled this many times faster than the current segment is written. It is
- * therefore ready well before it is needed, without a burst of writes. If it is not ready in time,
- * the new segment grows as it is written. That happens only if the thread pool is stalled.
+ * The next segment is zero-filled this many times faster than the current segment is written. The
+ * next segment is therefore ready well before it is needed, without a burst of writes. It can be
+ * late only if the thread pool is stalled, in which case the file grows as records are written.
  */
 export const WAL_FILL_PACE = 2;
 
@@ -31,7 +35,7 @@ export const WAL_FILL_PACE = 2;
  */
 export const WAL_RETAINED_BUFFER_BYTES = 4 << 20;
 
-/** Bytes read from a segment at a time. A record larger than that is read whole. */
+/** The number of bytes read from a segment at a time. A larger record is still read in full. */
 export const WAL_READ_WINDOW_BYTES = 1 << 20;
 
 /**
@@ -47,8 +51,8 @@ export const SECTOR_BYTES = 512;
 export const COMMIT_TIMEOUT_MS = 60_000;
 
 /**
- * A batch that was kept open and has more than LARGE_COMMIT_OPERATIONS changes is written by a
- * worker thread, because it would block the calling thread for 10 ms or more.
+ * A batch is written by a worker thread if its commit was delayed and it has more than
+ * LARGE_COMMIT_OPERATIONS changes. Such a batch would block the calling thread for 10 ms or more.
  * LARGE_COMMIT_PART_OPERATIONS is the number of changes per message to the worker.
  */
 export const LARGE_COMMIT_OPERATIONS = 20_000;
@@ -69,7 +73,7 @@ export const ENGINE_KEY_BYTES = 1_900;
 /**
  * The address space reserved for the LMDB map is this factor times the quota or the file size,
  * whichever is larger. LMDB grows the map when a store needs more space, but never unmaps the old
- * map. It crashes if the address space runs out while growing.
+ * map. LMDB crashes if it runs out of address space while growing the map.
  */
 export const ENGINE_MAP_FACTOR = 1.5;
 /**
@@ -88,13 +92,13 @@ export const ENGINE_MAP_MAX_BYTES = 64 * 2 ** 30;
 export const ENGINE_FREE_PAGES_LOADED = 2000;
 
 /**
- * The pages of a store up to this size in bytes are verified on every startup. Larger stores are
- * verified only after a crash.
+ * If a store is at most this many bytes, its pages are verified on every startup. The pages of a
+ * larger store are verified only after a crash.
  */
 export const ALWAYS_VERIFIED_BYTES = 32 << 20;
 /**
- * VERIFY_READ_AHEAD_BYTES is how much verification reads at a time if pages are adjacent.
- * VERIFY_SLICE_BYTES is how much it checks between yields.
+ * VERIFY_READ_AHEAD_BYTES is the size of each read when adjacent pages are verified.
+ * VERIFY_SLICE_BYTES is the number of bytes verified between yields to the event loop.
  */
 export const VERIFY_READ_AHEAD_BYTES = 64 << 10;
 export const VERIFY_SLICE_BYTES = 512 << 10;
@@ -130,16 +134,18 @@ export const BATCH_CHUNK_BYTES = 256 << 10;
 export const SNAPSHOT_FILE_BYTES = 512 << 20;
 
 /**
- * Bytes that a copy of the store must leave free on the disk. The member keeps writing during the
- * copy and stops if a write fails.
+ * The number of bytes that must remain free on the disk after the store is copied. The member keeps
+ * writing during the copy, and stops if a write fails.
  */
 export const SPARE_DISK_BYTES = 16 << 20;
 
 /**
- * A deleted file of at least FREED_ASIDE_FROM_BYTES is freed on the thread pool, because the OS
- * takes up to half a second per gigabyte. This is done only if the disk's free space is at least
- * the file size plus FREED_ASIDE_MARGIN_BYTES, because a caller that deletes a file on a full disk
- * needs the space immediately.
+ * The space of a deleted file is freed on the thread pool if the file has at least
+ * FREED_ASIDE_FROM_BYTES. Freeing the space takes the OS up to half a second per gigabyte.
+ *
+ * The thread pool is used only if the disk's free space is at least the file size plus
+ * FREED_ASIDE_MARGIN_BYTES. A caller that deletes a file on a full disk needs the space
+ * immediately.
  */
 export const FREED_ASIDE_FROM_BYTES = 8 << 20;
 export const FREED_ASIDE_MARGIN_BYTES = 4 * WAL_SEGMENT_BYTES;

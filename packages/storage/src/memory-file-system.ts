@@ -1,7 +1,7 @@
 /**
  * An in-memory file system for members without disk storage. Writes are immediately durable and
- * last as long as this object. A file uses memory only for the data written, not for its length or
- * trailing zeros, because WAL segments are preallocated.
+ * last as long as this object. Trailing zeros in a file use no memory, regardless of the file's
+ * length. This matters because WAL segments are preallocated.
  */
 
 import { posix } from "node:path";
@@ -190,7 +190,10 @@ class MemoryFile implements OpenFile {
   }
 }
 
-/** All bytes are zero if the first is 0 and each equals its predecessor. */
+/**
+ * Returns whether all bytes are zero. This is the case if the first byte is 0 and every other byte
+ * equals its predecessor.
+ */
 function isZeros(bytes: Uint8Array): boolean {
   return bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;
 }

@@ -42,7 +42,7 @@ function freeBytesOf(directory: string): number {
  */
 function closeFile(descriptor: number, path: string): void {
   if (!isFreedAside(descriptor, path)) fs.closeSync(descriptor);
-  // An error could only report lost writes to a file that is already deleted.
+  // Ignore errors. They could only report lost writes to a file that is already deleted.
   else fs.close(descriptor, () => {});
 }
 

@@ -28,7 +28,7 @@ export type BucketName =
   | "authRoles"
   | "kvorum";
 
-/** Identifies the last log entry reflected in the batch. */
+/** Identifies the last log entry whose changes are included in the batch. */
 export interface AppliedMarker {
   readonly index: number;
   readonly term: number;
@@ -61,7 +61,8 @@ export interface Backend {
 
   /**
    * Returns the put or tombstone record at revision (main, sub) in bucket `key`, or undefined.
-   * Equivalent to `get` with the 17- or 18-byte key, with the same view lifetime.
+   * Equivalent to `get` with the 17- or 18-byte key. The returned view is valid until the next
+   * backend call.
    */
   getRevision(main: number, sub: number): Uint8Array | undefined;
   /**

@@ -59,7 +59,10 @@ function parseNumber(literal: string): bigint | number {
   return isInteger ? BigInt(literal) : Number(literal);
 }
 
-/** The parser is recursive. Without a fixed limit, the result would depend on the stack size. */
+/**
+ * Enforces MAX_DEPTH. The parser is recursive, so without a fixed limit the stack size would
+ * determine which inputs are accepted.
+ */
 function checkDepth(text: string): void {
   let depth = 0;
   let isInString = false;

@@ -1,6 +1,9 @@
 /** Limits on the work that Range, DeleteRange and Txn do without yielding. */
 
-/** Tests and the simulator use smaller sizes, so that short requests are interrupted too. */
+/**
+ * Limits on the work that a request does per slice. Tests and the simulator use smaller limits, so
+ * that even short requests yield.
+ */
 export interface ReadSizes {
   /** Keys that a request may read or delete before it first yields. */
   readonly smallKeys: number;
@@ -24,8 +27,11 @@ export const DEFAULT_READ_SIZES: ReadSizes = {
   chunkBytes: 256 * 1024,
 };
 
-/** Comparisons in one slice of a sort: about a millisecond. */
+/** Number of comparisons in one slice of a sort. A slice takes about a millisecond. */
 export const SORT_SLICE_STEPS = 20_000;
 
-/** Bytes of values that a sort by value caches. Other values are read for each comparison. */
+/**
+ * Maximum bytes of values that are cached when sorting by value. Values that do not fit are read
+ * again for each comparison.
+ */
 export const SORT_CACHE_BYTES = 32 * 1024 * 1024;

@@ -27,7 +27,8 @@ export interface ApplyOutcome {
   /** Null for replays, empty entries, conf changes and failures. */
   readonly response: StoreResponse | null;
   /**
-   * Set if the request failed. The state is unchanged, except for NoSpace with `raiseNoSpace` set.
+   * Set if the request failed. A failed request leaves the state unchanged, unless the error is
+   * NoSpace and `raiseNoSpace` is set.
    */
   readonly error: RequestError | null;
   /**
@@ -40,7 +41,10 @@ export interface ApplyOutcome {
    * itself.
    */
   readonly raiseNoSpace: boolean;
-  /** The requested compaction, even if its revision is already compacted or in the future. */
+  /**
+   * The compaction that the entry requested. It is set even if the requested revision is already
+   * compacted or is in the future.
+   */
   readonly compaction: CompactionRequested | null;
   /** The result of a v2 API request; null for other requests. */
   readonly keyspace: KeyspaceOutcome;
@@ -55,6 +59,9 @@ export interface ApplyOutcome {
 
 export interface CompactionRequested {
   readonly revision: number;
-  /** Whether to respond only after the background deletion is committed. */
+  /**
+   * Whether to delay the response until the compaction has deleted its records and the deletion is
+   * committed.
+   */
   readonly isPhysical: boolean;
 }

@@ -44,7 +44,7 @@ export interface LeaseCommands extends LeaseAttachments {
   keysCount(id: bigint): number;
   /**
    * Lists the attached keys in unspecified order, yielding after every `stepKeys` keys. No key may
-   * be attached until it finishes.
+   * be attached until the generator finishes.
    */
   keysInSteps(id: bigint, stepKeys: number): Generator<void, readonly string[]>;
   /** Removes the lease and its record, after `apply` has deleted its keys. */
@@ -70,8 +70,8 @@ export interface AlarmCommands {
    */
   activate(alarm: etcdserverpb.AlarmMember): readonly etcdserverpb.AlarmMember[];
   /**
-   * Deactivates exactly this alarm. Returns the alarms to list in the response: none if it was not
-   * active.
+   * Deactivates exactly this alarm. Returns the alarms to list in the response. The list is empty
+   * if the alarm was not active.
    */
   deactivate(alarm: etcdserverpb.AlarmMember): readonly etcdserverpb.AlarmMember[];
   /** Lists the alarms of one type, or of all types for NONE (0). */
@@ -105,9 +105,9 @@ export interface MembershipCommands {
 
 /**
  * The changes of one applied revision, in sub revision order. The object is reused, so it is valid
- * only during `publish`. The byte arrays it returns are immutable and may be retained temporarily
- * (a record may be a view into a 256 KiB slab). Everything is computed lazily, so a put pays
- * nothing if there are no watchers.
+ * only during `publish`. The byte arrays that it returns are immutable. They should be retained
+ * only briefly, because a record may be a view into a 256 KiB slab. Everything is computed lazily,
+ * so a put has no extra cost if there are no watchers.
  */
 export interface RevisionEvents {
   /** The main revision, which is the mod_revision of every event. */
@@ -124,8 +124,9 @@ export interface RevisionEvents {
    */
   createRevision(i: number): number;
   /**
-   * prev_kv: the key's record at `revision - 1`, read on demand. Null for a creation, if the key
-   * did not exist then, or if that revision is compacted.
+   * Returns the prev_kv of event `i`, which is the key's record at `revision - 1`. The record is
+   * read on demand. Returns null if the event created the key, if the key did not exist at
+   * `revision - 1`, or if that revision is compacted.
    */
   previousRecord(i: number): Uint8Array | null;
 }
@@ -137,7 +138,10 @@ export interface RevisionSink {
    * changes of the revision have been made.
    */
   publish(events: RevisionEvents): void;
-  /** Receives some changes of a long-running revision that is not visible yet. */
+  /**
+   * Receives some of the changes of a revision that is being written incrementally and is not
+   * visible yet.
+   */
   gather(events: RevisionEvents): void;
   /**
    * Called instead of `publish` if `gather` was called for this revision. Receives the remaining

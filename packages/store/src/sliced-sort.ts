@@ -3,10 +3,13 @@
 import { SORT_SLICE_STEPS } from "./read-limits.ts";
 
 /**
- * Sorts `items` by `compare` and returns the result, either in `items` or in another array.
+ * Sorts `items` by `compare` and returns the sorted array, which may be `items` itself or another
+ * array.
  *
- * @param sliceSteps - comparisons per slice; use fewer if they cost more than comparing numbers
- * @param shouldYield - ends a slice early, for comparisons whose cost varies
+ * @param sliceSteps - the number of comparisons per slice. Use a lower value if `compare` is slower
+ *   than comparing two numbers.
+ * @param shouldYield - returns true to end a slice early. Useful if the cost of a comparison
+ *   varies.
  */
 export function* slicedSort(
   items: Uint32Array,

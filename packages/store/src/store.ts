@@ -2,9 +2,9 @@
  * A member's store: all the state that replicas must agree on, in one object driven by the server.
  * It wires this package's directories together and is their only entry point.
  *
- * Only `apply` changes it, one committed entry at a time; everything else reads. It uses no clocks,
- * timers or files: callers pass in the time, and data goes to the backend. It is not reentrant, so
- * a watch hub sink must never call the store.
+ * Only `apply` changes the store, one committed entry at a time. All other operations only read it.
+ * The store uses no clocks, timers or files: callers pass in the time, and data goes to the
+ * backend. The store is not reentrant, so a watch hub sink must never call it.
  */
 
 import { assert, bytesToUtf8, type Crc32c, utf8ToBytes } from "@kvorum/base";
@@ -63,7 +63,8 @@ export interface StoreOptions {
   /** A 32-bit number that differs on each startup, so that clients cannot choose colliding keys. */
   readonly hashSeed?: number;
   /**
-   * Thresholds and slice sizes for large reads. The defaults are as large as the event loop allows.
+   * Thresholds and slice sizes for large reads. The defaults are the largest values that keep the
+   * event loop responsive.
    */
   readonly readSizes?: Partial<ReadSizes>;
   /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
@@ -154,8 +155,8 @@ export class Store {
    * installed. Watchers are kept and catch up from their current revision. The lessor is no longer
    * primary afterwards.
    *
-   * `at` is the snapshot's own metadata and takes precedence over the database, because releases
-   * before 3.5 store neither the term nor the configuration there.
+   * `at` is the snapshot's metadata. It takes precedence over the database, because etcd releases
+   * before 3.5 store neither the term nor the raft configuration in the database.
    */
   reload(backend: Backend, at?: InstalledSnapshot): void {
     this.#mvcc.sink = null;
@@ -196,7 +197,7 @@ export class Store {
     return this.#mvcc.compactRevision;
   }
 
-  /** Index of the last entry reflected in the state, or 0 for a new store. */
+  /** Index of the last entry whose changes are included in the store, or 0 for a new store. */
   get appliedIndex(): number {
     return this.#applier.consistentIndex;
   }
@@ -246,10 +247,13 @@ export class Store {
   }
 
   /**
-   * Like `apply`, but returns null if a long-running entry yields because `isOver` returned true.
-   * Resume it with `resumeApply`; no other entry may be applied until it completes. Until then,
-   * reads see the state before the entry and none of its changes reach the disk, so closing or
-   * reopening the store discards them.
+   * Like `apply`, but applies a long-running entry incrementally. If `isOver` returns true before
+   * the entry is complete, this method returns null and the caller must continue with
+   * `resumeApply`.
+   *
+   * No other entry may be applied until the entry completes. Until then, reads see the state from
+   * before the entry. None of the entry's changes reach the disk either, so closing or reopening
+   * the store discards them.
    */
   startApply(
     entry: CommittedEntry,
@@ -280,7 +284,10 @@ export class Store {
     return { revision: this.#mvcc.revision, body: rangeBody(this.#mvcc, request, finishSteps) };
   }
 
-  /** Like `range`, but returns null if it would take more than a few milliseconds; see `pinRead`. */
+  /**
+   * Like `range`, but returns null if the read would take more than a few milliseconds. Use
+   * `pinRead` for such reads.
+   */
   smallRange(request: etcdserverpb.RangeRequest): StoreResponse | null {
     const body = rangeBody(this.#mvcc, request, tryFirstStep);
     return body === null ? null : { revision: this.#mvcc.revision, body };
@@ -299,7 +306,8 @@ export class Store {
     const { rangesTotal } = this.counters;
     const body = tryFirstStep(this.#readTxn(request));
     if (body !== null) return { revision: this.#mvcc.revision, body };
-    // The operations are counted when the caller runs them again.
+    // Restore the counter, because the operations will be counted when the caller runs the
+    // transaction again.
     this.counters.rangesTotal = rangesTotal;
     return null;
   }
@@ -310,7 +318,10 @@ export class Store {
     return txnBody(mvcc, request, { budget, revision: mvcc.revision });
   }
 
-  /** Starts a large Range or read-only Txn at the current revision. The caller must release it. */
+  /**
+   * Starts a large Range or read-only Txn at the current revision. The caller must call `release`
+   * on the result.
+   */
   pinRead(request: ReadRequest): PinnedRead {
     return new PinnedRead(this.#mvcc, request);
   }
@@ -342,7 +353,7 @@ export class Store {
     return hashKv(parts, revision);
   }
 
-  /** Hash of the whole database, in slices like `hashKv`. */
+  /** Computes the hash of the whole database incrementally, like `hashKv`. */
   hash(): Generator<void, number> {
     return hashDatabase(this.#backend, this.#options.crc32c);
   }
@@ -359,15 +370,18 @@ export class Store {
     return this.#compactor.isDue;
   }
 
-  /** The last compaction whose deletion is complete; physical compactions wait for it. */
+  /**
+   * The revision of the last compaction that has finished deleting records. A physical compaction
+   * request waits until this value reaches the requested revision.
+   */
   get finishedCompactRevision(): number {
     return this.#compactor.finishedRevision;
   }
 
   /**
-   * Visits at most `maxRevisions` revisions for the pending compaction and deletes those that do
-   * not survive. The server runs it between other work and decides when to wait and commit. Returns
-   * whether more work remains. Must not be called during apply.
+   * Visits at most `maxRevisions` revisions for the pending compaction and deletes the obsolete
+   * ones. The server calls this method between other work, and decides when to wait and when to
+   * commit. Returns whether more work remains. Must not be called during apply.
    */
   runCompactionSlice(maxRevisions: number = COMPACTION_SLICE_REVISIONS): boolean {
     return this.#compactor.runSlice(maxRevisions);
@@ -384,10 +398,12 @@ export class Store {
   }
 
   /**
-   * Writes the key index to the backend, one page per step, so that the next open need not read
-   * every record. Worthwhile before closing, and when many revisions have been written since
-   * `checkpointRevision`. Must not be called during apply. It is safe to abandon midway. A later
-   * call or `reload` cancels an earlier call at its next step.
+   * Incrementally writes the key index to the backend, one page per step, so that the next open
+   * does not have to read every record. A checkpoint is useful before closing the store, and when
+   * many revisions have been written since `checkpointRevision`.
+   *
+   * Must not be called during apply. The generator may safely be abandoned at any point. A later
+   * call to this method or to `reload` cancels an unfinished generator at its next step.
    */
   *writeIndexCheckpoint(): Generator<void, void> {
     const number = ++this.#checkpointsBegun;

@@ -4,7 +4,10 @@ import { createRequire } from "node:module";
 
 export type Koffi = typeof import("koffi");
 
-/** A failure is cached too, because the journal sink would otherwise retry for every log line. */
+/**
+ * The cached result of loading koffi. A failure is cached too, because the journal sink would
+ * otherwise retry the load for every log line.
+ */
 let loaded: Koffi | Error | null = null;
 
 /** Returns koffi, or an error with a one-line message if it is missing or cannot be loaded. */

@@ -187,8 +187,8 @@ async function makeTrouble(server: TestEtcd, random: SeededRandom): Promise<void
 }
 
 /**
- * Advances the clock by up to ten seconds, one second at a time so that clients can receive
- * responses.
+ * Advances the clock by up to ten seconds. The clock moves one second at a time, so that clients
+ * can receive responses between steps.
  */
 async function passTime(server: TestEtcd, random: SeededRandom): Promise<number> {
   const parts = 1 + random.below(10);

@@ -1,8 +1,8 @@
 /** Limits of the test server. */
 
 /**
- * Step size for advancing the clock of a single-member cluster, in milliseconds. Such a cluster
- * does not depend on heartbeats.
+ * Step size for advancing the clock of a single-member cluster, in milliseconds. The step can be
+ * large because a single member does not depend on heartbeats.
  */
 export const LONE_STEP_MS = 500;
 /** Step size for advancing a cluster's clock, in milliseconds: one heartbeat interval. */

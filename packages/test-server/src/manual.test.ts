@@ -20,13 +20,17 @@ const manual = ["library.md", "library-reference.md"]
 const modules: Readonly<Record<string, string>> = {
   kvorum: import.meta.resolve("@kvorum/library"),
   "kvorum/testing": import.meta.resolve("./index.js"),
-  // This package does not depend on the server command's package, so use the built bundle.
+  // Use the built bundle, because this package does not depend on the package that contains the
+  // server command.
   "kvorum/server": pathToFileURL(join(root, "dist/server.cjs")).href,
 };
 
 let server: TestEtcd;
 let directory: string;
-/** Maps the examples' addresses to ports that this test owns, because members connect to them. */
+/**
+ * Maps the addresses in the examples to ports that this test owns. This is needed because members
+ * connect to those addresses.
+ */
 const addresses = new Map<string, string>();
 const neighbours = createServer((socket) => socket.destroy());
 

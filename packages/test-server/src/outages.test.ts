@@ -21,8 +21,8 @@ test("after an outage, exactly one candidate considers itself the leader", async
   const etcd = server.client();
   assert.equal((await new Election(etcd, "leader").leader())?.value, "ann");
   assert.ok(first.isHeld && !hasChanged);
-  // Advance past the TTL of ann's lease, but not bob's. Her leadership is lost, and must not be
-  // silently reacquired.
+  // Advance the clock so that ann's lease expires but bob's does not. Ann loses the leadership and
+  // must not silently reacquire it.
   await server.advance(60_000);
   const next = await second;
   await assert.rejects(first.proclaim("ann again"));

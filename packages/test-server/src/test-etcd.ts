@@ -114,7 +114,10 @@ export class TestEtcd {
     return this.members[0]!.url;
   }
 
-  /** Creates a client for all members. It is closed when the server stops. */
+  /**
+   * Creates a client that uses the endpoints of all members. The client is closed when the cluster
+   * stops.
+   */
   client(options: Omit<EtcdOptions, "endpoints"> = {}): Etcd {
     const client = new Etcd({ ...options, endpoints: this.endpoints });
     this.#clients.add(client);

@@ -88,7 +88,7 @@ export class TestMember {
   /** @internal Deletes all v2 keys, including hidden ones, which the HTTP API does not list. */
   async clearV2Keys(): Promise<void> {
     const member = this.#server?.member;
-    // A paused member cannot commit. Any running member deletes the same keys.
+    // Skip a paused member, because it cannot commit. Any running member can delete the same keys.
     if (member === undefined || this.#isPaused) return;
     for (const name of member.store.keyspace.namesIn("/1")) {
       const request = { method: "DELETE", path: `/1/${name}`, isRecursive: true } as const;

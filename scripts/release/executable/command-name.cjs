@@ -3,8 +3,9 @@
 const { basename } = require("node:path");
 
 /**
- * Returns null for a name that does not identify a command. Renamed copies such as `etcdctl3` or
- * `etcd-v0.2.0` are recognized, but `etcd-client` is not: it must not start a server by accident.
+ * Returns the command that the file name identifies, or null if there is none. Renamed copies such
+ * as `etcdctl3` or `etcd-v0.2.0` are recognized. `etcd-client` is not recognized, so that it cannot
+ * start a server by accident.
  */
 exports.commandOf = (path) => {
   const name = basename(path);

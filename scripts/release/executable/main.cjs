@@ -10,7 +10,10 @@ const { isatty } = require("node:tty");
 const { commandOf } = require("./command-name.cjs");
 const { locateRuntime, RuntimeError } = require("./runtime-files.cjs");
 
-/** lib/node runs a script, so that the examples work on a host without Node.js. */
+/**
+ * Runs a script if the executable is invoked as lib/node, so that the examples work on a host
+ * without Node.js.
+ */
 function runScript([script, ...args]) {
   if (script === undefined || script.startsWith("-")) {
     console.error("Usage: node SCRIPT [ARGUMENTS]\nThis copy of Node.js does not accept options.");
@@ -21,9 +24,10 @@ function runScript([script, ...args]) {
 }
 
 /**
- * In the container image, the working directory is /, so that `docker exec ... bin/sh` works. The
- * file lib/workdir names the directory that the commands use instead to resolve relative paths,
- * including the default data directory. An existing data directory in / takes precedence.
+ * Changes to the directory named in the file lib/workdir, so that relative paths such as the
+ * default data directory are resolved against it. This is needed because the container image sets
+ * the working directory to /, which makes `docker exec ... bin/sh` work. If a data directory
+ * already exists in /, the working directory is not changed.
  */
 function enterImageWorkdir(root) {
   const marker = join(root, "workdir");
@@ -43,8 +47,8 @@ function runCommand(command, args) {
     needsAddons: command === "etcd" || command === "etcdutl",
   });
   enterImageWorkdir(root);
-  // Node.js resets an inherited SIG_IGN before any script runs. nohup is therefore detected by its
-  // other effect, which is that neither stdout nor stderr is a terminal.
+  // nohup makes the process ignore SIGHUP, but Node.js resets an inherited SIG_IGN before any
+  // script runs. Detect nohup instead by checking that neither stdout nor stderr is a terminal.
   if (command === "etcd" && !isatty(1) && !isatty(2)) process.env.KVORUM_NOHUP = "1";
   const script = join(root, "bin", command);
   // The V8 flags are built into the executable. They must not be passed again as arguments if etcd

@@ -1,6 +1,6 @@
-// Provides the files of the npm package to the single executable. Native addons and worker threads can
-// be loaded only from a file system, so an executable that was moved away from its lib directory
-// extracts its embedded copy to a private directory.
+// Provides the files of the npm package to the single executable. Native addons and worker threads
+// can be loaded only from a file system. If the executable has been moved away from its lib
+// directory, it therefore extracts an embedded copy of the files to a private directory.
 
 const fs = require("node:fs");
 const { dirname, isAbsolute, join } = require("node:path");
@@ -10,13 +10,19 @@ const { dirname, isAbsolute, join } = require("node:path");
  * mount can be detected.
  */
 const BUILD_FILE = "build-id";
-/** Far below the age at which systemd-tmpfiles and tmpwatch delete temporary files. */
+/**
+ * How often the timestamps of the extracted files are refreshed. This is far below the age at which
+ * systemd-tmpfiles and tmpwatch delete temporary files.
+ */
 const REFRESH_INTERVAL_MS = 10 * 60_000;
 
 /** Thrown if no directory can hold the runtime files. */
 class RuntimeError extends Error {}
 
-/** Returns the lib directory next to the executable if it has the same owner and build, or null. */
+/**
+ * Returns the lib directory next to the executable if its owner and build ID match the
+ * executable's. Otherwise returns null.
+ */
 function adjacentRuntime({ manifest, executable }) {
   const lib = join(dirname(executable), "lib");
   try {
@@ -24,7 +30,7 @@ function adjacentRuntime({ manifest, executable }) {
     if (fs.lstatSync(lib).uid !== fs.statSync(executable).uid) return null;
     return fs.readFileSync(join(lib, BUILD_FILE), "utf8") === manifest.id ? lib : null;
   } catch {
-    // Missing or unreadable: the embedded copy is used.
+    // The lib directory is missing or unreadable, so the embedded copy is used.
     return null;
   }
 }
@@ -60,7 +66,8 @@ function ensurePrivate(directory) {
 function ensureFile(path, content, mode) {
   if (fs.existsSync(path) && fs.readFileSync(path).equals(content)) return;
   fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  // Containers that share a directory can have the same process ID.
+  // Include the time in the name, because processes in different containers can share the directory
+  // and have the same process ID.
   const partial = `${path}.${process.pid}.${process.hrtime.bigint()}`;
   try {
     fs.writeFileSync(partial, content, { mode });

@@ -112,7 +112,10 @@ export class Archive {
     return checkSegment(name, Buffer.concat(chunks));
   }
 
-  /** Yields a file of a full snapshot as stored. The checksum is verified after the last chunk. */
+  /**
+   * Yields a file of a full snapshot without decrypting or decompressing it. The checksum is
+   * verified after the last chunk.
+   */
   async *fullData(full: Manifest, part: "db" | "v2"): AsyncIterable<Buffer> {
     const name = fullDataName(full, part);
     const hash = createHash("sha256");

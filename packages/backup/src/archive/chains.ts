@@ -11,7 +11,7 @@ export interface SegmentFile {
   readonly sizeBytes: number;
 }
 
-/** Full snapshots and segments of one history. */
+/** The full snapshots and log segments that belong to one continuous history of a cluster. */
 export interface Chain {
   readonly name: string;
   /** Sorted by index. */
@@ -25,7 +25,7 @@ export interface Chain {
   readonly strays: readonly { readonly name: string; readonly index: number }[];
   /** The manifests that could not be read. */
   readonly problems: readonly ObjectError[];
-  /** The newest state. Null if no metadata is readable. */
+  /** The newest state in the chain, or null if none of the chain's metadata is readable. */
   readonly end: Point | null;
   readonly sizeBytes: number;
 }
@@ -49,15 +49,17 @@ export function isUsable(chain: Chain): chain is UsableChain {
 export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterId;
 
 /**
- * Returns a chain that started after `chain` ended, with a lower revision or another cluster ID.
- * The cluster may have been emptied by accident, so `chain` may hold the only copy of its data.
- * A cluster with only v2 keys stays at revision 1, so its indexes are compared instead.
+ * Detects a cluster reset. Returns a chain that started after `chain` ended and that has a lower
+ * revision or a different cluster ID. In that case the cluster may have been emptied by accident,
+ * so `chain` may hold the only copy of the data. A cluster with only v2 keys stays at revision 1,
+ * so indexes are compared instead of revisions.
  */
 export function resetAfter(
   chain: UsableChain,
   chains: readonly UsableChain[],
 ): UsableChain | undefined {
-  // A chain that never advanced may just have lost a race between two writers of a new cluster.
+  // Compare indexes only if the chain has advanced. The writer of a chain that never advanced may
+  // just have lost a race with another writer in a new cluster.
   const isV2Only = chain.end.revision === 1 && chain.end.index > chain.fulls[0].chainStart.index;
   return chains.find((other) => {
     const start = other.fulls[0].chainStart;
@@ -101,7 +103,7 @@ export function gapName(chain: Chain, { first, last }: Gap): string {
   return segmentName(chain.name, first, last);
 }
 
-/** Retention may have removed anything up to this index. */
+/** Returns the highest index up to which retention may have removed objects. */
 export function expiredIndex({ fulls }: Chain, nowMs: number): number {
   const windowMs = Math.min(...fulls.map(({ retentionMs }) => retentionMs));
   return fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0;

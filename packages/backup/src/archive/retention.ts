@@ -21,7 +21,10 @@ const NEWEST_FULLS = 2;
 
 export interface RetentionPolicy {
   readonly windowMs: number;
-  /** For this many days before the window, the last full snapshot of each UTC day is kept. */
+  /**
+   * The number of days before the retention window for which the last full snapshot of each UTC day
+   * is kept.
+   */
   readonly keepDaily: number;
   /** The chains of other clusters are never touched. */
   readonly clusterId: string;
@@ -115,14 +118,18 @@ export async function applyRetention(
         removedCount++;
       }
     } catch (error) {
-      // With an object lock, the remaining objects of the chain are likely to be locked too.
+      // If an object lock prevented the removal, the chain's remaining objects are probably locked
+      // too.
       warnings.push(`cannot remove an expired backup: ${messageOf(error)}`);
     }
   }
   return { removedCount, warnings };
 }
 
-/** Orders the objects so that an interruption never leaves a manifest without its files. */
+/**
+ * Returns the names of the objects to remove, in an order that never leaves a manifest without its
+ * files if the removal is interrupted.
+ */
 async function namesOf(archive: Archive, removal: Removal): Promise<string[]> {
   const names = [...removal.segments];
   for (const { name, index } of removal.strays) {

@@ -16,7 +16,7 @@ export interface Destination {
   /** Lists all objects, in any order. The listing may lag behind writes. */
   list(): Promise<ListedObject[]>;
   /**
-   * Returns fewer than `length` bytes only at the end of the object. Returns null if the object
+   * Reads `length` bytes at `offset`, or fewer if the object ends first. Returns null if the object
    * does not exist.
    */
   read(name: string, offset: number, length: number): Promise<Buffer | null>;

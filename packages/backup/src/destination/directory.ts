@@ -83,7 +83,8 @@ export class DirectoryDestination implements Destination {
       for await (const chunk of source) {
         if (uncheckedBytes >= SPACE_CHECK_BYTES) {
           await this.#requireSpace();
-          // Sync regularly: a large final sync would stall the member's WAL on the same disk.
+          // Sync periodically, because one large sync at the end would stall the member's WAL
+          // writes on the same disk.
           await file.datasync();
           uncheckedBytes = 0;
         }

@@ -42,7 +42,10 @@ export function endpointOrigin(
 
 const FORMS = "use file:///DIRECTORY or s3://BUCKET/PREFIX";
 
-/** Also accepts a plain directory path. @throws BackupError */
+/**
+ * Parses an archive URL or a plain directory path.
+ * @throws BackupError
+ */
 export function parseLocation(text: string): Location {
   if (/^[a-z0-9]+:\/\/[^/]*:.*@/i.test(text)) {
     throw new BackupError("the backup URL must not contain credentials");

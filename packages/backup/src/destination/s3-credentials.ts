@@ -1,6 +1,6 @@
 /**
- * S3 credentials from a file, a command or the environment. No metadata service is ever contacted.
- * Error messages never quote the source, which contains secrets.
+ * Loads S3 credentials from a file, a command or the environment. No metadata service is ever
+ * contacted. Error messages never quote the input, because it contains secrets.
  */
 
 import { exec } from "node:child_process";

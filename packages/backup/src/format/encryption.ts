@@ -34,7 +34,7 @@ export async function checkRecipients(recipients: readonly string[]): Promise<vo
   if (recipients.length > 0) await encrypterFor(recipients);
 }
 
-/** Passes the data through if there are no recipients. */
+/** Encrypts `chunks` for the recipients. If there are no recipients, yields the data unchanged. */
 export async function* encrypt(chunks: Chunks, recipients: readonly string[]): Chunks {
   if (recipients.length === 0) yield* chunks;
   else yield* await (await encrypterFor(recipients)).encrypt(streamOf(chunks));

@@ -76,10 +76,10 @@ export interface SegmentHeader {
   readonly lastTerm: number;
   /**
    * A lower bound on the revision before the first entry, and an upper bound on the revision after
-   * the last entry. A bound is exact if it falls on a time mark.
+   * the last entry. A bound is exact if a time mark was recorded at that position.
    */
   readonly revisions: readonly [lowest: number, highest: number];
-  /** A time at which all entries had been applied. */
+  /** A time by which all entries of the segment had been applied. */
   readonly timeMs: number;
   readonly marks: readonly (readonly [index: number, revision: number, timeMs: number])[];
   readonly anchor: Anchor | null;

@@ -50,9 +50,9 @@ function withHashedPassword(data: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the anchor of the last non-empty entry, or null if there is none. For an auth entry, only
- * the request ID is hashed. The hash is stored unencrypted, so hashing the whole entry would allow
- * password guessing.
+ * Returns the anchor of the last non-empty entry, or null if all entries are empty. For an auth
+ * entry, only the request ID is hashed. The hash is stored unencrypted, so a hash of the whole
+ * entry could be used to guess passwords.
  */
 export function anchorOf(entries: readonly raftpb.Entry[]): Anchor | null {
   const entry = entries.findLast(({ Data }) => Data !== null && Data.length > 0);

@@ -75,7 +75,10 @@ export function decodeSegmentHeader(name: string, bytes: Buffer): SegmentHeader 
   return header;
 }
 
-/** Verifies both checksums, which needs no private key. @throws ObjectError */
+/**
+ * Verifies the checksums of the segment's header and body. No private key is needed.
+ * @throws ObjectError
+ */
 export function checkSegment(name: string, bytes: Buffer): Segment {
   const header = decodeSegmentHeader(name, bytes);
   const body = bytes.subarray(bytes.indexOf(NEWLINE) + 1);

@@ -1,6 +1,7 @@
 /**
- * The v2 store of a full snapshot: the store's own `v2/` records, each as a key and a value with
- * 32-bit big-endian length prefixes. Unlike etcd's JSON, it preserves values that are not UTF-8.
+ * The file that holds the v2 store in a full snapshot. It contains the backend's `v2/` records,
+ * each as a key and a value with 32-bit big-endian length prefixes. Unlike etcd's JSON, this format
+ * preserves values that are not UTF-8.
  */
 
 import { type Backend, type KeyspaceImage, writeKeyspaceImage } from "@kvorum/store";

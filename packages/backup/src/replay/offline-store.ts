@@ -173,7 +173,10 @@ export class OfflineStore {
   }
 }
 
-/** Downloads the file before decoding it, so that corruption is not mistaken for a wrong key. */
+/**
+ * Downloads and unpacks a snapshot file. The download finishes before decoding starts, so that
+ * corruption is not mistaken for a wrong private key.
+ */
 async function unpack(
   archive: Archive,
   full: Manifest,

@@ -31,7 +31,7 @@ export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
 }
 
 /**
- * Returns the state at `point`, which the caller must close.
+ * Returns a store with the state at `point`. The caller must close the store.
  * @throws BackupError that names the unusable object and the last restorable point.
  */
 export async function replayTo(context: ReplayContext, point: RestorePoint): Promise<OfflineStore> {
@@ -81,9 +81,9 @@ export async function loadFull(
 }
 
 /**
- * Advances `state` to `stop`.
- * @throws ObjectError if an object is missing or corrupt. `state` then includes everything before
- *   that object.
+ * Applies archived entries to `state` until it reaches `stop`.
+ * @throws ObjectError if an object is missing or corrupt. In that case, all entries before that
+ *   object have been applied to `state`.
  */
 export async function applySegments(
   { archive, onProgress, onWarning }: ReplayContext,

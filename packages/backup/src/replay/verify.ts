@@ -1,7 +1,7 @@
 /**
  * Verifies a chain in two passes. The first pass checks that every object exists and matches its
  * checksum. The second pass replays the log from each full snapshot and compares the result with
- * the next full snapshot. It needs the private key if the chain is encrypted.
+ * the next full snapshot. If the chain is encrypted, the second pass needs the private key.
  */
 
 import {
@@ -142,7 +142,7 @@ class ChainCheck {
       const state = await loadFull(this.#context, chain, full);
       try {
         this.#compare(state, full, "does not match its own files");
-        // The first pass has reported the objects that are not intact.
+        // The first pass has already reported any missing or corrupt objects.
         const value = Math.min(next?.index ?? chain.end.index, this.#reach(full).index);
         await applySegments(this.#context, chain, state, { kind: "index", value });
         if (state.index === next?.index) {

@@ -32,7 +32,7 @@ export class SketchedArchive {
     return { index: this.index, revision: this.revision, timeMs: this.timeMs };
   }
 
-  /** Applies `count` puts that take `hours`. */
+  /** Simulates `count` puts and advances the clock by `hours`. */
   write(count: number, hours: number): void {
     this.index += count;
     this.revision += count;

@@ -1,7 +1,7 @@
 /**
- * Writes one member's backups. The member calls `sync` once per segment interval. Segments are
- * written in that call. Full snapshots, retention and verification run in the background, one at a
- * time, so that they never delay a segment.
+ * Writes one member's backups. The member calls `sync` once per segment interval, and that call
+ * writes the segments. Full snapshots, retention and verification run one at a time in the
+ * background, so they never delay a segment.
  */
 
 import { randomBytes } from "node:crypto";
@@ -78,8 +78,8 @@ class Archiver {
   readonly #background = new Queue();
   #writer: ChainWriter | null = null;
   /**
-   * The name of the new chain to start. Null until it is known that no existing chain can be
-   * resumed.
+   * The name of the new chain to start. Null until the archiver has determined that it cannot
+   * resume an existing chain.
    */
   #newChain: string | null = null;
   #chainCheckedMs = 0;
@@ -151,7 +151,10 @@ class Archiver {
     this.#newChain = chainName(Date.now(), randomBytes(4).toString("hex"));
   }
 
-  /** Segments are useless if the archive has been emptied or its mount has disappeared. */
+  /**
+   * Checks that the chain still exists. New segments would be useless if the archive has been
+   * emptied or its mount has disappeared.
+   */
   async #checkChain(): Promise<void> {
     if (this.#writer === null || performance.now() - this.#chainCheckedMs < CHAIN_CHECK_MS) return;
     const name = manifestName(this.#writer.name, this.#writer.lastFull.index);

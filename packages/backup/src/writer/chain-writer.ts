@@ -36,12 +36,18 @@ export class ChainWriter {
   readonly #context: WriterContext;
   readonly #reader: CommittedLogReader;
   #tail: Tail;
-  /** Entries whose encoding has failed, with their marks. The reader is already past them. */
+  /**
+   * Entries that failed to encode, with their marks. They are kept for a retry, because the log
+   * reader has already consumed them.
+   */
   #unencoded: { readonly entries: raftpb.Entry[]; readonly marks: readonly Mark[] } | null = null;
-  /** A segment whose upload has failed. The reader is already past its entries. */
+  /**
+   * A segment that failed to upload. It is kept for a retry, because the log reader has already
+   * consumed its entries.
+   */
   #unsent: Awaited<ReturnType<typeof encodeSegment>> | null = null;
 
-  /** Starts a chain after its first full snapshot. */
+  /** Creates the writer for a new chain whose first full snapshot is `full`. */
   static after(context: WriterContext, full: Manifest): ChainWriter {
     return new ChainWriter(
       context,
@@ -98,7 +104,7 @@ export class ChainWriter {
     return this.#tail;
   }
 
-  /** The first entry that `resume` needs. */
+  /** The index of the first log entry that `resume` needs. */
   get neededIndex(): number {
     return this.#tail.anchor?.index ?? this.#tail.index;
   }
@@ -153,7 +159,10 @@ export class ChainWriter {
   }
 }
 
-/** Returns null if the member's log has no non-empty entry shortly before the snapshot. */
+/**
+ * Returns the anchor for a snapshot, or null if the member's log has no non-empty entry shortly
+ * before the snapshot.
+ */
 export function anchorOfSnapshot(
   member: MemberFacts,
   at: { index: number; term: number },

@@ -1,7 +1,7 @@
 /**
- * Starts a backup process. A worker thread would share the member's libuv thread pool, so I/O on a
- * hung mount would block the WAL. A thread also cannot be killed or given a lower priority on every
- * platform.
+ * Starts a backup process. A worker thread is not used because it would share the member's libuv
+ * thread pool, where I/O on a hung mount would block the WAL. In addition, not every platform can
+ * kill a thread or lower its priority.
  */
 
 import { fork } from "node:child_process";

@@ -9,7 +9,8 @@ import { type Channel, connect } from "./rpc.ts";
 // the member still needs the archiver to archive its last entries. SIGUSR1 is ignored because it
 // would open the inspector.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(signal, () => {});
-// Unlike `process.exit`, this does not wait for I/O on a hung mount. No write needs cleanup.
+// Unlike `process.exit`, SIGKILL does not wait for I/O on a hung mount. Interrupted writes need no
+// cleanup.
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.umask(0o077);
 

@@ -30,7 +30,7 @@ export interface MemberFacts {
   readonly workDirectory: string;
 }
 
-/** A state that the member has been in. */
+/** A time mark: the member's applied index, term and revision at a point in time. */
 export interface Mark extends Point {
   readonly term: number;
 }
@@ -58,7 +58,7 @@ export type LogFields = Readonly<Record<string, string | number>>;
 export interface MemberCalls {
   /** Returns the member's current state and records it as the newest mark. */
   currentMark(): Mark;
-  /** Returns the oldest marks at or after `index`. */
+  /** Returns up to `count` marks at or after `index`, oldest first. */
   marksFrom(index: number, count: number): readonly Mark[];
   /** Waits until the member has applied all committed entries, and returns its state. */
   catchUp(): Promise<Mark>;
@@ -91,7 +91,7 @@ export interface ArchiverCalls {
   flush(): Promise<void>;
   /** Closes the chain because another member has become the writer. */
   release(): Promise<void>;
-  /** Archives the entries applied so far and a full snapshot. */
+  /** Archives the entries applied so far, and takes a full snapshot. */
   backUpNow(): Promise<FullSummary & { readonly chain: string }>;
   list(): Promise<ChainSummary[]>;
 }

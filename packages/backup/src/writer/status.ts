@@ -1,4 +1,4 @@
-/** What a member reports about its backups to other members, `kvorum backup` and the console. */
+/** The backup status that a member reports to other members, `kvorum backup` and the console. */
 
 import type { FullSummary } from "../archive/summary.ts";
 import type { ArchiverStatus } from "./protocol.ts";
@@ -15,7 +15,10 @@ export interface MemberBackupStatus extends ArchiverStatus {
   /** The origin of the S3 service. Empty for AWS and for a directory. */
   readonly endpoint: string;
   readonly role: "writer" | "standby";
-  /** True if the member is in contact with the leader. The writer must also be making progress. */
+  /**
+   * True if the member is in contact with the leader and, if it is the writer, is also making
+   * progress.
+   */
   readonly healthy: boolean;
   /** The age of the oldest applied entry that is not archived. */
   readonly lagSeconds: number;

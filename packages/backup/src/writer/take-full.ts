@@ -1,4 +1,4 @@
-/** Copies a snapshot from the member to the work directory and has a job upload it. */
+/** Copies a snapshot from the member to the work directory, and runs a job that uploads it. */
 
 import { createHash } from "node:crypto";
 import { open, rm, writeFile } from "node:fs/promises";
@@ -64,7 +64,7 @@ async function receiveSnapshot(calls: Remote<MemberCalls>, paths: FullUpload["pa
   }
 }
 
-/** Appends the SHA-256, as `snapshot save` does. */
+/** Writes the snapshot's database to `path` and appends its SHA-256, as `snapshot save` does. */
 async function receiveDatabase(calls: Remote<MemberCalls>, path: string): Promise<void> {
   const file = await open(path, "w");
   try {
@@ -76,7 +76,8 @@ async function receiveDatabase(calls: Remote<MemberCalls>, path: string): Promis
       await file.writeFile(chunk);
       unsyncedBytes += chunk.length;
       if (unsyncedBytes < CHUNK_BYTES) continue;
-      // A large writeback would stall the member's WAL on the same disk.
+      // Sync periodically, because a large writeback would stall the member's WAL writes on the
+      // same disk.
       await file.datasync();
       unsyncedBytes = 0;
     }

@@ -1,7 +1,7 @@
 /**
- * The system clock and timers, used if the caller injects none. The functions are captured at load
- * time, because test runners replace the globals with fake timers and connections must keep
- * running.
+ * The system clock and timers, which are the default if the caller does not inject its own. The
+ * functions are captured at load time, so that connections keep working when a test runner replaces
+ * the globals with fake timers.
  */
 
 import * as timers from "node:timers";
@@ -12,8 +12,8 @@ const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers;
 const { hrtime } = process;
 
 export const systemClock: Clock = {
-  // `hrtime` is as precise as `performance.now`, which takes several milliseconds to load and would
-  // slow down short commands.
+  // Use `hrtime`, which is as precise as `performance.now`. Loading `performance` takes several
+  // milliseconds and would slow down short commands.
   monotonicMs() {
     // Avoid destructuring, because it uses an iterator in unoptimised code.
     const time = hrtime();

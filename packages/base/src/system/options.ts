@@ -15,7 +15,10 @@ export interface Rule {
   readonly accepts: (value: unknown) => boolean;
   /** Names that other libraries use for this option. */
   readonly aliases?: readonly string[];
-  /** The option does not affect what is read or written, so a misspelling is only a warning. */
+  /**
+   * True if the option does not affect what is read or written. Misspelling such an option causes
+   * only a warning.
+   */
   readonly isTuning?: boolean;
 }
 
@@ -135,7 +138,10 @@ function normalize(name: string): string {
   return name.toLowerCase().replace(/[-_]/g, "");
 }
 
-/** Short names must match more closely, because `port` is not a typo of `sort`. */
+/**
+ * Whether `given` is probably a misspelling of `known`. Short names must match more closely,
+ * because `port` is not a typo of `sort`.
+ */
 function isTypo(given: string, known: string): boolean {
   if (known.length < 4 || given[0] !== known[0]) return false;
   const letters = (name: string): string => name.split("").sort().join("");
@@ -159,7 +165,10 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Shows only the type of a string, because it may be a password or a private key. */
+/**
+ * Describes a value for an error message. The contents of a string are never shown, because it may
+ * be a password or a private key.
+ */
 function describe(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   if (typeof value === "number" || typeof value === "boolean") return String(value);

@@ -92,7 +92,7 @@ export function generateFiles(runs: readonly Run[]): Map<string, string> {
   ]);
 }
 
-/** Skips figures that were not measured for both servers. */
+/** Returns the pairs of bars for a chart. Skips figures that were not measured for both servers. */
 function pairsOf(
   highlights: readonly Highlight[],
   rows: readonly LabelledRow[],

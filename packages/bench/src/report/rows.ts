@@ -1,4 +1,7 @@
-/** Reduces all kinds of measurements to rows of medians, the format that is stored and rendered. */
+/**
+ * Converts measurements of all kinds to rows of medians. Results are stored and rendered as such
+ * rows.
+ */
 
 import type { CatchUpMeasurement } from "../cluster-comparison.ts";
 import type { Measurement, MemoryMeasurement } from "../comparison.ts";
@@ -51,7 +54,10 @@ export function toRows(input: Measurements): Row[] {
   }));
 }
 
-/** How many times better `server` is than `other`. Undefined if a value is missing or the divisor is 0. */
+/**
+ * Returns the factor by which `server` is better than `other`, or undefined if a value is missing
+ * or the divisor is 0.
+ */
 export function advantage(row: Row, server: string, other: string): number | undefined {
   const [a, b] = row.better === "more" ? [server, other] : [other, server];
   const ratio = (row.values[a] ?? Number.NaN) / (row.values[b] ?? Number.NaN);
@@ -64,7 +70,7 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;
 }
 
-/** Formats a number with at least three significant digits if it is 1 or more. */
+/** Formats a number. Values of 1 or more get at least three significant digits. */
 export function formatValue(value: number | undefined): string {
   if (value === undefined) return "-";
   if (value >= 100 || Number.isInteger(value)) return Math.round(value).toLocaleString("en-US");

@@ -1,4 +1,7 @@
-/** The published results: several runs, each with its method and the rows that are still current. */
+/**
+ * The published results, as a list of benchmark runs. Each run records how it was measured, and
+ * keeps the rows that no later run has replaced.
+ */
 
 import { execFileSync } from "node:child_process";
 import { cpus, release, totalmem } from "node:os";
@@ -18,7 +21,7 @@ export interface Run {
 
 /**
  * Adds a run and removes all earlier rows for the same cases, so that a case never mixes results
- * from two methods.
+ * that were measured in different ways.
  */
 export function mergeRun(runs: readonly Run[], added: Run): Run[] {
   const cases = new Set(added.rows.map((row) => row.case));

@@ -1,7 +1,8 @@
 /**
  * Measures `etcdctl snapshot save` and HashKV on a 400 MB store. Each server uses the `etcdctl` in
- * its directory, falling back to the one on PATH. The "snapshot transfer" figure discards the
- * received bytes, so it shows the member's share of the time.
+ * its directory, falling back to the `etcdctl` on PATH. For the "snapshot transfer" figure, the
+ * client discards the received bytes, so that figure shows how much of the time the member accounts
+ * for.
  */
 
 import { execFile } from "node:child_process";

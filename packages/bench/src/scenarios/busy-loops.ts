@@ -6,7 +6,7 @@ import { once } from "node:events";
 /** Number of busy loops used to simulate a busy host. */
 export const BUSY_LOOPS = 8;
 
-/** Maximum lifetime of a loop, so that it cannot run for long if its parent is killed. */
+/** The maximum lifetime of a busy loop. It stops a loop that outlives its killed parent process. */
 const LIMIT_MS = 600_000;
 const LOOP = `const end = Date.now() + ${LIMIT_MS}, parent = process.ppid;
 for (let i = 1; ; i++) if (i % 1e7 === 0 && (Date.now() > end || process.ppid !== parent)) break;`;

@@ -1,6 +1,6 @@
 /**
- * Requests large responses with Node's HTTP/2 client and only counts their bytes. A client that
- * assembles hundreds of megabytes is slower than either server.
+ * A client that requests large responses with Node's HTTP/2 client and only counts their bytes. If
+ * it assembled responses of hundreds of megabytes, it would be slower than either server.
  */
 
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
@@ -48,7 +48,7 @@ export class CountingClient {
 
   /**
    * Calls any method and resolves with the response size. A watch never finishes, so it is
-   * cancelled after `leastBytes`.
+   * cancelled once `leastBytes` bytes have been received.
    */
   call(method: string, request: Uint8Array, leastBytes = 0): Promise<number> {
     const isEndless = method === "Watch/Watch";

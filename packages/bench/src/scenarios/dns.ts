@@ -29,7 +29,7 @@ interface DnsServer {
   readonly dnsPort: number;
 }
 
-/** Both servers get the same registrations and the same queries, one after the other. */
+/** Measures the two servers sequentially, with the same registrations and the same queries. */
 const throughputScenario: Scenario = {
   name: "dns queries",
   needs: "dnsperf",
@@ -60,8 +60,8 @@ const throughputScenario: Scenario = {
 };
 
 /**
- * Writes to the leader and queries a follower. Latency is measured both from when the write is sent
- * and from when it is acknowledged.
+ * Writes to the leader and queries a follower. Two latencies are reported: one starts when the
+ * write is sent, and the other when it is acknowledged.
  */
 const latencyScenario: Scenario = {
   name: "dns change latency",
@@ -141,7 +141,10 @@ async function measure(site: ScenarioSite, server: DnsServer): Promise<Figure[]>
   ];
 }
 
-/** Uses EDNS0, because Consul otherwise returns only three records. @throws LoadError for a wrong response. */
+/**
+ * Runs dnsperf with EDNS0, because Consul otherwise returns only three records.
+ * @throws LoadError if a response is incorrect.
+ */
 async function dnsperf({ dnsPort, name }: DnsServer, file: string, durationMs: number) {
   const args = [
     "-s",

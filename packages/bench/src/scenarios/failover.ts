@@ -1,6 +1,6 @@
 /**
- * Kills the leader of three members with SIGKILL and measures how long writes are interrupted. Each
- * figure is the median of several kills, with default timeouts.
+ * Kills the leader of a three-member cluster with SIGKILL and measures how long writes are
+ * interrupted. The members use default timeouts. Each figure is the median of several kills.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -81,8 +81,8 @@ async function probe(members: readonly ClusterMember[]): Promise<number> {
 }
 
 /**
- * Returns the time at which a write was acknowledged. Like an application, it sends one write at a
- * time and retries on failure.
+ * Writes as an application would, sending one request at a time and retrying on failure. Returns
+ * the time at which the write was acknowledged.
  */
 async function writeWithRetries(client: Etcd): Promise<number> {
   const untilMs = performance.now() + LIMIT_MS;

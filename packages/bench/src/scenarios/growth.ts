@@ -1,6 +1,7 @@
 /**
  * Checks whether time and memory grow faster than the data. Writes and lists a million keys with
- * 100-byte values, first in an empty store and then as the last million of ten million.
+ * 100-byte values, first in an empty store and then in a store that already holds nine million
+ * keys.
  */
 
 import { runLoadProcess } from "../load-process.ts";

@@ -72,7 +72,8 @@ async function measure(
   const load = await runLoadProcess(plan);
   const after = processUsage(proxy.pid)?.cpuMs;
   if (before === undefined || after === undefined) throw new LoadError("the proxy died");
-  // The CPU time includes the warm-up, whose responses arrive at the same rate.
+  // The CPU time includes the warm-up. Assume that responses arrived at the same rate during the
+  // warm-up.
   const warmUpShare = plan.kind === "unary" ? plan.warmUpMs / load.elapsedMs : 0;
   const thousands = (load.count * (1 + warmUpShare)) / 1000;
   return { load, cpuMs: (after - before) / thousands };
@@ -141,7 +142,7 @@ export const grpcProxyScenario: Scenario = {
       member.clientPort,
       "--experimental-leasing-prefix=owners/",
     );
-    // Few enough keys that the proxy owns all of them after the warm-up.
+    // Use few keys, so that the leasing proxy owns all of them by the end of the warm-up.
     const ownedPlan = { ...planFor("range"), port: owner.port, keysCount: 500 };
     return [...plain, ...figures("ranges of owned keys", await measure(owner, ownedPlan))];
   },

@@ -8,9 +8,12 @@ export interface HttpLoad {
   readonly port: number;
   readonly connections: number;
   readonly durationMs: number;
-  /** Returns the next request, from `httpRequest`. */
+  /** Returns the next request, as built by `httpRequest`. */
   readonly next: () => Buffer;
-  /** A shorter response body fails the load, as does any status but 200 and 201. */
+  /**
+   * The minimum size of a response body. The run fails if a body is smaller than this, or if the
+   * status is neither 200 nor 201.
+   */
   readonly minBodyBytes: number;
 }
 

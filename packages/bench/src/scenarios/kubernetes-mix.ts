@@ -22,11 +22,14 @@ const PAGE_KEYS = 500;
 const WATCH_STREAMS = 20;
 const STEP_MS = 5;
 const LEASE_TTL_S = 60;
-/** Warm-up between the first seconds and the steady-state measurement. */
+/**
+ * The duration of the warm-up that separates the initial measurement from the steady-state
+ * measurement.
+ */
 const WARM_UP_MS = 20_000;
 /**
- * Steady-state duration multiplier. Full lists run once per second, and more than a few samples are
- * needed.
+ * The factor by which the steady-state measurement is extended. Full lists run only once per
+ * second, so a short measurement would have too few samples.
  */
 const RUNNING_TIMES = 5;
 
@@ -216,7 +219,10 @@ async function runKind(
   return histogram;
 }
 
-/** Opens watchers on one object each, as a kubelet does. Resolves once all are created. */
+/**
+ * Opens watchers that each watch one object, as a kubelet does. Resolves once all watchers are
+ * created.
+ */
 async function openWatches(
   connect: () => Promise<RawConnection>,
   options: { readonly watchers: number; readonly keysCount: number; readonly failures: string[] },

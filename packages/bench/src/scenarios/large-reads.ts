@@ -22,7 +22,7 @@ const KEY_BYTES = 24;
 const PREFIX = "large/";
 const SMALL_KEYS = { keyPrefix: "small/", keysCount: 1000, valueBytes: 100 };
 const MB = 1_000_000;
-/** Duration of the small gets that run concurrently with key lists. */
+/** How long small gets are sent while the keys are being listed. */
 const LIST_MS = 8000;
 /** Duration multiplier for the leader scenarios: `--seconds 120` runs for ten minutes. */
 const LEADER_TIMES = 5;
@@ -116,7 +116,8 @@ async function sideBySide(
   const figures = await Promise.all([
     readMeanwhile(target, read, end.signal),
     small.then(([puts, gets]): Figure[] => [
-      // These run in a closed loop, so a higher rate takes CPU time from the large reads.
+      // The puts and gets run in a closed loop, so the faster they are, the more CPU time they take
+      // from the large reads.
       { name: "puts and gets", value: puts.perSecond + gets.perSecond, unit: "/s", better: "more" },
       ...latencyFigures("put", puts),
       ...latencyFigures("get", gets),

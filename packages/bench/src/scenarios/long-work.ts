@@ -1,6 +1,6 @@
 /**
- * Runs each kind of long request in turn on 300,000 keys, and measures its duration and the longest
- * concurrent get of another client.
+ * Runs each kind of long-running request on 300,000 keys, one after another. Measures the request's
+ * duration, and the highest latency of the gets that another client sends concurrently.
  */
 
 import { once } from "node:events";
@@ -20,7 +20,10 @@ const WRITERS = 8;
 const LEASE = 1n;
 const PLAIN = "plain/";
 const LEASED = "leased/";
-/** Gets continue after the response, to cover the commit and garbage collection that follow it. */
+/**
+ * How long gets continue after the long request's response, to cover the commit and garbage
+ * collection that follow the request.
+ */
 const AFTERMATH_MS = 700;
 const GET = { key: Buffer.from("small") };
 /** A timeout long enough that only a hang reaches it. */

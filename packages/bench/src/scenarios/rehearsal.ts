@@ -1,6 +1,6 @@
 /**
- * Runs a load against a server with a fixed response, so that the client is compiled and warm before
- * its first measured call.
+ * Runs a load against a stub server that sends a fixed response, so that the client's code is
+ * JIT-compiled before the first measured call.
  */
 
 import { once } from "node:events";

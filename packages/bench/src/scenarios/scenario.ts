@@ -56,7 +56,7 @@ export function canRun({ needs }: Scenario): boolean {
 
 export interface SiteOptions {
   readonly command: ServerCommand;
-  /** How long a load is measured. Scenarios may use a multiple of this. */
+  /** How long a load is measured. Scenarios may use a multiple of this duration. */
   readonly durationMs: number;
   /** If true, run at the smallest possible scale, as a smoke test. */
   readonly isQuick: boolean;

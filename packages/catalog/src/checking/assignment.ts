@@ -5,8 +5,8 @@ import type { CatalogView } from "../view/catalog-view.ts";
 import type { Instance } from "../view/instance.ts";
 
 /**
- * Returns the ID of the member that checks an instance, or null if none does. When a checker joins or
- * leaves, only its own share moves.
+ * Returns the ID of the member that checks an instance, or null if no member does. When a checker
+ * joins or leaves, only the instances that it gains or loses are reassigned.
  */
 export function assignedChecker(
   instance: Pick<Instance, "service" | "id" | "definition">,

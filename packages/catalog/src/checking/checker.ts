@@ -15,8 +15,8 @@ export interface CheckerPorts extends MonitorPorts {
   /** Whether this checker is responsible for a local instance that has a definition. */
   owns(instance: Instance): boolean;
   /**
-   * Hands all instances over to the other checkers. If this is the last checker, changes nothing
-   * and resolves with false. Must not reject. Agents do not provide this method.
+   * Hands all instances over to the other checkers. If no other checker exists, changes nothing and
+   * resolves with false. Must not reject. Agents do not provide this method.
    */
   readonly resign?: () => Promise<boolean>;
 }
@@ -89,9 +89,9 @@ export class Checker {
   }
 
   /**
-   * Probes a sample of the targets before a failure is written, to detect that this checker cannot
-   * reach its targets. Regular probes are spread over their interval, so relying on them would
-   * unlist many instances before the problem became apparent.
+   * Before a failure is written, probes a sample of the targets to detect whether this checker
+   * itself has lost connectivity. The regular probes would reveal that too late: they are spread
+   * over their interval, so many instances would be unlisted first.
    */
   async #acceptsFailure(): Promise<boolean> {
     const { clock, resign } = this.#ports;
@@ -109,7 +109,10 @@ export class Checker {
     return this.#resignation;
   }
 
-  /** Resolves with whether most of the sampled probes fail, as soon as the outcome is certain. */
+  /**
+   * Probes a sample of the targets and resolves with true if most of the probes fail. Resolves as
+   * soon as the outcome is certain.
+   */
   #mostFail(): Promise<boolean> {
     const listed = [...this.#monitors.values()].filter(
       ({ isProbed, instance }) => isProbed && instance.isListed,

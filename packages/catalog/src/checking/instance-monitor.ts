@@ -12,26 +12,26 @@ import { WRITE_RETRY_MS } from "./limits.ts";
 import { ProbeLoop, type TimePorts } from "./probe-loop.ts";
 
 /**
- * A write that is committed as one transaction. It must apply only if both revisions are unchanged
- * and the checker is still live.
+ * A write that is committed as one transaction. The transaction must take effect only if
+ * `definitionRevision` and `healthRevision` are still current and the checker is still live.
  */
 export interface HealthWrite extends InstanceName {
   readonly definitionRevision: number;
-  /** 0 if there is no health key. */
+  /** The revision of the health key, or 0 if the key does not exist. */
   readonly healthRevision: number;
-  /** The lease of the definition, which the other keys share. */
+  /** The lease of the definition key. The instance's other keys are attached to the same lease. */
   readonly lease: bigint | null;
   /** The new value of the health key. Null deletes the key, and undefined leaves it unchanged. */
   readonly health: string | null | undefined;
   /** The new value of the listing key. Null deletes the key, and undefined leaves it unchanged. */
   readonly listing: string | null | undefined;
-  /** If true, all keys of the instance are deleted instead. */
+  /** If true, the write deletes all keys of the instance instead of updating them. */
   readonly isExpired: boolean;
   /** For the log. */
   readonly reasons: readonly string[];
 }
 
-/** None of the promises may reject. */
+/** The dependencies of an instance monitor. Their methods must not reject. */
 export interface MonitorPorts extends TimePorts {
   readonly view: CatalogView;
   probe(instance: Instance, check: ProbedCheck): Promise<CheckResult>;
@@ -44,12 +44,12 @@ export interface MonitorPorts extends TimePorts {
   write(write: HealthWrite): Promise<void>;
 }
 
-/** What the monitors of one checker share. */
+/** The state that all monitors of one checker share. */
 export interface MonitorContext {
   readonly ports: MonitorPorts;
   readonly probes: FairQueue;
   readonly writes: FairQueue;
-  /** The monitors whose instances are held by flap damping. */
+  /** The monitors whose instances are kept unlisted by flap damping. */
   readonly held: Set<InstanceMonitor>;
   acceptsFailure(): Promise<boolean>;
 }
@@ -64,8 +64,8 @@ interface Probed {
 
 /**
  * Runs the checks of one instance and updates its health and listing to match the results. The
- * stored health is the source of truth. The monitor keeps only streaks and unwritten changes in
- * memory, so nothing important is lost when another checker takes over.
+ * stored health is the source of truth. The monitor keeps only counts of consecutive results and
+ * unwritten changes in memory, so nothing important is lost when another checker takes over.
  */
 export class InstanceMonitor {
   readonly #context: MonitorContext;
@@ -91,7 +91,7 @@ export class InstanceMonitor {
     return this.#probed.size > 0;
   }
 
-  /** Probes all checks ahead of schedule, and resolves with whether any fails. */
+  /** Probes all checks ahead of schedule, and resolves with true if any probe fails. */
   async failsNow(): Promise<boolean> {
     const results = await Promise.all(
       [...this.#probed.values()].map(({ loop }) => loop!.failsNow()),
@@ -235,8 +235,8 @@ export class InstanceMonitor {
   }
 
   /**
-   * A stored failure may be days old, so it counts toward expiry only after this checker has also
-   * observed the failure.
+   * Returns the time at which the instance expires. A stored failure may be days old, so it counts
+   * toward expiry only after this checker has also observed the failure.
    */
   #expiresMs(statuses: readonly CheckStatus[]): number {
     const { deregisterAfterMs } = this.#definition;

@@ -8,15 +8,18 @@ export const CONFIRMATION_DELAY_MS = 1000;
  * queue.
  */
 export const MAX_PROBES_IN_FLIGHT = 256;
-/** Leaves slots for other services if all targets of one service hang. */
+/**
+ * The limit on concurrent probes for one service. It leaves slots for other services if all targets
+ * of one service hang.
+ */
 export const MAX_PROBES_PER_SERVICE = 192;
 /** Opening a socket is synchronous work, so only this many probes or writes start per event-loop iteration. */
 export const JOBS_PER_ITERATION = 16;
 /** Writes above this limit wait in a queue. */
 export const MAX_WRITES_IN_FLIGHT = 32;
 /**
- * How long a checker waits for a write to appear in the view before it checks again whether a write
- * is needed.
+ * How long a checker waits for its write to appear in the view. After this time, it re-evaluates
+ * whether the write is needed.
  */
 export const WRITE_RETRY_MS = 1000;
 
@@ -35,5 +38,5 @@ export const MAX_STORED_CHANGES = 16;
  * checker itself is partitioned.
  */
 export const SAMPLE_SIZE = 10;
-/** If the sample is undecided after this long, the failure is accepted. */
+/** If the sampled probes have no clear outcome after this long, the checker accepts the failure. */
 export const SAMPLE_TIMEOUT_MS = 5000;

@@ -10,7 +10,7 @@ export interface TimePorts {
   readonly random: Random;
 }
 
-/** None of the promises may reject. */
+/** The callbacks that a probe loop uses. They must not reject. */
 export interface ProbeOwner {
   /** The current status, including a change that is not stored yet. */
   status(): CheckStatus;
@@ -18,11 +18,14 @@ export interface ProbeOwner {
   enqueue(job: () => Promise<void>): TimerHandle;
   probe(): Promise<CheckResult>;
   /**
-   * Called before a probe that could make the check critical. If the result is false, a failure of
-   * that probe is ignored.
+   * Called before a probe that could make the check critical. If this method resolves with false, a
+   * failure of that probe is ignored.
    */
   isConnected(): Promise<boolean>;
-  /** Called before the check becomes critical. If the result is false, the failure is discarded. */
+  /**
+   * Called before the check becomes critical. If this method resolves with false, the failure is
+   * discarded.
+   */
   acceptsFailure(): Promise<boolean>;
   /** Called after each probe. */
   onResult(status: CheckStatus): void;
@@ -55,7 +58,7 @@ export class ProbeLoop {
   }
 
   /**
-   * Probes ahead of schedule and resolves with whether the probe failed. If the check is already
+   * Probes ahead of schedule and resolves with true if the probe failed. If the check is already
    * failing, resolves with true without probing.
    */
   failsNow(): Promise<boolean> {
@@ -116,9 +119,9 @@ export class ProbeLoop {
     if (this.#isStopped) return;
     this.#streak = after.streak;
     const { intervalMs, failuresBeforeCritical } = this.#schedule;
-    // A takeover starts many checks at the same time, so the second probe is scheduled at a random
-    // offset. Later probes run 5 to 10% early, which leaves time for the write within the
-    // documented bound.
+    // When a checker takes over, it starts many checks at the same time, so the second probe is
+    // scheduled at a random offset. Later probes run 5 to 10% early, so that a failure can still be
+    // written within the documented time limit.
     const permille = isFirst ? 200 + random.below(750) : 900 + random.below(50);
     const regularMs = startMs + (intervalMs * permille) / 1000 - clock.monotonicMs();
     const isSuspect = this.isFailing && after.status.state !== "critical";

@@ -23,7 +23,10 @@ export interface Assessment {
   readonly state: HealthState;
   /** One status for each check of the definition, in the same order. */
   readonly checks: readonly CheckStatus[];
-  /** Why the instance is drained or not passing, most important first. Empty if all is well. */
+  /**
+   * The reasons why the instance is drained or not passing, most important first. Empty if the
+   * instance is passing and not drained.
+   */
   readonly reasons: readonly string[];
   /** The value that the listing should have, or null if the instance should not be listed. */
   readonly listingValue: string | null;
@@ -58,8 +61,8 @@ export function assess(facts: InstanceFacts): Assessment {
 }
 
 /**
- * The status of a TTL check is read directly from its beat key, so a heartbeat is visible before
- * the checker has seen it.
+ * Returns the status of a check. For a TTL check, the status is read directly from its heartbeat
+ * key, so a heartbeat is visible before the checker has seen it.
  */
 function statusOf(check: Check, { health, beats }: InstanceFacts): CheckStatus {
   const { id } = check;

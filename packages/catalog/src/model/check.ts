@@ -17,7 +17,10 @@ export const HEALTH_STATES = ["passing", "warning", "critical"] as const;
 export type HealthState = (typeof HEALTH_STATES)[number];
 
 interface CheckBase {
-  /** Unique within the instance. Defaults to the type, with a number if the type occurs twice. */
+  /**
+   * The check's ID, which is unique within the instance. Defaults to the check's type, with a
+   * number appended if the type occurs more than once.
+   */
   readonly id: string;
   /** A human-readable title. May be empty. */
   readonly name: string;
@@ -43,7 +46,10 @@ export interface TlsSettings {
 
 export interface HttpCheck extends CheckBase, ProbeSchedule, TlsSettings {
   readonly type: "http";
-  /** As input, a path such as `/health` is relative to the instance's address. */
+  /**
+   * The URL to probe. User input may give just a path, such as `/health`, which is resolved against
+   * the instance's address.
+   */
   readonly url: string;
   readonly method: "GET" | "HEAD";
   readonly headers: Readonly<Record<string, string>>;
@@ -69,7 +75,10 @@ export interface TtlCheck extends CheckBase {
   readonly ttlSeconds: number;
 }
 
-/** A check that only an agent runs. The command or path is in the agent's file, never in a key. */
+/**
+ * A check that only an agent runs. Its command or path is stored in the agent's configuration file,
+ * never in the cluster.
+ */
 export interface AgentCheck extends CheckBase, ProbeSchedule {
   readonly type: "command" | "memory" | "disk" | "inodes";
 }
@@ -179,8 +188,8 @@ function parseUrl(fields: Fields, address: string): string {
 }
 
 /**
- * These headers would let a check switch protocols, or send a body that could contain a second
- * request.
+ * Headers that a check must not set, because they would let it switch protocols or send a body that
+ * contains a second request.
  */
 const RESERVED_HEADERS = /^(?:content-length|transfer-encoding|connection|upgrade|expect)$/i;
 

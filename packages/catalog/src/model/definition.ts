@@ -30,9 +30,12 @@ export interface Definition {
   /** Empty if the instance names no node. */
   readonly node: string;
   readonly checks: readonly Check[];
-  /** A definition without a lease is deleted after this long in the critical state. 0 means never. */
+  /**
+   * How long the instance may stay critical before its definition is deleted. Applies only to
+   * definitions without a lease. 0 disables the deletion.
+   */
   readonly deregisterAfterMs: number;
-  /** True if the node's agent runs the checks, and the members do not. */
+  /** True if the checks are run by the node's agent instead of by the members. */
   readonly isCheckedByAgent: boolean;
   readonly drain: Drain | null;
   /**
@@ -66,7 +69,8 @@ export function decodeDefinition(text: string): Definition {
     ...readFields(fields, false, fields.flag("isCheckedByAgent")),
     drain: drain === undefined ? null : readDrain(drain),
   };
-  // A checker that cannot read the listing that it wrote would write it again without end.
+  // Reject a definition whose listing would be too large to read back, because the checker would
+  // rewrite that listing forever.
   const longest = encodeListing({ ...listingOf(definition), weight: MAX_WEIGHT });
   if (utf8ToBytes(longest).length > MAX_VALUE_BYTES)
     throw invalid(`the listing would be larger than ${MAX_VALUE_BYTES} bytes`);

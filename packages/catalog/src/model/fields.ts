@@ -15,7 +15,10 @@ export class CatalogError extends Error {
   }
 }
 
-/** Checks the name, because each bundle has its own copy of the class. */
+/**
+ * Whether `error` is a CatalogError. Compares the error's name, because each bundle has its own
+ * copy of the class.
+ */
 export function isCatalogError(error: unknown): error is CatalogError {
   return error instanceof Error && error.name === "CatalogError";
 }
@@ -118,7 +121,10 @@ export class Fields {
     );
   }
 
-  /** Call this last, and only for user input: a stored value may come from a newer release. */
+  /**
+   * Throws if the object has a field that has not been read. Call this last, and only for user
+   * input, because a stored value may come from a newer release.
+   */
   rejectUnknown(): void {
     const unknown = Object.keys(this.#object).find((name) => !this.#known.has(name));
     if (unknown !== undefined)

@@ -38,7 +38,7 @@ export function servicePrefix(service: string): string {
   return `${SERVICES_PREFIX}${service}/`;
 }
 
-/** The prefix of an instance's definition, health and beats. */
+/** The key prefix of an instance's definition, health and heartbeats. */
 export function instancePrefix({ service, id }: InstanceName): string {
   return `${servicePrefix(service)}${id}/`;
 }
@@ -72,13 +72,17 @@ export function checkerKey(checker: string): string {
 }
 
 /**
- * This key has no lease, so the data center remains known after its copied listings have expired.
+ * Returns the key that records an imported data center. It has no lease, so the data center remains
+ * known after its copied listings have expired.
  */
 export function importKey(datacenter: string): string {
   return IMPORTS_PREFIX + datacenter;
 }
 
-/** This key is written once all listings have been copied. It shares their lease. */
+/**
+ * Returns the key that marks an import as complete. It is written once all listings have been
+ * copied, and is attached to the same lease as the copies.
+ */
 export function importLiveKey(datacenter: string): string {
   return `${importKey(datacenter)}/live`;
 }
@@ -140,7 +144,7 @@ function parseRootKey(path: string): ParsedKey | null {
   return folder === "checkers" && suffix === null ? { kind: "checker", name } : null;
 }
 
-/** Returns why the layout is invalid, or null. */
+/** Returns the reason why the layout is invalid, or null if it is valid. */
 export function layoutProblem({ prefix, readPrefixes, datacenter }: CatalogLayout): string | null {
   const prefixes = [prefix, ...readPrefixes];
   for (const [at, one] of prefixes.entries()) {

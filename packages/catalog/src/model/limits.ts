@@ -1,8 +1,8 @@
 /** Limits and defaults of the catalog. docs/service-discovery.md documents them. */
 
 /**
- * A definition that exceeds one of these limits is rejected. If it is already stored, it is
- * ignored.
+ * Limits on a definition. A new definition that exceeds any of them is rejected, and a stored
+ * definition that exceeds any of them is ignored.
  */
 export const MAX_CHECKS = 8;
 export const MAX_NAME_LENGTH = 255;
@@ -11,7 +11,7 @@ export const MAX_MAP_ENTRIES = 64;
 export const MAX_TEXT_LENGTH = 2048;
 /** The weight of an SRV record has 16 bits. */
 export const MAX_WEIGHT = 65_535;
-/** A larger stored value is counted as unreadable without being parsed. */
+/** A stored value above this size is treated as unreadable and is not parsed. */
 export const MAX_VALUE_BYTES = 256 * 1024;
 /** Longer reasons are truncated. */
 export const MAX_REASON_LENGTH = 512;

@@ -12,7 +12,10 @@ export interface Listing extends HostPort {
   readonly node: string;
 }
 
-/** One value serves `ServiceRegistry` (`address`), etcd's gRPC resolver (`Addr`) and CoreDNS (`host`, `port`). */
+/**
+ * Encodes a listing with the fields that each consumer expects: `address` for `ServiceRegistry`,
+ * `Addr` for etcd's gRPC resolver, and `host` and `port` for CoreDNS.
+ */
 export function encodeListing(listing: Listing): string {
   const { host, port, weight, tags, metadata, node } = listing;
   const address = formatAddress(listing);

@@ -23,7 +23,10 @@ export interface CheckStatus extends CheckResult {
 
 export interface Health {
   readonly checks: readonly CheckStatus[];
-  /** When the instance last failed or recovered, oldest first. Flap damping uses these. */
+  /**
+   * The times at which the instance recently failed or recovered, oldest first. Used for flap
+   * damping.
+   */
   readonly changesMs: readonly number[];
   /** If not 0, the instance has recovered but flap damping keeps it unlisted until this time. */
   readonly heldUntilMs: number;

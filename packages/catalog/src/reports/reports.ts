@@ -10,7 +10,7 @@ import type { CatalogNode, Instance } from "../view/instance.ts";
 export interface CheckReport extends CheckStatus {
   readonly type: Check["type"];
   readonly name: string;
-  /** The URL or address of a network check, or else empty. */
+  /** The URL or address of a network check. Empty for other kinds of checks. */
   readonly target: string;
 }
 

@@ -32,7 +32,10 @@ export class SimulatedCluster {
   readonly view = new CatalogView(DEFAULT_LAYOUT);
   readonly keys = new Map<string, KeyUpdate>();
   revision = 1;
-  /** Includes the writes whose conditions failed, because they too take a log entry. */
+  /**
+   * The number of writes. Includes writes whose conditions failed, because they also add a log
+   * entry.
+   */
   writeCount = 0;
   probeCount = 0;
 
@@ -110,7 +113,7 @@ export class SimulatedMember {
    * kind of fault ends.
    */
   #deferred: (() => void)[] = [];
-  /** When the last message to this member arrives. Messages stay in order. */
+  /** The arrival time of the last message sent to this member. Messages are delivered in order. */
   #arrivalMs = 0;
   #expiry: { cancel(): void } | null = null;
 

@@ -56,14 +56,16 @@ export interface CatalogChange {
 export interface Datacenter {
   readonly name: string;
   readonly isLocal: boolean;
-  /** False for an import whose copies have expired or are not complete yet. */
+  /**
+   * False for an imported data center whose copied listings have expired or are still incomplete.
+   */
   readonly isAvailable: boolean;
   readonly services: Services;
 }
 
 type FullName = InstanceName & { readonly datacenter: string };
 
-/** What one call of `apply()` has touched. */
+/** The changes that one call of `apply()` has made. */
 class Batch {
   readonly instances = new Map<string, FullName>();
   readonly nodes = new Set<string>();
@@ -76,7 +78,10 @@ export class CatalogView {
   readonly #local = new ServiceTable();
   readonly #remote = new Map<string, ServiceTable>();
   readonly #instanceKeys = new Map<string, InstanceKeys>();
-  /** All beats by instance path and check ID. A beat may arrive before the definition that declares it. */
+  /**
+   * All heartbeats, by instance path and check ID. A heartbeat may arrive before the definition
+   * that declares its check.
+   */
   readonly #beats = new Map<string, Map<string, CheckResult>>();
   readonly #instancesByNode = new Map<string, Set<Instance>>();
   readonly #agents = new Map<string, NodeRecord>();
@@ -124,7 +129,10 @@ export class CatalogView {
     return [...new Set([this.layout.datacenter, ...imported])].map((one) => this.datacenter(one)!);
   }
 
-  /** The listed instances of the first available data center that has any. */
+  /**
+   * Returns the service's listed instances from the first available data center that has at least
+   * one.
+   */
   failover(service: string): Instance[] {
     for (const { isAvailable, services } of this.datacenters()) {
       const listed = services.instances(service).filter(({ isListed }) => isListed);
@@ -188,8 +196,9 @@ export class CatalogView {
   }
 
   /**
-   * Calls `listener` synchronously after each change. The first call follows the load and reports every
-   * instance as new. The listener must not throw. Returns a function that unsubscribes.
+   * Calls `listener` synchronously after each change. The first call is made after the initial
+   * load, and reports every instance as new. The listener must not throw. Returns a function that
+   * unsubscribes.
    */
   subscribe(listener: (change: CatalogChange) => void): () => void {
     this.#listeners.add(listener);
@@ -309,7 +318,10 @@ export class CatalogView {
     setOrDelete(this.#beats, path, beats.size === 0 ? null : beats);
   }
 
-  /** Copies at most `MAX_CHECKS` beats, however many beat keys a client has written. */
+  /**
+   * Returns the heartbeats of the checks that the definition declares. At most `MAX_CHECKS` are
+   * copied, no matter how many heartbeat keys a client has written.
+   */
   #declaredBeats(path: string, { definition }: InstanceKeys): InstanceKeys["beats"] {
     const all = this.#beats.get(path);
     if (all === undefined || definition === null) return NO_KEYS.beats;

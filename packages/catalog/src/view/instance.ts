@@ -24,7 +24,7 @@ export interface InstanceKeys {
   readonly foreignListing: Stored<Listing> | null;
   readonly definition: Stored<Definition> | null;
   readonly health: Stored<Health> | null;
-  /** Only the beats of checks that the definition declares. */
+  /** The heartbeats of the checks that the definition declares. Other heartbeats are omitted. */
   readonly beats: ReadonlyMap<string, CheckResult>;
 }
 
@@ -61,7 +61,10 @@ export interface Instance extends InstanceName, Listing {
 /** A host that runs an agent, is drained, or is named by a local instance. */
 export interface CatalogNode {
   readonly name: string;
-  /** The agent's address, or else the host of one of the node's instances. May be empty. */
+  /**
+   * The agent's address. If the node has no agent, the host of one of the node's instances. May be
+   * empty.
+   */
   readonly address: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly hasAgent: boolean;
@@ -81,7 +84,10 @@ export function factsOf(
   return { definition, health: keys.health?.value ?? null, beats: keys.beats, ...node };
 }
 
-/** Returns null if the keys are only leftovers, such as a beat without a definition. */
+/**
+ * Builds an instance from its keys. Returns null if only leftover keys exist, such as a heartbeat
+ * without a definition.
+ */
 export function buildInstance(
   name: InstanceName & { readonly datacenter: string },
   keys: InstanceKeys,

@@ -3,7 +3,7 @@ import type { Instance } from "./instance.ts";
 
 interface Service {
   readonly instances: Map<string, Instance>;
-  /** The instances sorted by ID, or null after a change. */
+  /** The cached list of instances, sorted by ID. Reset to null when an instance changes. */
   sorted: readonly Instance[] | null;
   revision: number;
 }
@@ -20,7 +20,10 @@ export class ServiceTable {
   readonly #services = new Map<string, Service>();
   /** The revisions of deleted services, oldest first. */
   readonly #deleted = new Map<string, number>();
-  /** Deletions up to this revision may be unknown, because they precede the load or were evicted. */
+  /**
+   * Deletions at or below this revision may be unknown, because they happened before the initial
+   * load or were evicted from `#deleted`.
+   */
   #floor = 1;
   #revision = 1;
 
@@ -59,7 +62,10 @@ export class ServiceTable {
     return this.#services.get(service)?.revision ?? this.#deleted.get(service) ?? this.#floor;
   }
 
-  /** Call `touch()` afterwards, once for each service. */
+  /**
+   * Sets an instance, or deletes it if `instance` is null. Call `touch()` afterwards, once for each
+   * changed service.
+   */
   set(name: string, id: string, instance: Instance | null): void {
     let service = this.#services.get(name);
     if (service === undefined) {

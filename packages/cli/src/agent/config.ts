@@ -65,7 +65,7 @@ export interface ImportConfig {
   readonly datacenter: string;
   readonly endpoints: readonly string[];
   readonly ttlSeconds: number;
-  /** The remaining settings are empty if they are not set. */
+  /** This setting and the following ones are empty if they are not set. */
   readonly prefix: string;
   readonly cacert: string;
   readonly cert: string;
@@ -166,8 +166,8 @@ function readService(item: unknown, path: string, node: { name: string; address:
 }
 
 /**
- * Parses a check from the file. Unlike the stored format, the file writes durations as `interval:
- * 5s` and has settings that are never stored.
+ * Parses a check from the configuration file. Unlike the stored format, the file uses duration
+ * strings such as `interval: 5s`, and has settings that are never stored in the cluster.
  */
 function readCheck(item: unknown, path: string, context: { address: string; ids: Set<string> }) {
   const fields = new Fields(item, path);

@@ -1,7 +1,7 @@
 /**
- * Copies the listings of another cluster. A lock elects one agent per data center. The copies share
- * a lease that is renewed only while they are known to be current. They therefore survive a short
- * outage but expire during a long outage.
+ * Copies the listings of another cluster. A lock elects one importing agent per data center. The
+ * copies share a lease, which is renewed only while they are known to be current. The copies
+ * therefore survive a short outage but expire during a long one.
  */
 
 import { setMaxListeners } from "node:events";
@@ -22,7 +22,7 @@ import { findLayout } from "../catalog/catalog-session.ts";
 import type { ImportConfig } from "./config.ts";
 import { abortWith, type Log, RetryableError, runTerms, Wakeup } from "./retry.ts";
 
-/** Below the defaults of --max-txn-ops and --max-request-bytes. */
+/** The batch limits are below the defaults of --max-txn-ops and --max-request-bytes. */
 const MAX_BATCH_OPERATIONS = 100;
 const MAX_BATCH_BYTES = 512 * 1024;
 const MAX_RENEWAL_INTERVAL_MS = 10_000;
@@ -53,7 +53,8 @@ export async function runImport(options: ImportOptions, signal: AbortSignal): Pr
       await new ImportTerm(options, lock, end.signal).run();
     };
     await mutex.run(copy, { signal, timeoutMs: null }).catch((error: unknown) => {
-      // Even a rejected password is retried: the other cluster must not be able to stop this agent.
+      // Retry even if the password was rejected, because the remote cluster must not be able to
+      // stop this agent.
       throw error instanceof ClientError ? new RetryableError(error.message) : error;
     });
   });
@@ -94,7 +95,8 @@ class ImportTerm {
       }
       this.#wakeup.notify();
     });
-    // The remote cluster's own imports are not under these prefixes, so they are not passed on.
+    // Listings that the remote cluster has itself imported are not under these prefixes, so they
+    // are not copied.
     const prefixes = [view.layout.prefix, ...view.layout.readPrefixes];
     const follower = new CatalogFollower(remote, view, { prefixes });
     await Promise.all([follower.run(this.#signal), this.#copy(follower)]);
@@ -128,7 +130,7 @@ class ImportTerm {
     }
   }
 
-  /** Reusing a predecessor's lease avoids rewriting every copy. */
+  /** Reuses the previous agent's lease if possible, which avoids rewriting every copy. */
   async #continueLease(existing: bigint | null): Promise<bigint> {
     const { local, config } = this.#options;
     const call = { signal: this.#signal };
@@ -138,7 +140,10 @@ class ImportTerm {
     return await local.expiringLease(config.ttlSeconds, call);
   }
 
-  /** The linearizable read fails unless the remote cluster has a leader. */
+  /**
+   * Renews the lease after a linearizable read from the remote cluster. That read succeeds only if
+   * the remote cluster has a leader.
+   */
   async #renew(follower: CatalogFollower, lease: bigint): Promise<void> {
     const { local, remote } = this.#options;
     const signal = this.#signal;

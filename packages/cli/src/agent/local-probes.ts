@@ -13,7 +13,9 @@ import { systemTimers as timers } from "@kvorum/client";
 import { probeNetwork } from "@kvorum/extensions/probing";
 import type { CommandCheck, LocalCheck, UsageCheck } from "./config.ts";
 
-/** A critical usage check recovers this many percentage points below its limit. */
+/**
+ * A critical usage check recovers when the usage falls this many percentage points below the limit.
+ */
 const HYSTERESIS_PERCENT = 5;
 const MAX_OUTPUT_BYTES = 2048;
 

@@ -26,7 +26,7 @@ import { createProbe } from "./local-probes.ts";
 import { abortWith, type Log, runTerms, Wakeup } from "./retry.ts";
 
 const NODE_TTL_SECONDS = 15;
-/** The shortest time between two repairs of keys that another client has changed. */
+/** The minimum interval between attempts to restore keys that another client has changed. */
 const REPAIR_INTERVAL_MS = 500;
 const QUORUM_TIMEOUT_MS = 1000;
 
@@ -65,7 +65,8 @@ export class NodeAgent {
   async run(signal: AbortSignal): Promise<void> {
     const loops = this.#startHostChecks(signal);
     try {
-      // Publishing an unchecked host would unlist its instances after a restart.
+      // Wait for the first result of each host check. Publishing the host earlier would unlist its
+      // instances after an agent restart.
       while (!signal.aborted && [...this.#statuses.values()].some(({ sinceMs }) => sinceMs === 0))
         await this.#wakeup.wait(signal);
       await runTerms(`node ${this.#config.name}`, signal, this.#log, (end) => this.#serveTerm(end));
@@ -118,7 +119,10 @@ export class NodeAgent {
     if (!lease.isAlive) this.#log("the lease was lost; registering again");
   }
 
-  /** Only this host's keys are followed, so that agents do not multiply the cost of every change. */
+  /**
+   * Returns the prefixes to watch. They cover only this host's keys, so that each change is not
+   * sent to every agent.
+   */
   #prefixes({ layout }: CatalogView): string[] {
     const all = [
       nodeKey(this.#config.name),

@@ -11,9 +11,9 @@ export type Log = (message: string) => void;
 export class RetryableError extends Error {}
 
 /**
- * Calls `term` again whenever it returns or fails with a retryable error, until `signal` is
- * aborted. Each call receives an AbortController, `end`, which is aborted when the call finishes.
- * The call may also abort `end` early.
+ * Calls `term` repeatedly until `signal` is aborted, restarting it whenever it returns or fails
+ * with a retryable error. Each call receives an AbortController, `end`, which is aborted when the
+ * call finishes. `term` may also abort `end` early.
  */
 export async function runTerms(
   subject: string,

@@ -36,7 +36,7 @@ function setting({ flags, terminal }: Session, name: string, variable = name): s
 export const hasArchive = (session: Session): boolean =>
   session.flags.isChanged("from") || setting(session, "from", "backup-url") !== "";
 
-/** Runs `body` with the archive, and converts its expected errors. */
+/** Runs `body` with the archive, and converts expected backup errors to command errors. */
 export async function withArchive<Result>(
   session: Session,
   body: (archive: Archive) => Promise<Result>,
@@ -127,7 +127,7 @@ export function withState<Result>(
   });
 }
 
-/** The lines of a plan that say where a state comes from. */
+/** Returns the lines of a plan that describe where the restored state comes from. */
 export function describeSource(archive: Archive, point: RestorePoint): string[] {
   const { chain, stop, timeMs } = point;
   const full = basesOf(point)[0]!;

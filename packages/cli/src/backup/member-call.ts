@@ -5,7 +5,7 @@ import { type CallOptions, ClientError, type Method } from "@kvorum/client";
 import { CommandError, ExitCode } from "@kvorum/command-line";
 import type { Session } from "../framework/session.ts";
 
-/** Tries the endpoints in order, because not every member has to take backups. */
+/** Tries the endpoints in order, because backups may be disabled on some members. */
 export async function callMember<Response>(
   session: Session,
   method: Method<object, Response>,
@@ -31,7 +31,10 @@ export async function callMember<Response>(
   throw failure;
 }
 
-/** For calls that wait for the destination. They have no timeout unless the user sets one. */
+/**
+ * Returns the options for calls that wait for the backup destination. Such calls have no timeout
+ * unless the user sets `--command-timeout`.
+ */
 export function withoutDefaultTimeout({ flags }: Session): CallOptions {
   return flags.isChanged("command-timeout") ? {} : { timeoutMs: null };
 }

@@ -9,8 +9,8 @@ import { count } from "./count.ts";
 import { readTarget } from "./target.ts";
 
 /**
- * Larger than the number of revisions that the old cluster could have created after its last
- * backup.
+ * The safety margin for the revision bump. It exceeds the number of revisions that the old cluster
+ * could have created after its last backup.
  */
 const REVISION_MARGIN = 1_000_000_000;
 

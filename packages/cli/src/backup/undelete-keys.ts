@@ -1,4 +1,7 @@
-/** Compares past keys with a running cluster, and writes them back in guarded transactions. */
+/**
+ * Compares keys from a past state with the keys of a running cluster, and writes the past values
+ * back in guarded transactions.
+ */
 
 import { concatBytes, equalBytes } from "@kvorum/base";
 import { type Client, kv } from "@kvorum/client";
@@ -20,7 +23,7 @@ export interface Selection {
   readonly overwrites: boolean;
 }
 
-/** `changed` and `leased` keys are skipped. */
+/** What undelete does with a key. Keys marked `changed` or `leased` are skipped. */
 export type Action = "create" | "revert" | "changed" | "leased" | "unchanged";
 
 export interface Step {
@@ -73,7 +76,10 @@ function actionFor(
   return overwrites ? "revert" : "changed";
 }
 
-/** Writes the steps. Returns the steps whose key changed after it was compared. */
+/**
+ * Writes the steps. Returns the steps that were not written because their key changed after the
+ * comparison.
+ */
 export async function writeSteps(client: Client, steps: readonly Step[]): Promise<Step[]> {
   if (steps.length === 0) return [];
   const bytes = steps.reduce((sum, { key, value }) => sum + 2 * key.length + value.length, 0);

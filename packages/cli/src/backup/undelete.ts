@@ -16,7 +16,7 @@ import {
   writeSteps,
 } from "./undelete-keys.ts";
 
-/** The text output lists this many keys per action. The JSON output lists all. */
+/** The text output lists at most this many keys per action. The JSON output lists all keys. */
 const LISTED_KEYS = 50;
 
 const LABELS = {
@@ -52,8 +52,9 @@ export const run = defineRun(async (session) => {
 });
 
 /**
- * Runs `body` with the cluster's own history if that has the state, and otherwise with the archive.
- * A revision refers to the archive if the user names one, because a restored cluster reuses revisions.
+ * Runs `body` with the past state. The state is read from the cluster's MVCC history if it is still
+ * available there, and from the archive otherwise. If the user specifies an archive, a revision is
+ * looked up in that archive, because a restored cluster reuses revision numbers.
  */
 async function withPast(
   session: Session,
@@ -93,7 +94,10 @@ async function withPast(
   });
 }
 
-/** After a restore, the cluster may use the revisions of an older chain for other writes. */
+/**
+ * Whether the restore point is in the newest chain. After a restore, the cluster may reuse an older
+ * chain's revision numbers for different writes.
+ */
 function isNewestChain({ chain }: RestorePoint, chains: readonly Chain[]): boolean {
   return chains.every(
     ({ fulls }) => (fulls[0]?.chainStart.timeMs ?? 0) < chain.end.timeMs || fulls === chain.fulls,

@@ -12,7 +12,7 @@ export interface Catalog {
   readonly writer: CatalogWriter;
 }
 
-/** Like `defineRun`, and reports a CatalogError as an expected failure. */
+/** Like `defineRun`, but also reports a CatalogError as an expected failure. */
 export function defineCatalogRun(
   body: (session: Session) => Promise<number | undefined> | Promise<void>,
   options: SessionOptions = {},

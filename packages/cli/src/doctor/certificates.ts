@@ -33,8 +33,8 @@ function describe(
 }
 
 /**
- * Returns the client certificate and the CA certificate that expires last. A CA bundle may still
- * contain old certificates during a rotation.
+ * Returns two certificates: the client certificate, and the CA certificate with the latest expiry.
+ * Other CA certificates are ignored, because a bundle may still contain old ones during a rotation.
  */
 export function localCertificates({ cert, ca }: TlsOptions): CertificateEvidence[] {
   const read = (role: "client" | "CA", pem: Uint8Array | undefined) =>

@@ -123,8 +123,8 @@ function commonList(readings: readonly Reading[]): readonly ListedMember[] | nul
 }
 
 /**
- * If the cluster was reached over the network, a member's loopback address refers to that member's
- * host and not to this host.
+ * Whether `url` is a loopback address of another host. If the cluster was reached over the network,
+ * a member's loopback address refers to that member's host, not to this host.
  */
 function isRemoteLoopback(url: string, given: readonly Target[]): boolean {
   return isLoopback(url) && !given.some(({ probe }) => isLoopback(probe.url));
@@ -173,7 +173,7 @@ function isValid(url: string): boolean {
   }
 }
 
-/** Two endpoints may lead to the same member. */
+/** Removes duplicate members, which occur if two endpoints lead to the same member. */
 function withoutAliases(members: readonly MemberEvidence[]): MemberEvidence[] {
   const key = ({ name, id, clusterId }: MemberEvidence) => `${name} ${id} ${clusterId}`;
   return [...new Map(members.map((member) => [key(member), member])).values()];

@@ -114,7 +114,7 @@ for (const [label, command] of [
       );
       await etcd.deleteAll({ prefix: "big/" });
       await etcd.raw.kv.compact({ revision: (await etcd.put("a", "")).revision, physical: true });
-      // The freed pages are counted after later commits.
+      // Freed pages are counted as free only after later commits, so keep writing.
       await during(
         () => etcd.put("a", ""),
         () => expectFinding("fragmentation", /mostly free space/, url),

@@ -79,7 +79,7 @@ export class MemberProbe {
     const { status, members, error } = page.isRefused
       ? { status: null, members: null, error: page.error }
       : await this.#status();
-    // Any server may have a /metrics page.
+    // A /metrics page alone does not prove that the server is etcd.
     const isReached = status !== null || (metrics !== null && metrics.id !== null);
     return {
       id: status?.header?.memberId.toString(16) ?? metrics?.id ?? null,
@@ -103,8 +103,8 @@ export class MemberProbe {
   }
 
   /**
-   * A login needs a quorum, so a failed call is retried without credentials. Older releases accept
-   * such a call.
+   * Requests the member's status. A login needs a quorum, so a failed call is retried without
+   * credentials. Older releases accept an unauthenticated status call.
    */
   async #status() {
     let error: string | null = null;

@@ -3,7 +3,10 @@
 import { bytesToText, quoteText } from "@kvorum/base";
 import { displayWidth, tableText } from "@kvorum/command-line";
 
-/** Control, format (bidirectional overrides) and separator characters, and invalid UTF-8. */
+/**
+ * Matches control characters, format characters such as bidirectional overrides, separators, and
+ * invalid UTF-8.
+ */
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
 /** Returns the text with Go-style escapes, such as `\n` and `\x1b`, for unprintable characters. */
@@ -28,7 +31,10 @@ export interface Table {
 /** A line of text or a table. */
 export type Block = string | Table;
 
-/** Escapes every line and cell. Tables are left-aligned columns, or etcdctl's boxes if `isBoxed`. */
+/**
+ * Formats blocks as text, escaping every line and cell. Tables are drawn as left-aligned columns,
+ * or with etcdctl's box borders if `isBoxed` is true.
+ */
 export function blocksText(blocks: readonly Block[], isBoxed: boolean): string {
   return blocks
     .map((block) => {

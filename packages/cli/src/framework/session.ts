@@ -87,7 +87,9 @@ export class Session {
   readonly format: Format;
   /** Aborted by the first SIGINT or SIGTERM. */
   readonly signal: AbortSignal;
-  /** A progress line on stderr, if that is a terminal. It is erased before any output. */
+  /**
+   * A progress line that is shown if stderr is a terminal. It is erased before any other output.
+   */
   readonly progress: Progress;
   readonly #call: CommandCall;
   readonly #clients: Client[] = [];
@@ -103,7 +105,10 @@ export class Session {
     this.#call = call;
   }
 
-  /** Applies the ETCDCTL_* variables, reads the TLS files and prompts for a password, once. */
+  /**
+   * Returns the connection settings. The first call applies the ETCDCTL_* variables, reads the TLS
+   * files and prompts for a password.
+   */
   connection(): Promise<Connection> {
     this.#connection ??= readConnection(this.#call, { knownVariables: ["ETCDCTL_HEX"] });
     return this.#connection;

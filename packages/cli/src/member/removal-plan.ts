@@ -20,8 +20,9 @@ export interface MemberState {
 export const labelOf = ({ id, name }: MemberState): string => name || id;
 
 /**
- * Returns the targets in the order of their removal: learners, unhealthy voters, healthy followers,
- * and the leader. In this order no step lowers the share of healthy voters below its final value.
+ * Returns the members to remove, in removal order: learners, unhealthy voters, healthy followers,
+ * and the leader. This order keeps the fraction of healthy voters at or above its final value after
+ * every removal.
  *
  * @throws CommandError if the removal is unsafe.
  */

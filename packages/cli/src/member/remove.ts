@@ -102,7 +102,10 @@ async function examine(session: Session, member: Member, isTarget: boolean): Pro
   return { id, name, isLearner, isLeader: leader === ID, isHealthy: leader !== 0n, isTarget };
 }
 
-/** Avoids the election timeout that would follow the removal of the leader. */
+/**
+ * Transfers leadership to `successor`. Otherwise, removing the leader would leave the cluster
+ * waiting for an election timeout.
+ */
 async function moveLeadership(session: Session, leader: Member, successor: MemberState) {
   const { client } = await session.lazyEtcd({ endpoints: leader.clientURLs });
   try {

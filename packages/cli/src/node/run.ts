@@ -40,7 +40,8 @@ function nodeCommand(
       if (node === null)
         throw new CatalogError("NotFound", `the node ${name} is not known; see 'kvorum node list'`);
       const result = await action(catalog, name, session);
-      // A checker would do the same, but the listings must be right when the command returns.
+      // Update the listings now instead of waiting for a checker, because they must be correct when
+      // the command returns.
       for (const instance of node.instances) await catalog.writer.reconcile(instance);
       const plain = node.instances.filter(({ definition }) => definition === null);
       for (const { service, id } of plain)

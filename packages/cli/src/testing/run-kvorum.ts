@@ -7,7 +7,10 @@ import { run } from "../run.ts";
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly input?: string;
-  /** For a test that calls `interrupt()` or reads the output while the command runs. */
+  /**
+   * The terminal to use. Pass one if the test calls `interrupt()` or reads the output while the
+   * command runs.
+   */
   readonly terminal?: ScriptedTerminal;
   readonly table?: Command;
 }

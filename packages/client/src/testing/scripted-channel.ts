@@ -94,7 +94,7 @@ export class ScriptedStream implements ChannelStream {
     this.#wake?.();
   }
 
-  /** Whether the stream was closed by the server, the caller or a connection close. */
+  /** Whether the server or the caller has closed the stream, or its connection has closed. */
   get isEnded(): boolean {
     return this.#end !== null;
   }

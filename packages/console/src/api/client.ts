@@ -6,9 +6,11 @@ import { parseJson } from "./json.ts";
 import { networkProblem, Problem, problemOf } from "./problem.ts";
 import type { Me } from "./types.ts";
 
-/** Relative to the page, so that a reverse proxy may add a path prefix. */
+/**
+ * The API's base path. It is relative to the page, so that a reverse proxy can add a path prefix.
+ */
 const API_ROOT = "../api/v1/";
-/** The sum of these delays is longer than an election. */
+/** The delays between retries. In total, they last longer than a leader election. */
 const RETRY_DELAYS_MS = [250, 500, 1000, 2000];
 
 export interface RequestOptions {

@@ -10,7 +10,7 @@ export const needsSignIn = signal(false);
 
 export const currentToken = (): string | null => token;
 
-/** Resumes the requests that are waiting in `nextToken`. */
+/** Sets the token, and resumes the requests that are waiting in `nextToken`. */
 export function setToken(value: string | null): void {
   token = value;
   needsSignIn.value = false;

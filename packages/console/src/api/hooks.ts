@@ -15,7 +15,8 @@ export interface Resource<Data> {
 
 /**
  * Runs `load` when `inputs` change, and aborts the previous run.
- * @param options.refreshMs - reloads this long after each run, while the tab is visible.
+ * @param options.refreshMs - the delay after each run before `load` runs again. Reloads happen only
+ *   while the tab is visible.
  */
 export function useResource<Data>(
   load: (signal: AbortSignal) => Promise<Data>,

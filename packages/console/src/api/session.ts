@@ -7,18 +7,24 @@ import { setToken } from "./credentials.ts";
 import type { Me } from "./types.ts";
 
 /**
- * Null until the first response arrives. Pages are rendered only after that, so they can use `me()`
- * instead.
+ * The current session, or null until the first response arrives. Pages are rendered only after the
+ * session has loaded, so they can use `me()`, which never returns null.
  */
 export const session = signal<Me | null>(null);
 
-/** A component that calls this is rendered again when the user's permissions change. */
+/**
+ * Returns the current session. A component that calls this function is rendered again when the
+ * user's permissions change.
+ */
 export const me = (): Me => session.value!;
 
 /** Whether the user may change members, users and other cluster settings through this member. */
 export const canAdminister = (): boolean => me().isRoot && !me().readOnly;
 
-/** Call this after a change to auth, users or roles. The shell also calls it periodically. */
+/**
+ * Reloads the session. Call this after a change to auth, users or roles. The console's shell also
+ * calls it periodically.
+ */
 export async function refreshSession(): Promise<void> {
   const current = await get<Me>("me");
   if (JSON.stringify(current) !== JSON.stringify(session.peek())) session.value = current;
@@ -38,7 +44,10 @@ export async function signIn(user: string, password: string): Promise<void> {
 /** Signs out by reloading the page, which discards the token and all data that was read with it. */
 export const signOut = (): void => location.reload();
 
-/** These checks only hide controls. The member enforces the permissions. */
+/**
+ * Whether the user may write `key`. The console uses these checks only to hide controls; the member
+ * enforces the permissions.
+ */
 export const canWrite = (key: string): boolean => canWriteRange(key, `${key}\0`);
 export const canWriteAny = (): boolean =>
   !me().readOnly && (me().isRoot || me().permissions.some(({ write }) => write));

@@ -2,7 +2,10 @@
 
 export interface Entry {
   readonly key: string;
-  /** Absent if the request had `values=false` or `maxValueBytes`. `size` is then set. */
+  /**
+   * The value. It may be absent if the request had `values=false` or `maxValueBytes`, in which case
+   * `size` is set.
+   */
   readonly value?: string;
   readonly size?: number;
   readonly revision: number;
@@ -38,7 +41,7 @@ export interface Me {
   readonly authEnabled: boolean;
   readonly readOnly: boolean;
   readonly user: string | null;
-  /** Also true while auth is off. */
+  /** Whether the user has the root role. Always true while auth is disabled. */
   readonly isRoot: boolean;
   readonly roles: readonly string[];
   readonly permissions: readonly Permission[];

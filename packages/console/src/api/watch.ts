@@ -10,7 +10,10 @@ import type { Change, Entry } from "./types.ts";
 const RECONNECT_DELAY_MS = 1000;
 
 export interface WatchHandlers {
-  /** Receives each revision once, complete and in order, also across reconnections. */
+  /**
+   * Receives all changes of one revision. Each revision is delivered exactly once and in order,
+   * even across reconnections.
+   */
   onChanges(changes: readonly Change[], revision: number): void;
   /** With `snapshot: true`, receives all entries. They replace any earlier state. */
   onSnapshot?(entries: readonly Entry[], revision: number): void;
@@ -18,8 +21,8 @@ export interface WatchHandlers {
 }
 
 /**
- * Resumes after transient failures, and resolves when `signal` is aborted. Browsers allow six
- * connections per origin, so a page should hold at most one watch.
+ * Watches for changes until `signal` is aborted, and resumes after transient failures. Browsers
+ * allow six connections per origin, so a page should keep at most one watch open.
  * @throws Problem if the watch cannot continue, for example after a compaction.
  */
 export async function watch(

@@ -1,4 +1,4 @@
-/** The pages of the console, in the order of the navigation. The first visible one is the start page. */
+/** The pages of the console, in navigation menu order. The first visible page is the start page. */
 
 import type { IconNode } from "lucide";
 import * as icons from "lucide";

@@ -7,7 +7,10 @@ export type Connection = "connected" | "no leader" | "unreachable";
 
 const CHECK_INTERVAL_MS = 5000;
 
-/** Polls the member with a local read that every user may make, and keeps the permissions current. */
+/**
+ * Polls the member with a local read that requires no permissions. Also keeps the user's
+ * permissions up to date.
+ */
 export function useConnection(): Connection {
   const check = async (signal: AbortSignal) => {
     const query = { to: "\0\0", permitted: true, values: false, maxStale: "3s" };

@@ -9,7 +9,7 @@ import { toBase64 } from "../text/bytes.ts";
 import { launchBrowser, openTab, type TabOptions } from "./browser.ts";
 
 export const ROOT = { name: "root", password: "root-password" };
-/** May write below `app/` and read below `shared/`. */
+/** A user who may write keys under `app/` and read keys under `shared/`. */
 export const ALICE = { name: "alice", password: "alice-password" };
 
 export class ConsoleCluster {
@@ -19,7 +19,10 @@ export class ConsoleCluster {
   member!: ClusterMember;
   #isAuthEnabled = false;
 
-  /** Call this inside `describe`. Starts before the suite's tests and stops after them. */
+  /**
+   * Creates a cluster that starts before the suite's tests and stops after them. Call this inside
+   * `describe`.
+   */
   static forSuite(flags: readonly string[] = []): ConsoleCluster {
     const fixture = new ConsoleCluster();
     before(() => fixture.start(flags));
@@ -39,7 +42,7 @@ export class ConsoleCluster {
     await this.cluster?.dispose();
   }
 
-  /** @param path - below /console/, such as `keys?key=a`. */
+  /** @param path - the path relative to /console/, such as `keys?key=a`. */
   url(path: string): string {
     return `${this.member.clientUrl}/console/${path}`;
   }
@@ -73,7 +76,7 @@ export class ConsoleCluster {
     return JSON.parse(text);
   }
 
-  /** Writes the keys in one transaction per 100, and returns the last revision. */
+  /** Writes the keys in transactions of up to 100 keys, and returns the last revision. */
   async put(entries: { readonly [key: string]: string }): Promise<number> {
     const operations = Object.entries(entries).map(([key, value]) => ({
       putBase64: toBase64(key),

@@ -91,7 +91,7 @@ export function queryString(query: Query): string {
 
 function toLatin1(bytes: Uint8Array): string {
   let text = "";
-  // The chunks keep the argument list within the engine's limit.
+  // Convert in chunks, to stay within the JavaScript engine's limit on the number of arguments.
   for (let at = 0; at < bytes.length; at += 8192) {
     text += String.fromCharCode(...bytes.subarray(at, at + 8192));
   }

@@ -7,7 +7,7 @@ export const HIDDEN_CHARACTER =
 const SPLITTER = RegExp(`(${HIDDEN_CHARACTER.source})`, "u");
 const NAMES: { readonly [char: string]: string } = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
-/** Returns `\n`, `\x00` for a byte, or `\u{202e}`. */
+/** Returns the escape sequence for a character, such as `\n`, `\x00` (a byte) or `\u{202e}`. */
 export function escapeCharacter(char: string): string {
   const code = char.codePointAt(0)!;
   const isByte = code < 0x80 || (code >= 0xdc80 && code <= 0xdcff);

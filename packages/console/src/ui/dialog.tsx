@@ -59,7 +59,10 @@ export function Dialog({ title, onClose, children, footer, onSubmit, isWide }: D
 
 export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit"> {
   submitLabel: string;
-  /** The dialog closes when this resolves, and shows the error if it rejects. */
+  /**
+   * The dialog closes when the returned promise resolves. If the promise rejects, the dialog shows
+   * the error.
+   */
   action(): Promise<unknown>;
   canSubmit?: boolean;
   isDanger?: boolean | undefined;

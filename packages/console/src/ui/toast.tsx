@@ -9,7 +9,7 @@ import { SafeText } from "./safe-text.tsx";
 import { describeError, TONE_ICONS } from "./states.tsx";
 
 const SHORT_MS = 4000;
-/** For a toast that the user must read or act on. */
+/** The display time of a toast that the user must read or act on. */
 const LONG_MS = 15_000;
 const MAX_TOASTS = 3;
 

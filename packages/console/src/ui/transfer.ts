@@ -25,6 +25,6 @@ export function download(fileName: string, parts: BlobPart[]): void {
   link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
   link.download = fileName;
   link.click();
-  // The browser reads the blob after this function has returned.
+  // Delay the revocation, because the browser reads the blob after this function has returned.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

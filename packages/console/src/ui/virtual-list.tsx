@@ -57,7 +57,10 @@ export function VirtualList<Row>(props: VirtualListProps<Row>) {
   );
 }
 
-/** The index that a navigation key selects in a list of `count` rows, or undefined for other keys. */
+/**
+ * Returns the row index that a navigation key selects in a list of `count` rows. Returns undefined
+ * if `key` is not a navigation key.
+ */
 export function indexAfterKey(key: string, index: number, count: number): number | undefined {
   const page = 15;
   const steps = {

@@ -79,14 +79,14 @@ export interface DataDirectoryEvidence {
 export interface Evidence {
   readonly nowMs: number;
   readonly windowSeconds: number;
-  /** Multiplies the thresholds for disk, network and CPU latency. */
+  /** The factor by which the thresholds for disk, network and CPU latency are multiplied. */
   readonly tolerance: number;
   readonly memoryLimitBytes: number | null;
   readonly members: readonly MemberEvidence[];
   /** The member list and the alarms are null if no member returned them. */
   readonly memberList: readonly ListedMember[] | null;
   readonly alarms: readonly { memberId: string; alarm: string }[] | null;
-  /** A string is the reason why writes could not be sampled. */
+  /** The sampled writes, or a string that explains why writes could not be sampled. */
   readonly writes: WriteSample | string;
   /** The certificates that the collector itself uses. */
   readonly certificates: readonly CertificateEvidence[];

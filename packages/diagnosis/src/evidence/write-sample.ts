@@ -13,7 +13,10 @@ const ALL_KEYS = Uint8Array.of(0);
 
 type Counts = Map<string, { name: string; writes: number; bytes: number }>;
 
-/** Runs until `signal` is aborted. Resolves with the reason if the watch fails. */
+/**
+ * Samples writes until `signal` is aborted. If the watch fails, resolves with a string that
+ * explains why.
+ */
 export async function sampleWrites(
   client: Client,
   signal: AbortSignal,
@@ -73,7 +76,7 @@ function highest(counts: Counts, by: "writes" | "bytes"): WriteCount | null {
   return best && { ...best, name: bytesToText(latin1ToBytes(best.name)) };
 }
 
-/** Returns evidence that may be shared, because it contains no keys. */
+/** Returns the evidence without any etcd keys, so that it can be shared. */
 export function withoutKeys(evidence: Evidence): Evidence {
   const { writes } = evidence;
   if (typeof writes === "string") return evidence;

@@ -137,7 +137,8 @@ function checkCertificate(
       cause: "Outside that period, new TLS connections fail.",
     });
   }
-  // Such a certificate is not a problem if the peers do not verify each other.
+  // An uncovered host or a missing key usage is not a problem if the peers do not verify each
+  // other.
   if (!isCutOff || role !== "peer" || (uncoveredHost === null && missingUsages.length === 0))
     return;
   report.find({

@@ -13,8 +13,8 @@ import {
 import { clusterCommand, nameOf, percent, shellWord, timeText } from "./text.ts";
 
 /**
- * The minimum number of samples for a finding. Fewer slow samples are treated as outliers, and a
- * window with fewer samples is not used.
+ * The minimum number of samples for a finding. If there are fewer slow samples than this, they are
+ * treated as outliers. A window with fewer samples in total is not used.
  */
 const MIN_SAMPLES = 3;
 /**

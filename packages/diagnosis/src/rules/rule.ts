@@ -8,7 +8,7 @@ export interface Finding {
   readonly summary: string;
   readonly evidence: string;
   readonly cause: string;
-  /** What to do, in words. */
+  /** The recommended action, in prose. */
   readonly advice: string;
   /** The shell commands that carry out the advice. Upper-case words are placeholders. */
   readonly commands: readonly string[];
@@ -59,7 +59,10 @@ export function eachMember<const Name extends string>(
   }
 }
 
-/** Whether both readings have metrics from the same process, so that counters can be subtracted. */
+/**
+ * Whether the metrics in both readings come from the same process, so that counters can be
+ * subtracted.
+ */
 export function isContinuous({ before, after }: MemberEvidence): boolean {
   const [first, second] = [before?.["startSeconds"], after?.["startSeconds"]];
   // Go derives the start time from the boot time, which can shift by a second.

@@ -9,7 +9,9 @@ const MIB = 1024 * 1024;
 const HOUR_SECONDS = 3600;
 /** The free disk space that a member needs to create its next WAL segments. */
 const MIN_FREE_BYTES = 128 * MIB;
-/** Below this share of the quota, growth and history are harmless. */
+/**
+ * While the store uses less than this fraction of the quota, its growth and history are harmless.
+ */
 const NOTABLE_QUOTA_SHARE = 0.25;
 const KEPT_REVISIONS = 1000;
 

@@ -40,7 +40,7 @@ export function etcdctl(member: Pick<MemberEvidence, "endpoint">, words: string)
   return `etcdctl --endpoints=${shellWord(member.endpoint)} ${words}`;
 }
 
-/** An etcdctl command for any member that responds. */
+/** Returns an etcdctl command line that targets any reachable member. */
 export function clusterCommand(evidence: Evidence, words: string): string {
   const member = evidence.members.find(({ after }) => after !== null);
   return member === undefined ? `etcdctl ${words}` : etcdctl(member, words);

@@ -10,13 +10,16 @@
 export const USAGE_CALL = "/kvorum.Diagnosis/Usage";
 export const USAGE_LIMITS = { depth: 32, top: 1000 } as const;
 
-/** Sizes are those of the stored records: key, value and a few bytes of metadata. */
+/**
+ * The space that one key uses. Sizes refer to the stored records, which consist of the key, the
+ * value and a few bytes of metadata.
+ */
 export interface KeyUsage {
   /** A byte string: one character per byte. */
   readonly key: string;
   /** Zero for a deleted key. */
   readonly liveBytes: number;
-  /** Superseded revisions that have not been compacted. */
+  /** The size of the superseded revisions that have not been compacted. */
   readonly historyBytes: number;
   /** The key's version, or the number of its stored revisions if that is larger. */
   readonly writes: number;
@@ -110,7 +113,7 @@ export class UsageTally {
   }
 }
 
-/** The heaviest items, in descending order. */
+/** Keeps the items with the highest weights, in descending order. */
 class Top<Item> {
   readonly items: Item[] = [];
   readonly #size: number;

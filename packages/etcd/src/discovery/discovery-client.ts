@@ -100,7 +100,10 @@ export class DiscoveryClient {
     }
   }
 
-  /** Long-polls the URL. If that fails, returns after a delay; the caller then checks again. */
+  /**
+   * Long-polls the URL. If the request fails, this method returns after a delay, and the caller
+   * checks the state again.
+   */
   async wait(url: string): Promise<void> {
     const response = await this.#client.send(url, { headers: this.#headers }).catch(() => null);
     if (response === null || response.status >= 500) await this.#pause(1000);

@@ -19,9 +19,9 @@ const SERVICES = [
 ] as const;
 
 /**
- * Returns all peer URLs, for a caller that is not a member.
+ * Returns all peer URLs in the SRV records, for a caller that is not a member.
  *
- * @throws Error if there are none.
+ * @throws Error if no peer URLs are found.
  */
 export async function peerUrlsByDns(
   discovery: Pick<Config["discovery"], "srvDomain" | "srvName">,
@@ -88,9 +88,9 @@ export async function membersByDns(
 }
 
 /**
- * Finds the local member's record. Prefers a record that matches a peer URL literally, and falls
- * back to a record that resolves to the same address. Only the fallback requires that the host
- * names already resolve.
+ * Finds the local member's SRV record. Prefers a record that matches a peer URL literally, and
+ * falls back to a record that resolves to the same address. The host names need to be resolvable
+ * only for the fallback.
  */
 async function ownRecord(
   records: readonly SrvRecord[],

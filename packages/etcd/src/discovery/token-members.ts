@@ -173,7 +173,8 @@ class TokenDiscovery {
   }
 
   /**
-   * Waits for the other initial members. There is no timeout, because they may be started by hand.
+   * Waits for the other initial members to register. There is no timeout, because an operator may
+   * start the members manually.
    */
   async #waitForOthers(start: InitialMembers): Promise<InitialMembers> {
     let initialMembers = start;

@@ -25,7 +25,9 @@ class DiscoveryError extends Error {
   }
 }
 
-/** Thrown if the cluster is already full, so that this process can become a proxy for it. */
+/**
+ * Thrown if the cluster is already full, so that this process can become a proxy for the cluster.
+ */
 export class SurplusMember extends Error {
   override readonly name = "SurplusMember";
   readonly initialCluster: string;
@@ -173,7 +175,7 @@ class UrlDiscovery {
   }
 }
 
-/** @throws DiscoveryError if two initial members have the same name, or one has no URL. */
+/** @throws DiscoveryError if two initial members have the same name, or if a member has no URL. */
 function clusterOf({ registered, sizeCount }: InitialMembers): string {
   const members = registered.slice(0, sizeCount).map(({ urls }) => urls);
   const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));

@@ -7,8 +7,8 @@ import type { Worker } from "node:worker_threads";
 
 interface Thresholds {
   /**
-   * How long after the member is ready the flags are applied. Until then, V8 uses its default
-   * thresholds.
+   * The delay between the member becoming ready and the flags being applied. Until then, V8 uses
+   * its default thresholds.
    */
   readonly afterMs: number;
   /** V8 reports unknown flags on stderr, so each version has its own list. */
@@ -18,7 +18,8 @@ interface Thresholds {
 }
 
 /**
- * Node 20 counts the bytes of bytecode that a function executes before V8 considers optimising it.
+ * The thresholds for Node 20, in which V8 considers optimising a function after the function has
+ * executed a given number of bytes of bytecode.
  */
 const BY_BYTES: Thresholds = {
   afterMs: 1000,

@@ -13,8 +13,8 @@ import { runInNewContext } from "node:vm";
 const MAX_HEAP_BYTES = 32 << 20;
 
 /**
- * Collects the garbage from startup. Without this, V8 would copy the surviving objects twice and
- * mark them once when the first requests fill the young generation. One explicit collection takes a
+ * Collects the garbage from startup. Otherwise, when the first requests fill the young generation,
+ * V8 would copy the surviving objects twice and mark them once. One explicit collection takes a
  * third of that time. Returns false if no collection ran.
  */
 export function collectStartGarbage(): boolean {

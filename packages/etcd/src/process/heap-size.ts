@@ -37,8 +37,8 @@ export interface HeapFlags {
 }
 
 /**
- * Returns the heap flags that the memory limit requires and that `options` lacks. `limitBytes` may
- * be Infinity.
+ * Returns the heap flags that are needed for the memory limit but are missing from `options`.
+ * `limitBytes` may be Infinity.
  */
 export function missingHeapFlags(limitBytes: number, options: readonly string[]): HeapFlags {
   const isSized = options.some((text) => /^"?--max[-_](old[-_]space|heap)[-_]size/.test(text));
@@ -86,7 +86,10 @@ export function sizeHeap(): void {
   });
 }
 
-/** Node.js marks inherited descriptors close-on-exec, so only the standard streams would survive. */
+/**
+ * Whether the process uses inherited file descriptors. Node.js marks them close-on-exec, so only
+ * the standard streams would survive a re-execution.
+ */
 function usesInheritedDescriptors(): boolean {
   const settings = Object.entries(process.env).filter(([name]) => name.startsWith("ETCD_"));
   const values = [...process.argv, ...settings.map(([, value]) => value ?? "")];

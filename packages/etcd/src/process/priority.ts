@@ -32,8 +32,11 @@ const systemPriorities: Ranking = {
 /**
  * Sets the niceness of this process's session. If Linux groups processes by session (sched(7),
  * "autogroup"), a process's niceness applies only within its session, and each session gets an
- * equal CPU share. A service has a dedicated session, which is given the member's niceness. A
- * process started from a shell shares the shell's session, which is left unchanged.
+ * equal CPU share.
+ *
+ * If the member runs as a service, it has a dedicated session, and this function sets that
+ * session's niceness. If the member was started from a shell, it shares the shell's session, which
+ * is left unchanged.
  */
 function setSessionPriority(niceness: number): void {
   if (process.platform !== "linux") return;

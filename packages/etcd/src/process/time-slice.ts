@@ -12,10 +12,13 @@ import { systemTimers } from "@kvorum/http2";
 import { shortenTimeSlice } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
-/** Half of the kernel's default on two CPUs, and enough for a single request. */
+/**
+ * Half of the kernel's default time slice on a two-CPU host. This is long enough to handle one
+ * request.
+ */
 const SLICE_NS = 700_000;
 const CHECK_INTERVAL_MS = 2000;
-/** If the run-queue wait between two checks is below this value, it is ignored. */
+/** Run-queue wait time is ignored if less than this accumulates between two checks. */
 const NOTABLE_WAIT_NS = 50_000_000;
 
 export interface SchedulerPorts {

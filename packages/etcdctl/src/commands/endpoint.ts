@@ -42,7 +42,7 @@ async function checkHealth(session: Session, endpoint: string): Promise<Endpoint
     try {
       await client.unary(kv.range, { key: utf8ToBytes("health") }, options);
     } catch (failure) {
-      // A permission error still shows that the request reached a leader.
+      // A permission error counts as healthy, because it shows that the request reached a leader.
       const { cause, message } = callFailed(failure);
       if (!isPermissionDenied(cause)) error = message;
     }

@@ -47,8 +47,8 @@ export async function run(call: CommandCall): Promise<number> {
       try {
         if (command[0] !== undefined) {
           let isRunning = true;
-          // The command's effects cannot be undone if the lock is lost, but the user must be
-          // warned.
+          // Warn the user if the lock is lost while the command runs. The command's effects cannot
+          // be undone.
           void lease.lost.then(() => {
             if (isRunning) terminal.writeError(`${LOST_MEANWHILE}\n`);
           });

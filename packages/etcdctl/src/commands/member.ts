@@ -9,7 +9,8 @@ import { withClient } from "../session.ts";
 /** `member list` */
 export async function list(call: CommandCall): Promise<number> {
   const consistency = call.flags.string("consistency");
-  // Go's etcdctl prints another command's default here instead of the invalid value.
+  // This error message matches Go's etcdctl, which prints another command's default value instead
+  // of the invalid value.
   if (consistency !== "l" && consistency !== "s") {
     throw badFeature('unknown consistency flag "l"');
   }

@@ -34,7 +34,10 @@ export function leaseHex(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }
 
-/** Renders a header-only response as `line`, or as the header's fields. */
+/**
+ * Renders a header-only response. The simple format prints `line`, and the fields format prints the
+ * header's fields.
+ */
 export function doneRendering(
   type: string,
   response: { readonly header: pb.ResponseHeader | null },

@@ -50,7 +50,9 @@ function roleLines(output: Output, role: string, permissions: readonly authpb.Pe
 const EMPTY = new Uint8Array(0);
 const TAB = Uint8Array.of(9);
 
-/** `key`, `[key, end)`, `[key, end) (prefix key)` or `[key, <open ended>`. */
+/**
+ * Formats a key range as `key`, `[key, end)`, `[key, end) (prefix key)` or `[key, <open ended>`.
+ */
 export function rangeText(range: {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;

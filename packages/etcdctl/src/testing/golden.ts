@@ -56,7 +56,7 @@ export interface GoldenOutcome {
 
 /**
  * Time limit for a recorded `timeout` command whose output is known. The limit is generous to allow
- * for a busy host, but the command is killed as soon as it has printed that output.
+ * for a busy host. The command is killed as soon as it has printed the expected output.
  */
 const OUTPUT_LIMIT_SECONDS = 40;
 /** Run time for commands that print nothing or whose output is ignored. */
@@ -79,7 +79,8 @@ const PATIENT = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } 
 /** Factor by which a command's explicit timeouts are multiplied when it is retried. */
 const LONGER_TIMEOUTS = 20;
 /**
- * Abort after this many hung commands, so that a hung member does not make every command time out.
+ * The run is aborted after this many commands have hung. Otherwise, a hung member would make every
+ * remaining command wait for its timeout.
  */
 const MAX_UNENDED_LINES = 3;
 

@@ -60,7 +60,8 @@ export const userRemove: Run = async (call) => {
 export const userPassword: Run = async (call) => {
   const user = onlyArgument(call, "Please provide a username");
   await synchronise(call.session, call.globals);
-  // Check that the user exists, because setting the password of an unknown user would create it.
+  // Check that the user exists, because setting the password of an unknown user would create that
+  // user.
   const known = await ask(call, { method: "GET", path: itemPath(USERS, user) });
   if (known.status === 404 && known.body.includes(`User ${user} does not exist`)) {
     throw plainFailure(`auth: User ${user} does not exist.`);

@@ -27,8 +27,8 @@ export interface V2Command {
   readonly load?: () => Promise<Run>;
   readonly subcommands?: readonly V2Command[];
   /**
-   * If true, option parsing stops at the first positional argument, because the rest is another
-   * program's command line.
+   * If true, option parsing stops at the first positional argument, because the remaining arguments
+   * are another program's command line.
    */
   readonly hasInnerCommand?: boolean;
 }

@@ -26,7 +26,7 @@ export function keyFailure(exitCode: number, text: string): Failure {
   return new Failure(exitCode, `Error:  ${text}\n`);
 }
 
-/** Creates the error for a non-key command, which has no prefix. */
+/** Creates the error for a command that does not operate on keys. The message has no prefix. */
 export function plainFailure(text: string): Failure {
   return new Failure(ExitCode.BadArguments, `${text}\n`);
 }

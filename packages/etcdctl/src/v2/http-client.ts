@@ -65,13 +65,13 @@ export class DeadlineError extends Error {
   }
 }
 
-/** etcd never sends a larger response. */
+/** The maximum response size. etcd never sends a response larger than this. */
 const MAX_RESPONSE_BYTES = 1 << 30;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class HttpClient {
   #options: HttpClientOptions;
-  /** Index of the member that responded last, which is tried first. */
+  /** Index of the member that responded most recently. The next request tries this member first. */
   #first = 0;
   #transport: Transport;
 

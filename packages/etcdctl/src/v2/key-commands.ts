@@ -64,7 +64,8 @@ export const update: Run = (call) =>
   });
 
 /**
- * @param existence - whether the directory must already exist or must not exist; null allows both.
+ * @param existence - "true" if the directory must already exist, "false" if it must not exist, or
+ *   null for no condition.
  */
 function directoryCommand(existence: "true" | "false" | null): Run {
   return (call) =>
@@ -176,7 +177,10 @@ function keyOf({ args }: Call): string {
   return args[0]!;
 }
 
-/** Returns the second argument, or all of stdin if there is none. */
+/**
+ * Returns the value from the second argument. If that argument is missing, reads the value from
+ * stdin.
+ */
 function givenValue({ args, session }: Call): string {
   if (args.length > 1) return args[1]!;
   const input = session.terminal.readInput();

@@ -1,7 +1,7 @@
 /**
  * Reads the keys from an etcd 0.4 snapshot. The input is either a response from
- * `/v2/migration/snapshot` or a data directory file, which wraps the same content and starts with a
- * checksum. docs/spec/etcdctl-v2.md 10.
+ * `/v2/migration/snapshot` or a snapshot file from a data directory. The file starts with a
+ * checksum and wraps the same content as the response. docs/spec/etcdctl-v2.md 10.
  */
 
 import { crc32 } from "node:zlib";

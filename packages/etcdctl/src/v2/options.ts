@@ -56,8 +56,8 @@ export class Options {
 
   /**
    * Parses the options in `words` and returns the remaining arguments.
-   * @param mode - "leading" stops at the first positional argument. "anywhere" continues past it
-   *   and treats later unknown options as positional arguments.
+   * @param mode - "leading" stops parsing at the first positional argument. "anywhere" continues
+   *   parsing, and treats unknown options after that argument as positional arguments.
    * @throws OptionError
    */
   parse(words: readonly string[], mode: "leading" | "anywhere"): readonly string[] {

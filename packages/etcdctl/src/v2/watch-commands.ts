@@ -86,8 +86,8 @@ async function* events({ session, options, globals }: Call, key: string) {
 
 /**
  * Runs `run` until it finishes or the user interrupts it. An interrupt counts as a normal exit. The
- * signal handler stays installed until the process exits, because the signal may arrive twice: once
- * for the process and once for its group.
+ * signal handler stays installed until the process exits, because the signal may be delivered
+ * twice: once to the process and once to its process group.
  */
 async function untilInterrupted(
   { session }: Call,

@@ -1,4 +1,7 @@
-/** Expected command failures, as opposed to bugs. They print their message and exit with code 1. */
+/**
+ * Expected command failures, as opposed to bugs. For these errors, etcdutl prints the message and
+ * exits with code 1.
+ */
 
 import { AssertionError, CorruptionError } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-line";

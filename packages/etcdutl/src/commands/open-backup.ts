@@ -9,8 +9,8 @@ import { type LockedFile, openToRead } from "./open-file.ts";
 
 /**
  * Opens a backup or database file. For a saved snapshot, first verifies the SHA-256 unless
- * --skip-hash-check is set. etcd skips this check, but a backup that passes inspection must also be
- * restorable.
+ * --skip-hash-check is set. etcd skips this check. Kvorum performs it so that a backup that passes
+ * inspection can also be restored.
  * @param options - see `openToRead`
  */
 export async function openBackup(

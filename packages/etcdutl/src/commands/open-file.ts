@@ -13,8 +13,8 @@ import { foreseen } from "./expected-errors.ts";
 
 /**
  * Returns the path of the database that the command's argument refers to. Runbooks for Go etcd pass
- * `member/snap/db`, which a Kvorum member does not have. In that case, returns the path of the
- * Kvorum store.
+ * `member/snap/db`, which does not exist in a Kvorum data directory. For such an argument, returns
+ * the path of the Kvorum store instead.
  */
 export function databaseArgument({ args, terminal }: CommandCall): string {
   const path = args[0]!;

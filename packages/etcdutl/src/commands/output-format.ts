@@ -1,8 +1,9 @@
 import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kvorum/command-line";
 
 /**
- * @throws CommandError for an unsupported format, before any work is done, as Go etcdutl does. No
- *   command has protobuf output.
+ * Returns the output format that --write-out selects. No command supports protobuf output.
+ * @throws CommandError if the format is unsupported. As in Go etcdutl, this happens before any work
+ *   is done.
  */
 export function outputFormat(flags: FlagSet): OutputFormat {
   const name = flags.string("write-out");

@@ -84,8 +84,8 @@ function openLmdb(
   ports: { readonly fileSystem: FileSystem; readonly timers: Timers },
 ): DatabaseFile {
   const backend = LmdbBackend.openToRead({ path, ...ports });
-  // Even a read-only open creates the lock file if it is missing, which is the case for a copied
-  // store.
+  // LMDB creates a missing lock file even when it opens a store read-only. A copied store has no
+  // lock file.
   ownerOf(path)(`${path}-lock`);
   const view = backend.openView();
   const scan: DatabaseFile["scan"] = (bucket, visit) =>

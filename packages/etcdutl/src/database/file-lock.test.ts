@@ -81,8 +81,8 @@ test("lockDatabase() waits for the new file if the file is replaced while it wai
 test("lockDatabase() notices that the file was replaced just before it was locked", {
   skip,
 }, async (t) => {
-  // A `flock` wrapper that simulates, once, a member renaming a new file into place just before the
-  // lock is acquired.
+  // On its first call, this `flock` wrapper simulates a member that replaces the database file just
+  // before the lock is acquired.
   const next = join(root, "next");
   const programs = join(root, "bin");
   const before = process.env["PATH"]!;

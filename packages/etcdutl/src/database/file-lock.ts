@@ -17,17 +17,20 @@ const RETRY_MS = 50;
 const NOTICE_NS = 1_000_000_000n;
 const NANOSECONDS_PER_MS = 1_000_000n;
 
-/** Covers both meta pages of a database, for any page size. */
+/** Large enough to cover both meta pages of a database, for any page size. */
 const HEAD_BYTES = 1 << 17;
 
 export interface FileLock {
   /** Whether the path still refers to the locked file. A running member can replace the file. */
   isCurrent(): boolean;
   /**
-   * Invalidates the old file. Call this after the locked file has been permanently replaced. A
-   * member that started during the operation is waiting for the lock on the deleted file, and would
-   * lose anything it wrote there. Invalidating the file makes that member exit, and the member
-   * opens the new file when it restarts. A file that has another hard link is left intact.
+   * Invalidates the old database file. Call this after the locked file has been permanently
+   * replaced.
+   *
+   * A member that started during the operation is still waiting to lock the old, deleted file, and
+   * would lose any data that it wrote there. Invalidating the file makes that member exit, and the
+   * member opens the new file when it restarts. If the old file has another hard link, it is left
+   * intact.
    */
   invalidateReplaced(): void;
   release(): void;

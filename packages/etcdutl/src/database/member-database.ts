@@ -1,7 +1,7 @@
 /**
- * The database in a stopped member's data directory. It is locked the same way that the member
- * would lock it. A Kvorum store is modified in one transaction. A Go member's file is modified by
- * writing a copy, which replaces the original once it is complete and durable.
+ * The database in a stopped member's data directory. Opening it acquires the same lock that the
+ * member would hold. A Kvorum store is modified in one transaction. A Go member's file is modified
+ * by writing a copy, which replaces the original once the copy is complete and durable.
  */
 
 import { randomBytes } from "node:crypto";
@@ -230,7 +230,7 @@ async function replaceWith(
   return sizeBytes;
 }
 
-/** A running member holds a lock on its last WAL segment. */
+/** Whether the WAL is locked. A running member holds a lock on its last WAL segment. */
 function isLogLocked(fileSystem: FileSystem, directory: string): boolean {
   if (fileSystem.status(directory)?.kind !== "directory") return false;
   const segments = fileSystem.list(directory).filter((name) => name.endsWith(".wal"));

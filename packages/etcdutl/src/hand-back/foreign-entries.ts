@@ -1,6 +1,6 @@
 /**
- * Handles unapplied log entries that would crash a member of the target release. They are applied
- * to the copy of the store, so that the output log starts after them.
+ * Handles unapplied log entries that would crash a member running the target release. These entries
+ * are applied to the copy of the store, so that the output log starts after them.
  */
 
 import { assert } from "@kvorum/base";

@@ -76,8 +76,8 @@ const NO_QUOTA = -1;
 const ALONE_PEER_URL = "http://localhost:2380";
 
 /**
- * On failure no output is left, except possibly a partial directory with the suffix `.tmp`, which
- * the next run removes.
+ * Writes the data directory for Go etcd. A failure leaves no output behind, except possibly a
+ * partial directory with the suffix `.tmp`, which the next run removes.
  * @throws HandBackError, or a StorageError or CorruptionError that names the file.
  */
 export async function handBack(options: HandBackOptions): Promise<void> {

@@ -10,8 +10,8 @@ import type { Source } from "./source.ts";
 
 const POLL_MS = 20;
 /**
- * How long to wait for the store to apply the whole log. Entries still unapplied by then are
- * uncommitted, because the member has lost contact with its cluster.
+ * How long to wait for the store to apply the whole log. If entries are still unapplied after this
+ * time, the member has lost contact with its cluster and those entries are uncommitted.
  */
 const LONGEST_WAIT_MS = 10_000;
 

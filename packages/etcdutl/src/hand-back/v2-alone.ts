@@ -1,4 +1,4 @@
-/** A view of a store as if the v3 API had never been used. */
+/** A view of a store that hides all v3 data, as if the v3 API had never been used. */
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { BackendView, BucketName } from "@kvorum/storage";

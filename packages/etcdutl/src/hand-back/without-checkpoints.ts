@@ -1,8 +1,8 @@
 /**
  * Rewrites lease checkpoint entries for Go members. A checkpoint records a lease's remaining TTL.
  * With etcd's default flags, Go members do not clear that value when the lease is renewed. The
- * remaining TTL is therefore set to 0, which means the full TTL. The exported database does the
- * same (storage/src/import-export/exported-view.ts).
+ * remaining TTL is therefore set to 0, which means the full TTL. The database export resets the
+ * remaining TTL in the same way (storage/src/import-export/exported-view.ts).
  */
 
 import { etcdserverpb, raftpb } from "@kvorum/proto";

@@ -78,8 +78,8 @@ export function checkLog(entries: readonly raftpb.Entry[], targetMinor: number):
   let needed = targetMinor;
   for (const entry of entries) {
     if (target.refusal(entry) === null) continue;
-    // If later releases cannot apply the entry either, it is not treated as an entry from a newer
-    // release.
+    // Report the entry only if a later release can apply it. If no release can, the entry is not
+    // considered to come from a newer release.
     for (let minor = targetMinor + 1; minor <= NEWEST_SCHEMA.minor; minor++) {
       if (Release.parse(`3.${minor}`)!.refusal(entry) !== null) continue;
       needed = Math.max(needed, minor);

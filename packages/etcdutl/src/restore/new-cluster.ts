@@ -1,7 +1,7 @@
 /**
- * The cluster that restored members form. It is derived entirely from the flags, so members
- * restored separately from the same file with the same flags join the same cluster.
- * docs/spec/apply.md 8.
+ * The cluster that the restored members form. It is derived entirely from the flags. Members that
+ * are restored separately therefore join the same cluster if they use the same file and the same
+ * flags. docs/spec/apply.md 8.
  */
 
 import { createHash } from "node:crypto";

@@ -48,9 +48,9 @@ import { RestoreError } from "./restore-error.ts";
 
 export interface RestoreSource extends Pick<DatabaseFile, "view" | "sizeBytes"> {
   /**
-   * The v2 store, which a snapshot file lacks. The JSON in the `.snap` file cannot hold v2 values
-   * that are not UTF-8. If this field is set, the database is therefore written in Kvorum's format,
-   * unless a target release is given.
+   * The v2 store, which a snapshot file does not contain. If this field is set and no target
+   * release is given, the database is written in Kvorum's format, because the JSON in the `.snap`
+   * file cannot hold v2 values that are not UTF-8.
    */
   readonly keyspace?: KeyspaceImage;
 }
@@ -63,8 +63,8 @@ export interface RestoreOptions {
   readonly walDirectory: string | null;
   readonly cluster: NewCluster;
   /**
-   * Amount to add to the latest revision. Older revisions are then marked compacted. 0 disables
-   * this.
+   * Amount to add to the latest revision. Older revisions are then marked as compacted. 0 leaves
+   * the revision unchanged.
    */
   readonly bumpRevision: number;
   /** The Go etcd release to write for, if it is older than the release that wrote the file. */
@@ -105,7 +105,7 @@ export function checkTargets(
 
 /**
  * Marks the data directory after a failed checksum verification, so that the next restore rejects
- * it. This matches Go etcdutl, which leaves its partial copy there.
+ * the directory. This matches Go etcdutl, which leaves a partial copy in the directory.
  */
 export function leaveMark({
   fileSystem,

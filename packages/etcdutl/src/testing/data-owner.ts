@@ -192,8 +192,8 @@ export class DataOwner {
   }
 
   /**
-   * Disarms the alarm, which blocks writes. Also removes the learner, because only one learner is
-   * allowed. Call this before the next `fill`.
+   * Disarms the alarm, because it blocks writes. Also removes the learner, because only one learner
+   * is allowed. Call this before the next `fill`.
    */
   async clear(): Promise<void> {
     await this.disarm(this.member.id);
@@ -203,8 +203,8 @@ export class DataOwner {
   }
 
   /**
-   * Like `restartAs`, but for a member with authentication enabled. The harness's readiness check
-   * would need a token in that case.
+   * Like `restartAs`, but for a member with authentication enabled. `restartAs` does not work for
+   * such a member, because the harness's readiness check would need a token.
    */
   async restartGuarded(
     command: ServerCommand,

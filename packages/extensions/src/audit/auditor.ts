@@ -9,7 +9,10 @@ import { Policy } from "./policy/policy.ts";
 export interface AuditorOptions {
   readonly writer: LogWriter;
   readonly hmacKey: Uint8Array | null;
-  /** In strict mode, the number of unwritten bytes at which requests are rejected; otherwise null. */
+  /**
+   * In strict mode, requests are rejected once this many bytes are waiting to be written. Null in
+   * other modes.
+   */
   readonly strictBytes: number | null;
   readonly onRecord: () => void;
   readonly onReject: () => void;

@@ -45,7 +45,7 @@ export class AuditEvent implements KeyAccess {
   isRoutine: boolean;
   /** Null until the caller has been identified. */
   principal: Principal | null = null;
-  /** The name in credentials that were rejected. */
+  /** The user name from the request's credentials, if they were rejected. */
   claimedUser = "";
   remote = "";
   agent = "";

@@ -10,7 +10,7 @@ export const BUFFER_BYTES = 16 * 1024 * 1024;
  * multiple of BUFFER_BYTES.
  */
 export const STRICT_BUFFER_FACTOR = 2;
-/** How long a record waits to be written. A crash loses the records of this interval. */
+/** How long records are buffered before they are written. A crash loses the buffered records. */
 export const FLUSH_INTERVAL_MS = 100;
 /** How often the policy file is checked for changes. */
 export const POLICY_POLL_MS = 1000;
@@ -21,7 +21,7 @@ export const MAX_KEY_BYTES = 4096;
 export const MAX_AGENT_CHARS = 256;
 /**
  * The maximum number of operations listed for one transaction. With the default `--max-txn-ops`,
- * even a nested transaction has fewer.
+ * even a nested transaction stays below this limit.
  */
 export const MAX_OPERATIONS = 16_384;
 /** The member fails to start if the HMAC key is shorter than this. */

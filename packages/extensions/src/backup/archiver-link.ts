@@ -97,7 +97,7 @@ export class ArchiverLink {
     }
   }
 
-  /** Returns the archiver's calls, restarting the process if it has exited. */
+  /** Returns the archiver's RPC interface. Restarts the archiver process if it has exited. */
   async calls(): Promise<BackupProcess<ArchiverCalls>["calls"]> {
     this.#attached ??= this.#attach();
     try {

@@ -6,7 +6,7 @@ import { parseSize } from "./flags.ts";
 import { MAX_MARKS } from "./limits.ts";
 import { TimeMarks } from "./time-marks.ts";
 
-/** Returns the IDs of the writers after every member has decided. */
+/** Runs the writer election on every member, and returns the IDs of the resulting writers. */
 function writersOf(members: readonly Partial<Candidate>[], mayTakeOver = true): number[] {
   const candidates = members.map(
     (fields, i): Candidate => ({

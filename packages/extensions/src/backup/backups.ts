@@ -63,8 +63,8 @@ export class Backups {
     this.#endpoint =
       settings.location.kind === "s3" ? endpointOrigin(settings.s3, process.env) : "";
     this.#takeoverMs = Math.max(MIN_TAKEOVER_MS, TAKEOVER_INTERVALS * settings.segmentIntervalMs);
-    // A destination directory might not be shared between members, so each member writes its own
-    // chains.
+    // With a directory destination, every member is a writer and has its own chains, because the
+    // directory might not be shared between members.
     this.#isWriter = settings.location.kind === "directory";
     this.#retention = { firstIndex: 0, maxBytes: parseSize(host.flags["backup-max-backlog"])! };
     host.retainLog(this.#retention);
@@ -124,7 +124,7 @@ export class Backups {
       for (const report of reports) {
         const status = report.isLocal ? null : sectionOf(report);
         if (status?.destination !== this.#settings.location.url) continue;
-        // Two services can have buckets with the same name.
+        // Compare the endpoints, because two S3 services can have buckets with the same name.
         if (status.endpoint !== this.#endpoint) continue;
         peers.push(this.#candidate(report.member.ID, status));
         if (status.role === "writer" && !this.#isWriter) this.#noteArchive(status);

@@ -1,6 +1,6 @@
 /**
- * Chooses the member that writes to a shared destination. The choice only saves work: the archive
- * stays correct if several members write concurrently.
+ * Chooses the member that writes to a shared destination. The election only avoids duplicate work.
+ * The archive stays correct even if several members write concurrently.
  */
 
 export interface Candidate {
@@ -27,7 +27,8 @@ export function shouldWrite(
 ): boolean {
   const writers = peers.filter(({ isWriter, isHealthy }) => isWriter && isHealthy);
   if (self.isWriter) {
-    // A failing writer keeps trying until another one succeeds, so that every member gets a turn.
+    // A failing writer keeps retrying until another writer succeeds, so that every member
+    // eventually gets to try.
     return !writers.some((other) => (self.isHealthy ? other.id < self.id : other.hasChain));
   }
   if (writers.length > 0 || !self.isHealthy || !mayTakeOver) return false;

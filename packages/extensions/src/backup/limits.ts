@@ -1,8 +1,10 @@
-/** The limits of the backup extension. Those of the archive are in the backup package. */
+/**
+ * The limits of the backup extension. The limits of the archive are defined in the backup package.
+ */
 
-/** The resolution of a restore by time. */
+/** The interval between time marks, which is the resolution of a point-in-time restore. */
 export const MARK_INTERVAL_MS = 100;
-/** If there are more unarchived time marks than this, every other mark is dropped. */
+/** If there are more unarchived time marks than this, every second mark is dropped. */
 export const MAX_MARKS = 100_000;
 /** Another member takes over after the writer has been failing or absent for this many intervals. */
 export const TAKEOVER_INTERVALS = 3;
@@ -11,7 +13,7 @@ export const TAKEOVER_INTERVALS = 3;
  * is short.
  */
 export const MIN_TAKEOVER_MS = 3000;
-/** How often the members check for a writer while there is none. */
+/** How often the members check for a writer while no member has that role. */
 export const VACANCY_POLL_MS = 1000;
 /** Number of v2 nodes in one message to the archiver. */
 export const V2_NODES_PER_READ = 200;

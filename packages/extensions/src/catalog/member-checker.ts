@@ -30,7 +30,7 @@ import { probeNetwork } from "./probing/network-probe.ts";
  */
 const CHECKER_TTL_SECONDS = 5;
 const RESIGNATION_MS = 60_000;
-/** A quorum round trip that takes longer is treated as a partition. */
+/** A quorum round trip that exceeds this timeout is treated as a network partition. */
 const QUORUM_TIMEOUT_MS = 1000;
 /**
  * Timeout for the handover at shutdown. If the handover does not complete, the lease expires
@@ -41,7 +41,10 @@ const LEADER_POLL_MS = 250;
 /** Failed writes are retried every second, but logged only this often. */
 const WARNING_INTERVAL_MS = 30_000;
 
-/** One period during which this member is a checker. The period lasts as long as its lease. */
+/**
+ * One period during which this member is a checker. Each term has a lease and lasts as long as that
+ * lease.
+ */
 interface Term {
   readonly etcd: Etcd;
   readonly lease: Lease;
@@ -139,7 +142,8 @@ export class MemberChecker {
       resign: () => this.#resign(term),
     });
     this.#checker = checker;
-    // If a client deletes or overwrites the key, a new term writes it again.
+    // If a client deletes or overwrites the checker's key, a new term starts and writes the key
+    // again.
     let wasRegistered = view.revisionOfKey(checkerKey(id)) >= revision;
     const unsubscribe = view.subscribe(() => {
       wasRegistered ||= view.revisionOfKey(checkerKey(id)) >= revision;
@@ -225,8 +229,8 @@ export class MemberChecker {
   }
 
   /**
-   * The resignation is conditional on a successor's key, so that one checker remains if all
-   * checkers resign concurrently.
+   * Resigns as a checker. The transaction requires that a successor's key is unchanged, so that one
+   * checker remains if all checkers resign concurrently.
    */
   async #resign({ etcd, end }: Term): Promise<boolean> {
     for (const [id, { key, revision, value }] of [...this.#view.checkers]) {

@@ -1,6 +1,6 @@
 const NONE: ReadonlySet<never> = new Set();
 
-/** A map of sets that holds no empty set, for indexes of the catalog. */
+/** A map from keys to sets, used for the catalog's indexes. Empty sets are removed. */
 export class MultiMap<Value> {
   readonly #sets = new Map<string, Set<Value>>();
 

@@ -17,7 +17,7 @@ export function start(host: ExtensionHost): void {
       });
       loaded.serve(exchange, path.slice(PREFIX.length));
     },
-    // Raw, so that the responses do not get etcd's CORS headers.
+    // Use a raw route, so that the responses do not get etcd's CORS headers.
     { isRaw: true },
   );
   void host.ready.then(() => {

@@ -63,7 +63,8 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     const [ours, theirs] = await both(line, body);
     assert.deepEqual(summarize(ours), summarize(theirs), line);
   };
-  // Consul's agent copies its state to the catalog in the background, and both probe in the background.
+  // Consul's agent copies its state to the catalog in the background, and both servers run their
+  // probes in the background.
   const sameReads = async () => {
     for (const path of [
       ...[

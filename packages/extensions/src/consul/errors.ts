@@ -24,7 +24,10 @@ export function toProblem(error: unknown): Problem | null {
   return error instanceof Problem ? error : null;
 }
 
-/** Clients match the first words of the 403 and 500 messages. */
+/**
+ * Returns the HTTP status and message for a problem. Clients match on the first words of the 403
+ * and 500 messages.
+ */
 export function describe(problem: Problem): { status: number; message: string } {
   switch (problem.code) {
     case "UserEmpty":

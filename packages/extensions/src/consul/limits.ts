@@ -1,9 +1,12 @@
-/** Limits of the Consul API. docs/consul.md lists the ones that users can reach. */
+/** Limits of the Consul API. docs/consul.md lists the limits that users may run into. */
 
 /** The default and maximum `wait` of a blocking query. Both values match Consul's. */
 export const DEFAULT_WAIT_MS = 5 * 60_000;
 export const MAX_WAIT_MS = 10 * 60_000;
-/** Up to this fraction is added to `wait`, so that clients that started together drift apart. */
+/**
+ * Maximum jitter, as a fraction of `wait`. It spreads out the requests of clients that started at
+ * the same time.
+ */
 export const WAIT_JITTER = 1 / 16;
 /** Maximum number of concurrent blocking queries. Further queries fail with status 429. */
 export const MAX_BLOCKING_QUERIES = 16_384;
@@ -16,9 +19,12 @@ export const MAX_WRITE_ATTEMPTS = 16;
 /** Maximum body size of an agent request. */
 export const MAX_AGENT_BODY_BYTES = 512 << 10;
 
-/** The keys and values of one `recurse` or `keys` response, before JSON and base64 encoding. */
+/**
+ * Maximum total size of the keys and values in one `recurse` or `keys` response, before JSON and
+ * base64 encoding.
+ */
 export const MAX_KV_LIST_BYTES = 16 << 20;
-/** Added for each key, for its metadata. */
+/** The number of bytes that is counted for each key's metadata. */
 export const KV_ENTRY_OVERHEAD_BYTES = 16;
 
 /**

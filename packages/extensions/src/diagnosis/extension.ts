@@ -7,7 +7,7 @@ const flags = {
   "enable-diagnosis": flag(GROUP, "boolean", false, "Let administrators measure the history of keys ('kvorum usage') and run doctor from the console. On by default if the plain HTTP API is on."),
 };
 
-/** The member's side of `kvorum usage` and of the console's doctor. See docs/diagnosis.md. */
+/** The server side of `kvorum usage` and of the console's Doctor page. See docs/diagnosis.md. */
 export const diagnosis: Extension<typeof flags> = {
   name: "diagnosis",
   flags,

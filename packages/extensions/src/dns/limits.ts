@@ -1,12 +1,12 @@
-/** Limits of the DNS server. docs/dns.md lists the ones that users can reach. */
+/** Limits of the DNS server. docs/dns.md lists the limits that users may run into. */
 
 /** The size of a UDP response to a client without EDNS0 (RFC 1035, 4.2.1). */
 export const MIN_UDP_BYTES = 512;
 /** The largest UDP response. It avoids IP fragmentation on any IPv6 path. */
 export const MAX_UDP_BYTES = 1232;
-/** The largest message that the length prefix of TCP can describe. */
+/** The largest message size that fits in the length prefix of DNS over TCP. */
 export const MAX_TCP_BYTES = 65_535;
-/** A larger query is rejected with FORMERR before it is parsed. */
+/** A query larger than this is rejected with FORMERR before it is parsed. */
 export const MAX_QUERY_BYTES = 4096;
 /**
  * Maximum number of records in a query, excluding the question. This allows an SOA for IXFR, an OPT
@@ -16,7 +16,7 @@ export const MAX_QUERY_RECORDS = 3;
 /** Maximum number of CNAME records that are followed for one response. */
 export const MAX_CNAME_HOPS = 8;
 
-/** UDP responses are dropped while this many bytes are waiting for the kernel. */
+/** UDP responses are dropped while this many bytes are in the socket's send queue. */
 export const MAX_UDP_QUEUE_BYTES = 1 << 20;
 /** The requested size of the kernel's receive buffer, which holds queries while the member is busy. */
 export const UDP_RECEIVE_BUFFER_BYTES = 4 << 20;
@@ -36,7 +36,7 @@ export const PORT_ATTEMPTS = 10;
  */
 export const MAX_CACHED_CLIENTS = 16_384;
 /**
- * Maximum number of keys under one SkyDNS name that are used for a response. No message can hold
- * more records.
+ * Maximum number of keys under one SkyDNS name that are used for a response. A DNS message cannot
+ * hold more records than this.
  */
 export const MAX_SKYDNS_ENTRIES = 4096;

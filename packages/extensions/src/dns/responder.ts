@@ -1,4 +1,7 @@
-/** Turns a query into a response. It is authoritative only, works from memory and performs no I/O. */
+/**
+ * Builds the response to a DNS query. The responder is authoritative-only, serves from memory and
+ * performs no I/O.
+ */
 
 import { MAX_CNAME_HOPS, MAX_TCP_BYTES, MAX_UDP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
 import { HEADER_BYTES, parseQuery, type Query, type Question } from "./wire/query.ts";
@@ -8,14 +11,17 @@ import type { RecordSets, Zone } from "./zones/zone.ts";
 
 export type Protocol = "udp" | "tcp";
 
-/** ANY returns the first of these sets that exists (RFC 8482, 4.1). */
+/** An ANY query returns the first existing record set in this order (RFC 8482, 4.1). */
 const ANY_ORDER = ["SOA", "A", "AAAA", "CNAME", "SRV", "TXT", "PTR"];
 const CNAME_QUERY_TYPES = ["A", "AAAA"];
 const QUESTION_NAME_OFFSET = HEADER_BYTES;
 
 export interface ResponderOptions {
   readonly zones: readonly Zone[];
-  /** Looks up a name outside the zones. Returns null unless it is the reverse name of a known address. */
+  /**
+   * Looks up a name outside the zones. Returns records only for the reverse name of a known
+   * address, and null for other names.
+   */
   reverse(labels: readonly string[]): RecordSets | "SERVFAIL" | null;
   isAllowed(clientAddress: string): boolean;
   /** Whether the data may be served. If not, names in the zones yield SERVFAIL. */
@@ -53,7 +59,8 @@ export class Responder {
       writer = new ResponseWriter(query, maxBytes);
       rcode = "SERVFAIL";
     }
-    // TCP has no fallback, and resolvers discard a TCP response that has TC set.
+    // Clear the TC bit, because a client has no fallback from TCP, and resolvers discard a TCP
+    // response that has TC set.
     if (protocol === "tcp") writer.isTruncated = false;
     this.#options.onResponse(protocol, rcode, writer.isTruncated);
     return writer.finish(rcode);

@@ -32,7 +32,7 @@ export interface Network {
 
 export interface DnsSettings {
   readonly addresses: readonly ListenAddress[];
-  /** In lower case, without a trailing dot. PTR records use the first one. */
+  /** The domains in lower case, without a trailing dot. PTR records use the first domain. */
   readonly domains: readonly string[];
   readonly skydnsZones: readonly string[];
   readonly allowed: readonly Network[];

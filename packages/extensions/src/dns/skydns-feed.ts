@@ -8,7 +8,10 @@ import type { SkydnsZone } from "./zones/skydns-zone.ts";
 export class SkydnsFeed {
   readonly #host: ExtensionHost;
   readonly #zone: SkydnsZone;
-  /** The keys in the zone, so that a restarted feed can remove those that were deleted since. */
+  /**
+   * The keys that are in the zone. After a restart, the feed uses this set to remove the keys that
+   * were deleted while it was stopped.
+   */
   readonly #keys = new Set<string>();
   /** The keys whose values are ignored. */
   readonly unreadable = new Set<string>();

@@ -16,7 +16,10 @@ function started(id: number, name: string): Member {
   return { ID: BigInt(id), name, peerURLs: [peerUrl(name)], clientURLs, isLearner: false };
 }
 
-/** A cluster of the members a, b and c, on a clock that only the joiner's delays advance. */
+/**
+ * A fake cluster with the members a, b and c. Its clock advances only when the joining process
+ * sleeps.
+ */
 class FakeCluster {
   members = [started(10, "a"), started(11, "b"), started(12, "c")];
   nowMs = 0;

@@ -39,7 +39,10 @@ export class Admission {
     };
   }
 
-  /** Retries transient failures without a limit. @throws JoinError */
+  /**
+   * Retries transient failures indefinitely.
+   * @throws JoinError
+   */
   async run(): Promise<FoundCluster> {
     const { clock, log, timers } = this.#host;
     const logWait = waitLogger(log, clock, "waiting to join the cluster");
@@ -92,8 +95,8 @@ export class Admission {
       const { header, members } = await this.#api.call(cluster.memberList, { linearizable });
       return { clusterId: header?.clusterId ?? 0n, members };
     };
-    // The cluster may have no quorum until this member starts, if an operator has added it as a
-    // voter.
+    // Read the member list without requiring a quorum. If an operator has added this member as a
+    // voter, the cluster may have no quorum until this member starts.
     const local = await list(false).catch(async (error: unknown) => {
       if (error instanceof TransientError) await this.#rejectPeerUrls();
       throw error;
@@ -103,8 +106,8 @@ export class Admission {
   }
 
   /**
-   * Rejects peer URLs in `--join`. They are an easy mistake, because `--initial-cluster` takes peer
-   * URLs.
+   * Rejects peer URLs in `--join`. Passing peer URLs is an easy mistake, because
+   * `--initial-cluster` takes them.
    * @throws JoinError
    */
   async #rejectPeerUrls(): Promise<void> {
@@ -130,8 +133,8 @@ export class Admission {
     const probedMs = clock.monotonicMs();
     const failures = await this.#probe(membership);
     if (!failures.has(target)) throw runningError(target);
-    // Unless a majority responds, the member may only appear unresponsive because of this host's
-    // network or certificates.
+    // Require responses from a majority. Otherwise, the member to replace might only appear
+    // unresponsive because of a problem with this host's network or certificates.
     requireMajority(membership, failures);
     const sinceMs = silence?.sinceMs ?? probedMs;
     this.#silence = { id: target.ID, sinceMs };
@@ -147,8 +150,9 @@ export class Admission {
   }
 
   /**
-   * A firewall may hide only the peer port of a healthy member from this host. Calls carry the
-   * credentials, so this tries only the `--join` URLs, starting with those of the member.
+   * Whether the member responds to client requests. A firewall may block only the peer port of a
+   * healthy member. Because the calls carry credentials, only the `--join` URLs are tried, starting
+   * with the member's URLs.
    */
   async #servesClients({ ID, clientURLs }: Member): Promise<boolean> {
     const urls = this.#host.flags.join.map(({ text }) => text);

@@ -26,7 +26,7 @@ type Values = ExtensionSettings<Flags>["flags"];
 const NEEDS_ROOT =
   "set --join-user and --join-password-file, or --join-cert, for a user with the root role";
 
-/** The errors that no retry can fix, with advice. */
+/** Errors that retrying cannot fix, each with advice for the operator. */
 const PERMANENT: ReadonlyMap<ClientErrorCode, string> = new Map([
   ["AuthFailed", "check --join-user and --join-password-file"],
   ["UserEmpty", NEEDS_ROOT],
@@ -43,7 +43,7 @@ export class ClusterApi implements Disposable {
   readonly #connectPlain = grpcConnector({ tls: null, dialTimeoutMs: DIAL_TIMEOUT_MS });
   readonly #connectTls: Connect;
   readonly #credentials: Credentials | null;
-  /** The URL that responded last comes first. */
+  /** The URLs to try, starting with the URL that responded most recently. */
   #urls: readonly string[];
   readonly #connections = new Map<string, { client: Client; channel: Channel }>();
   #isClosed = false;
@@ -67,7 +67,7 @@ export class ClusterApi implements Disposable {
 
   /**
    * Tries each URL once, until a call succeeds. The request may reach the cluster more than once,
-   * so use only requests whose duplicates the cluster rejects.
+   * so use this method only if the cluster rejects duplicates of the request.
    *
    * @param preferredUrls - tried before the `--join` URLs.
    * @throws JoinError, or TransientError with the failure of each URL.

@@ -2,7 +2,7 @@
 
 /** The delay between attempts, and between probes of a member that is to be replaced. */
 export const RETRY_INTERVAL_MS = 500;
-/** An unchanged reason for waiting is logged again after this time. */
+/** If the reason for waiting has not changed, it is logged again at this interval. */
 export const LOG_INTERVAL_MS = 10_000;
 
 /** The timeout for connecting to a client URL, and for probing a peer URL. */

@@ -13,8 +13,9 @@ type Url = FirstStartHost["config"]["listenPeerUrls"][number];
 const isTcp = ({ scheme, port }: Url): boolean => scheme.startsWith("http") && /^\d+$/.test(port);
 
 /**
- * Binds and releases each port. Otherwise a conflict would surface only after the cluster has added
- * the learner, which would then keep other members from joining.
+ * Checks that the member's ports are free by binding and releasing each port. Without this check, a
+ * port conflict would be detected only after the cluster has added the learner, and that learner
+ * would then prevent other members from joining.
  *
  * @throws JoinError
  */
@@ -32,7 +33,10 @@ export async function checkPortsAreFree({ config }: FirstStartHost<Flags>): Prom
   }
 }
 
-/** A member without a quorum does not respond to calls, so this checks only for TCP listeners. */
+/**
+ * Whether nothing is listening at the `--join` URLs. Checks only for TCP listeners, because a
+ * member without a quorum does not respond to calls.
+ */
 export async function isClusterAbsent({ flags, lookup }: FirstStartHost<Flags>): Promise<boolean> {
   const absent = await Promise.all(
     flags.join.map(({ text }) => isServerAbsent(text, { timeoutMs: DIAL_TIMEOUT_MS, lookup })),

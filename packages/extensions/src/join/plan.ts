@@ -1,6 +1,6 @@
 /**
- * Chooses the next step of a join from the cluster's member list. Pure. The member list is the only
- * state, so a process that is killed at any step resumes at that step.
+ * Chooses the next step of a join as a pure function of the cluster's member list. The member list
+ * is the only state, so a process that is killed at any step resumes at that step.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -83,8 +83,8 @@ function checkName(others: readonly Member[], { name }: Joiner): void {
 }
 
 /**
- * The default peer URL uses localhost. Members on other hosts would connect to themselves at that
- * URL.
+ * Checks that other members can reach the joiner's peer URLs. The default peer URL uses localhost,
+ * so members on other hosts would connect to themselves.
  */
 function checkReachable(others: readonly Member[], { peerUrls }: Joiner): void {
   const isRemote = (member: Member) => !member.peerURLs.some(isLocalUrl);

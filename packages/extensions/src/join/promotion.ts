@@ -13,7 +13,10 @@ import { LAG_CHECK_INTERVAL_MS, MAX_LAG_MS, RETRY_INTERVAL_MS } from "./limits.t
 
 type Host = ExtensionHost<Flags>;
 
-/** Returns when the member is a voter or is shutting down. @throws JoinError */
+/**
+ * Promotes the local learner. Returns when the member has become a voter or is shutting down.
+ * @throws JoinError
+ */
 export async function promote(host: Host, api: Pick<ClusterApi, "call">): Promise<void> {
   const { clock, flags, log, replica, stopping, timers } = host;
   const logWait = waitLogger(log, clock, "waiting to be promoted");
@@ -22,7 +25,8 @@ export async function promote(host: Host, api: Pick<ClusterApi, "call">): Promis
   });
   let keepsUpSinceMs: number | null = null;
   while (!stopping.aborted && replica.status().isLearner) {
-    // A read index resolves when this member has applied everything that was committed before it.
+    // `readIndex` resolves when this member has applied every entry that was committed before the
+    // call.
     const startMs = clock.monotonicMs();
     const error = await replica.readIndex();
     const nowMs = clock.monotonicMs();

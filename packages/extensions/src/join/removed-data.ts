@@ -8,7 +8,10 @@ import { resolve } from "node:path";
 
 const REMOVED = "member.removed";
 
-/** Replaces the data of an earlier removal, so that the volume holds at most one stale copy. */
+/**
+ * Moves the member's data aside. Replaces the data from any earlier removal, so that the volume
+ * holds at most one stale copy.
+ */
 export function moveDataAside(dataDir: string): string {
   const path = resolve(dataDir, REMOVED);
   rmSync(path, { recursive: true, force: true });

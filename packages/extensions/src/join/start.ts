@@ -41,7 +41,8 @@ export function start(host: ExtensionHost<Flags>): void {
   if (host.flags["join-as"] === "learner") return;
   host.run("promote", async () => {
     if (!host.replica.status().isLearner) return;
-    // The credentials are read only now, so that a voter restarts even if they are missing.
+    // The credentials are not read before this point, so that a voter can restart even if they are
+    // missing.
     using api = new ClusterApi(host.flags);
     const close = (): void => api[Symbol.dispose]();
     host.stopping.addEventListener("abort", close);

@@ -101,7 +101,10 @@ function failure(status: number, message: string): CallFailure {
   return new CallFailure({ status, message, isSent: true });
 }
 
-/** Checks the name, because an extension's bundle has its own copy of every class. */
+/**
+ * Whether `error` is a `LocalCallError`. Checks the error's name, because an extension's bundle has
+ * its own copy of every class.
+ */
 export function isLocalCallError(error: unknown): error is LocalCallError {
   return error instanceof Error && error.name === "LocalCallError";
 }

@@ -5,7 +5,10 @@ import { Etcd } from "@kvorum/library";
 import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server/extension";
 import { LocalChannel } from "./local-channel.ts";
 
-/** Longer than the member's own request timeout, whose error is more specific. */
+/**
+ * The timeout for a call. It is longer than the member's request timeout, because the member's
+ * error is more specific.
+ */
 const CALL_TIMEOUT_MS = 30_000;
 
 type Host = Pick<ExtensionHost, "clock" | "openCall" | "ready" | "stopping" | "timers">;

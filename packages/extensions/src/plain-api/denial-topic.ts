@@ -1,4 +1,7 @@
-/** Lets other extensions log the HTTP requests that they deny without calling the member. */
+/**
+ * Lets other extensions write audit records for HTTP requests that they deny before making any call
+ * to the member.
+ */
 
 import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
 

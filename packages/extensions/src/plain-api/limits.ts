@@ -1,4 +1,4 @@
-/** Limits of the plain API. docs/plain-api.md lists the ones that users can reach. */
+/** Limits of the plain API. docs/plain-api.md lists the limits that users may run into. */
 
 export const API_PREFIX = "/api/v1";
 
@@ -14,7 +14,10 @@ export const MAX_CONCURRENT_PAGES = 16;
 
 /** The largest response of a transaction or another single call. Larger reads must use pages. */
 export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
-/** JSON escapes and base64 make a body larger than the request that it encodes. */
+/**
+ * The size factor allowed for JSON bodies, because escapes and base64 make a body larger than the
+ * request that it encodes.
+ */
 export const JSON_BODY_FACTOR = 2;
 /** Maximum nesting depth of transactions in a request. */
 export const MAX_TRANSACTION_DEPTH = 16;
@@ -28,7 +31,7 @@ export const TRACKED_RESPONSE_BYTES = 16 << 10;
  * unsent bytes is disconnected.
  */
 export const MAX_UNSENT_BYTES = 256 << 20;
-/** A client that reads nothing of a pending response for this long is disconnected. */
+/** A client is disconnected if it does not read any data of a pending response for this long. */
 export const OUTPUT_STALL_MS = 60_000;
 
 /**
@@ -71,11 +74,17 @@ export const LOCK_RETRY_DELAY_MS = 100;
  * bounds the number of connections.
  */
 export const MAX_CONCURRENT_REMOTE_REQUESTS = 8;
-/** Calls forwarded by `/rpc?member=`. They have separate slots, so that they cannot block `/cluster`. */
+/**
+ * Maximum number of concurrent calls forwarded by `/rpc?member=`. These calls have a separate
+ * limit, so that they cannot block `/cluster`.
+ */
 export const MAX_CONCURRENT_FORWARDED_CALLS = 8;
 /** The timeout of a forwarded call. It must allow for the defragmentation of a large store. */
 export const FORWARDED_CALL_TIMEOUT_MS = 30 * 60_000;
-/** The timeout for connecting to another member's client URL, and for its status. */
+/**
+ * The timeout for connecting to another member's client URL, and for requesting that member's
+ * status.
+ */
 export const REMOTE_STATUS_TIMEOUT_MS = 2000;
 /** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */
 export const MAX_LEASE_PAGE_ITEMS = 100;

@@ -54,7 +54,10 @@ export interface ProblemType {
 
 export interface ProblemOptions {
   readonly outcome?: Outcome;
-  /** A call to the member failed, so the interceptors have already seen the error. */
+  /**
+   * Whether the problem comes from a failed call to the member. If so, the interceptors have
+   * already seen the error.
+   */
   readonly isFromCall?: boolean;
   /** Additional members of the document. */
   readonly members?: { readonly [name: string]: unknown };
@@ -62,7 +65,7 @@ export interface ProblemOptions {
 }
 
 export class Problem extends Error {
-  /** Compares the name, because the bundle of each feature has its own copy of this class. */
+  /** Checks the error's name, because the bundle of each feature has its own copy of this class. */
   static override [Symbol.hasInstance](value: unknown): value is Problem {
     return value instanceof Error && value.name === "Problem";
   }
@@ -81,7 +84,8 @@ export class Problem extends Error {
     this.type = type;
     this.code = code;
     this.outcome = options.outcome ?? "did not happen";
-    // Clients retry a 503 blindly, so it is reserved for requests that had no effect.
+    // Clients retry a 503 unconditionally, so that status is reserved for requests that had no
+    // effect.
     this.status = status === 503 && this.outcome === "may have happened" ? 504 : status;
     this.options = options;
   }

@@ -1,4 +1,7 @@
-/** Needs `schemathesis` (PyPI, version 4) on PATH. It takes minutes, so CI does not install it. */
+/**
+ * Requires `schemathesis` (PyPI, version 4) on PATH. CI does not install it, because the test takes
+ * minutes.
+ */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -7,13 +7,14 @@ import { routesOf } from "./routes/index.ts";
 /** @param maxUnsentBytes - lowered by tests. */
 export function start(host: ExtensionHost<Flags>, maxUnsentBytes = MAX_UNSENT_BYTES): void {
   const isReadOnly = host.flags["plain-api-read-only"];
-  // Created by the first request, when every extension has added its routes.
+  // The dispatcher is created on the first request, by which time every extension has added its
+  // routes.
   let dispatcher: Dispatcher | undefined;
   const handle = (exchange: HttpExchange, _path: string, query: string): Promise<void> => {
     dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly, maxUnsentBytes });
     return dispatcher.handle(exchange, query);
   };
-  // Raw, because normalizing a path such as `/keys//a` would change the key, and because etcd's
-  // CORS default is unsafe.
+  // Use a raw route, because normalizing a path such as `/keys//a` would change the key, and
+  // because etcd's CORS default is unsafe.
   host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true, reject: rejectEarly });
 }

@@ -1,6 +1,6 @@
 /**
- * The handler of /debug/pprof/. Of Go's profiles, only the command line and the CPU profile have an
- * equivalent in Node.js. docs/spec/http.md 14.
+ * Handles requests to /debug/pprof/. Only the command line and the CPU profile are served, because
+ * Go's other profiles have no equivalent in Node.js. See docs/spec/http.md 14.
  */
 
 import { Session } from "node:inspector/promises";

@@ -12,7 +12,7 @@ type Description =
   | "defragment"
   | Partial<PublishedStatus>;
 
-/** Describes the members 1, 2 and so on. Member 1 is the leader. */
+/** `members` describes the members with IDs 1, 2 and so on. Member 1 is the leader. */
 function clearance(
   localId: number,
   members: readonly Description[],

@@ -1,4 +1,7 @@
-/** Finds the revision that was current a fixed time ago. Revisions have no timestamps, so it samples them. */
+/**
+ * Finds the revision that was current a fixed time ago. Revisions have no timestamps, so this class
+ * records the current revision periodically.
+ */
 
 import { HISTORY_SAMPLES } from "./limits.ts";
 
@@ -14,7 +17,7 @@ export class HistoryWindow {
   /**
    * Records the current revision. Returns the newest revision that is known to be at least one
    * window old, or 0 during the first window after startup. A lagging member records lower
-   * revisions, which only retains more history.
+   * revisions, which is safe because more history is then retained.
    */
   observe(nowMs: number, revision: number): number {
     const samples = this.#samples;

@@ -34,7 +34,10 @@ export class Maintainer {
   #blocker: Blocker | null = null;
   #recent: readonly PastAction[] = [];
   #queuedSinceMs: number | null = null;
-  /** The compaction that had finished at the previous check. Its deletions are committed by now. */
+  /**
+   * The revision of the compaction that had finished by the previous check. The backend has since
+   * committed the removal of the compacted revisions.
+   */
   #settledRevision: number | null = null;
   #lastDefrag: SpaceState["lastDefrag"] = null;
   #disarmTimesMs: readonly number[] = [];

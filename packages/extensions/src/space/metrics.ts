@@ -4,7 +4,7 @@ import { type Action, actions, type SpaceSection } from "./section.ts";
 
 export type CountAction = (action: Action, result: "success" | "failure") => void;
 
-/** Every series exists from the start, so that `increase()` sees the first action. */
+/** Registers all series at startup, so that Prometheus's `increase()` counts the first action. */
 export function registerMetrics(
   registry: MetricsRegistry,
   section: () => SpaceSection,

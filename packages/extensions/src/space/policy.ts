@@ -111,7 +111,8 @@ function isRoutineDefragDue(state: SpaceState): boolean {
   const { lastDefrag, nowMs, quotaBytes, sizeBytes, sizeInUseBytes } = state;
   if (state.isCompacting) return false;
   if (lastDefrag !== null) {
-    // Under an alarm, an operator's deletions and compactions should take effect promptly.
+    // While an alarm is active, skip the minimum interval, so that space freed by an operator is
+    // reclaimed promptly.
     const isAlarmExempt = state.noSpaceIds.length > 0 && !lastDefrag.hasFailed;
     if (!isAlarmExempt && nowMs - lastDefrag.atMs < ROUTINE_DEFRAG_INTERVAL_MS) return false;
   }

@@ -10,7 +10,10 @@ const RECOVERY = [
   "--auto-space-recovery",
   "--auto-space-min-history=0s",
 ];
-/** Two of these exceed the quota while the file is still below the recovery threshold. */
+/**
+ * A value so large that writing it twice exceeds the quota while the file is still below the
+ * recovery threshold.
+ */
 const LARGE = "x".repeat(520_000);
 
 async function metric(url: string, series: string): Promise<number> {

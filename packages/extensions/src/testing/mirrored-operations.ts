@@ -186,7 +186,10 @@ export class MirroredOperations {
     );
   }
 
-  /** Returns the reference's response, or null if both sides failed with the same message. */
+  /**
+   * Returns the response of the reference gRPC store, or null if both stores failed with the same
+   * message.
+   */
   async #mirror<Response extends { header: pb.ResponseHeader | null }>(
     plain: Received,
     method: string,

@@ -91,7 +91,10 @@ function bytes(field: number, value: Uint8Array): Uint8Array {
   return concatBytes([varint(field, value.length, 2), value]);
 }
 
-/** Encodes a tag and a number from 0 up to 2^53. For other wire types, the number is the length. */
+/**
+ * Encodes a tag followed by a varint from 0 up to 2^53. If `wireType` is not 0, `value` is the
+ * length of the field.
+ */
 function varint(field: number, value: number, wireType = 0): Uint8Array {
   const encoded = [(field << 3) | wireType];
   let rest = value;

@@ -1,7 +1,7 @@
 /**
- * Exports finished spans to the collector from a bounded queue, one batch at a time. An unavailable
- * or slow collector only causes spans to be dropped. Drops are counted, and the start and end of an
- * outage are logged.
+ * Exports finished spans to the collector from a bounded queue, one batch at a time. If the
+ * collector is slow or unavailable, the only effect is that spans are dropped. Dropped spans are
+ * counted, and the start and end of an outage are logged.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";

@@ -43,7 +43,10 @@ function peer(options: HarnessOptions = {}): ServerHarness {
   return new ServerHarness({ routes: echoRoutes(), ...options });
 }
 
-/** Sends numbered rounds until the connection closes, and returns the number of rounds sent. */
+/**
+ * Sends the bytes of `round(0)`, `round(1)` and so on until the connection closes. Returns the
+ * number of rounds sent.
+ */
 function flood(
   harness: ServerHarness,
   maxRounds: number,

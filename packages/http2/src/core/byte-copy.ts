@@ -1,7 +1,7 @@
 /**
- * Byte array allocation and copying. This package uses only plain Uint8Arrays. Buffer is a
- * subclass, but its `slice` returns a view instead of a copy, and callers must be able to rely on
- * the declared type.
+ * Byte array allocation and copying. This package uses only plain Uint8Arrays, never Buffers.
+ * Although Buffer is a subclass of Uint8Array, its `slice` returns a view, whereas callers expect a
+ * copy.
  */
 
 import { copySharedBytes } from "@kvorum/base";
@@ -42,8 +42,8 @@ const SLAB_BYTES = 8_192;
 const MAX_SLAB_COPY_BYTES = 1_024;
 
 /**
- * Copies small messages into shared slabs, because a dedicated array costs ten times as much. Each
- * retained copy keeps its slab (8 KiB) alive.
+ * Copies small messages into shared slabs, because allocating an array per message costs ten times
+ * as much. A retained copy keeps its whole 8 KiB slab alive.
  */
 export class SlabCopier {
   #slab: Uint8Array = new Uint8Array(0);

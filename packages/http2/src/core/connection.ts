@@ -43,12 +43,14 @@ import type { TimerWheel } from "./timer-wheel.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
 /**
- * Callbacks from a connection to its owner. Any of them may be called from within any other call.
+ * Callbacks from a connection to its owner. Any callback may fire synchronously during any call
+ * into the connection.
  */
 export interface ConnectionHost {
   /**
-   * Output is available. If it completes a response (`isResponse`), take it before the current
-   * event-loop iteration ends. Each kind of notification fires once until the output is taken.
+   * Called when output is available. If `isResponse` is true, the output completes a response, and
+   * the owner must take it before the current event-loop iteration ends. The callback fires at most
+   * once for each value of `isResponse` until the output is taken.
    */
   outputReady(isResponse: boolean): void;
   /**
@@ -294,7 +296,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
    * memory.
    */
   onWriteDelayed(nowMs: number): void {
-    // After close, nothing would release the charge when the socket is destroyed.
+    // Do not charge memory to a closed connection, because the charge would never be released.
     if (this.isEnded) return;
     if (this.#memory.outputBytes === 0) this.writer.progressMs = nowMs;
     this.#memory.chargeOutput(this.writer.inFlightBytes);
@@ -442,7 +444,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     }
   }
 
-  /** Resets streams whose response the peer has stopped reading. */
+  /** Resets streams on which the peer has stopped reading the response. */
   #resetUnread(nowMs: number): void {
     for (const stream of [...this.sending.blocked]) {
       const outbox = stream.outbox;

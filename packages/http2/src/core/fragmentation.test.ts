@@ -96,8 +96,8 @@ function conversation(random: SeededRandom): Uint8Array {
 }
 
 /**
- * Summarizes the frames sent and the final state. Omits WINDOW_UPDATE frames, because only their
- * timing may depend on chunking.
+ * Summarizes the frames sent and the final state. WINDOW_UPDATE frames are omitted, because they
+ * are the only frames whose timing may depend on how the input is split.
  */
 function outcome(harness: ServerHarness): string[] {
   const lines = harness.seen.map(describe).filter((line) => !line.startsWith("WINDOW_UPDATE"));

@@ -1,9 +1,11 @@
 /**
  * Splits the byte stream into frames (RFC 9113 sections 3.4 and 4.1). Frames are delivered as
  * ranges of the input chunk and are copied only if they span chunks. Each event-loop iteration
- * handles a limited number of frames and bytes; the remainder is buffered for `resume`.
+ * handles a limited number of frames and bytes. The remaining input is buffered until `resume` is
+ * called.
  *
- * At most one frame and one iteration's bytes (plus one chunk) are ever buffered.
+ * The reader never buffers more than one frame, plus the byte budget of one iteration, plus one
+ * chunk.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";

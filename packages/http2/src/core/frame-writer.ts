@@ -1,6 +1,7 @@
 /**
- * Serializes frames into a connection's output buffer, and tracks how much output the socket has
- * not accepted yet and for how long. All data is copied, and writes are never rejected here.
+ * Serializes frames into a connection's output buffer. It also tracks how much output is waiting
+ * for the socket, and how long it has been waiting. The writer copies all data and never rejects a
+ * write.
  */
 
 import { type BufferPool, OutputBuffer } from "./output-buffer.ts";
@@ -37,7 +38,7 @@ export class FrameWriter {
 
   /**
    * `onReady` is called when output becomes available, and when the output completes a response.
-   * Each notification fires once until the output is taken.
+   * Each of these two notifications fires at most once until the output is taken.
    */
   constructor(options: {
     pool: BufferPool;

@@ -28,8 +28,8 @@ export class HeaderBlock {
   }
 
   /**
-   * Starts a block on HEADERS without END_HEADERS. No other frames are allowed until it is
-   * complete.
+   * Starts a header block when a HEADERS frame lacks END_HEADERS. Only CONTINUATION frames are
+   * allowed until the block is complete.
    */
   open(streamId: number, endsStream: boolean, nowMs: number): void {
     this.streamId = streamId;

@@ -55,7 +55,7 @@ export class HeaderField {
   readonly value: string;
   /** One of the NAME_ constants. */
   readonly nameId: number;
-  /** Name length plus value length plus 32. */
+  /** The length of the name and the value, plus 32 bytes of overhead. */
   readonly sizeBytes: number;
   /** False if the field is malformed according to RFC 9113 section 8.2.1. */
   readonly isWellFormed: boolean;
@@ -81,8 +81,8 @@ export class HeaderField {
 }
 
 /**
- * Rejects uppercase, spaces, control characters, non-ASCII bytes, and colons other than a
- * pseudo-header prefix.
+ * Returns false if the name contains an uppercase letter, a space, a control character or a
+ * non-ASCII byte. A colon is allowed only as the prefix of a pseudo-header.
  */
 function isValidName(name: string, nameId: number): boolean {
   if (nameId !== NAME_OTHER) return nameId !== NAME_UNKNOWN_PSEUDO || name.length > 1;

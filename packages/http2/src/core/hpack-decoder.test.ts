@@ -250,8 +250,8 @@ test("decode() fails the connection at twice the field limit or byte limit", () 
 });
 
 test("decode() rejects a string by its declared length before reading its bytes", () => {
-  // The string declares 2^21 bytes that are absent. It is reported as truncated, without allocating
-  // that size.
+  // The string declares a length of 2^21 bytes but has no content. The decoder must report it as
+  // truncated without allocating that much memory.
   assert.equal(failure(hex("00 7f 80 80 80 01")), ErrorCode.COMPRESSION_ERROR);
 });
 

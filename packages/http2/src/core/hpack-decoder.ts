@@ -3,13 +3,13 @@
  *
  * Guarantees:
  * - Decoding time is linear in the input.
- * - A string's length is checked against the header list budget before anything is allocated for
- *   it.
- * - A list that exceeds its limits is still decoded, to keep the dynamic table in sync with the
- *   peer's, but no objects are created for its fields. Exceeding twice a limit is a connection
- *   error.
- * - A block that neither inserts nor resizes is cached with its result, so a repeated request costs
- *   a comparison of about sixty bytes.
+ * - A string's length is checked against the header list budget before memory is allocated for the
+ *   string.
+ * - A header list that exceeds a limit is still decoded, to keep the dynamic table in sync with the
+ *   peer, but no objects are created for its fields. A list that is more than twice the limit
+ *   causes a connection error.
+ * - A block that does not modify the dynamic table is cached with its result, so decoding a
+ *   repeated request only compares about sixty bytes.
  *
  * The decoder must not be used again after `decode` returns null.
  */
@@ -27,7 +27,10 @@ export class HeaderList {
   readonly sizeBytes: number;
   /** True if a limit was exceeded, in which case `fields` is incomplete. */
   readonly isOverLimit: boolean;
-  /** The role's parsed form of this list, cached so that a repeated block is parsed only once. */
+  /**
+   * The result of parsing this list in the client or server role. It is cached so that a repeated
+   * block is parsed only once.
+   */
   parsed: object | null = null;
 
   constructor(fields: readonly HeaderField[], sizeBytes: number, isOverLimit: boolean) {
@@ -85,7 +88,9 @@ export class HpackDecoder {
     this.#maxFields = options.maxFields;
   }
 
-  /** Dynamic entries and their size, for tests and budgets. */
+  /**
+   * The number of entries in the dynamic table and their total size. Used by tests and for budgets.
+   */
   get dynamicEntriesCount(): number {
     return this.#entriesCount;
   }

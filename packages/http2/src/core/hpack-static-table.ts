@@ -1,4 +1,4 @@
-/** The static table of HPACK (RFC 7541 appendix A): entry i has index i, entry 0 does not exist. */
+/** The HPACK static table (RFC 7541 appendix A). Indexes start at 1, as in the RFC. */
 
 import { HeaderField } from "./header-field.ts";
 

@@ -29,7 +29,7 @@ const EMITS = 1 << 24;
 const FAILS = 1 << 25;
 const STATE_MASK = 0xffff;
 
-/** transitions[state * 16 + nibble]. */
+/** The state transition table, indexed by `state * 16 + nibble`. */
 const transitions = new Uint32Array(256 * 16);
 /**
  * For each state, 1 if a string may end in that state. Valid padding is at most seven bits, all set

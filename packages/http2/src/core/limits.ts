@@ -21,9 +21,9 @@ export interface Http2Limits {
    */
   readonly settingsTimeoutMs: number;
   /**
-   * Maximum number of connections without a complete preface and SETTINGS, in total and per
-   * address. Above the limit, each new connection evicts the slowest of these connections, provided
-   * that the evicted connection is at least a second old.
+   * Maximum number of connections that have not finished the handshake (preface and SETTINGS), in
+   * total and per address. Above the limit, each new connection evicts the slowest of these
+   * connections, but only if that connection is at least one second old.
    */
   readonly maxUnfinishedHandshakes: number;
   readonly maxUnfinishedHandshakesPerAddress: number;
@@ -43,20 +43,20 @@ export interface Http2Limits {
    */
   readonly maxRunningHandlers: number;
   /**
-   * If a handler is still running when its request reaches this age, it is assumed to be blocked,
-   * for example on a lock. It then no longer counts as running.
+   * A handler that is still running when its request reaches this age is assumed to be blocked, for
+   * example on a lock. The handler then no longer counts toward `maxRunningHandlers`.
    */
   readonly runningHandlerMs: number;
   /** Maximum requests queued for a handler. Further ones are rejected and count as glitches. */
   readonly maxWaitingHandlers: number;
   /**
-   * How long a canceled call keeps its slot if its handler neither responds nor listens for
-   * cancellation.
+   * How long a canceled call still counts as running if its handler neither responds nor listens
+   * for cancellation.
    */
   readonly canceledHandlerHoldMs: number;
   /**
-   * Maximum payload of a received frame; larger frames cause FRAME_SIZE_ERROR. Advertised unless it
-   * is 16,384.
+   * Maximum payload size of a received frame. Larger frames cause FRAME_SIZE_ERROR. The limit is
+   * advertised in SETTINGS unless it equals the protocol default of 16,384.
    */
   readonly maxFrameBytes: number;
   /**
@@ -83,8 +83,8 @@ export interface Http2Limits {
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
   /**
-   * Token bucket size for resets of calls with a deadline. It covers all calls that can be open
-   * concurrently.
+   * Token bucket size for resets of calls that have a deadline. The bucket is large enough for all
+   * calls that can be open concurrently.
    */
   readonly expiryBurst: number;
   /**
@@ -104,10 +104,10 @@ export interface Http2Limits {
   readonly settingsPerSecond: number;
   readonly maxSettingsEntries: number;
   /**
-   * Minimum interval between client keepalive pings (flag); `pingWithoutStreamsMinIntervalMs`
-   * applies if no streams are open. An early ping is a strike, and more than `maxPingStrikes`
-   * strikes close the connection with `too_many_pings`. As in grpc-go, sending anything on a stream
-   * exempts the next ping.
+   * Minimum interval between client keepalive pings (flag). If no streams are open,
+   * `pingWithoutStreamsMinIntervalMs` applies instead. A ping that arrives too early counts as a
+   * strike, and more than `maxPingStrikes` strikes close the connection with `too_many_pings`. As
+   * in grpc-go, the first ping after the server has sent anything on a stream is never a strike.
    */
   readonly pingMinIntervalMs: number;
   readonly pingWithoutStreamsMinIntervalMs: number;
@@ -119,13 +119,13 @@ export interface Http2Limits {
    */
   readonly pingBurst: number;
   /**
-   * PRIORITY frames allowed per opened stream (counting one extra stream). More cause
-   * ENHANCE_YOUR_CALM.
+   * Number of PRIORITY frames allowed for each stream opened, plus the same allowance for one extra
+   * stream. Further frames cause ENHANCE_YOUR_CALM.
    */
   readonly priorityFramesPerStream: number;
   /**
-   * WINDOW_UPDATE frames allowed per opened stream (counting one extra stream) and per DATA frame
-   * sent.
+   * Number of WINDOW_UPDATE frames allowed for each stream opened and for each DATA frame sent. The
+   * peer also gets the allowance of one extra stream.
    */
   readonly windowUpdatesPerStream: number;
   readonly windowUpdatesPerDataFrame: number;
@@ -169,7 +169,7 @@ export interface Http2Limits {
    * response.
    */
   readonly maxHttpBodyBytes: number;
-  /** A request with an incomplete message fails after receiving no data for this long. */
+  /** A request fails if its message is incomplete and no more data arrives for this long. */
   readonly requestStallTimeoutMs: number;
   /**
    * Memory limit per connection, covering partial messages, messages of paused calls and unsent

@@ -66,9 +66,9 @@ export interface Http2Observer {
     readonly durationMs: number;
   }): void;
   /**
-   * Reports unary calls that took longer than `overMs` from headers to response. If set, every call
-   * reads the clock, and every call that does not respond synchronously copies the first KiB of its
-   * request. `overMs` may change at run time.
+   * Reports unary calls that took longer than `overMs` from headers to response. Setting this
+   * property makes every call read the clock. Calls that do not respond synchronously also copy the
+   * first KiB of their request. `overMs` may change at run time.
    */
   readonly slowCalls?: {
     readonly overMs: number;

@@ -23,8 +23,8 @@ export class Outbox {
   isLent = false;
 
   /**
-   * Borrows `bytes` without copying. The outbox must be empty, and the owner must not modify them
-   * until they are sent.
+   * Borrows `bytes` without copying. The outbox must be empty, and the caller must not modify
+   * `bytes` until they have been sent.
    */
   lend(bytes: Uint8Array): void {
     this.#bytes = bytes;

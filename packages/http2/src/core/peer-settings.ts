@@ -31,7 +31,10 @@ const MAX_SENT_FRAME_BYTES = 65_536;
 const MAX_FRAME_SIZE_SETTING = 0xff_ffff;
 
 export class PeerSettings {
-  /** The peer's stream limit. RFC 9113 specifies no limit until SETTINGS set one. */
+  /**
+   * The peer's concurrent stream limit. As RFC 9113 specifies, it is unlimited until a SETTINGS
+   * frame sets it.
+   */
   maxConcurrentStreams: number = Number.POSITIVE_INFINITY;
   readonly #isServer: boolean;
   readonly #writer: FrameWriter;

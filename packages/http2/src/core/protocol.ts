@@ -37,7 +37,7 @@ export const SETTINGS_INITIAL_WINDOW_SIZE = 4;
 export const SETTINGS_MAX_FRAME_SIZE = 5;
 export const SETTINGS_MAX_HEADER_LIST_SIZE = 6;
 
-/** The codes of RFC 9113 section 7. */
+/** The HTTP/2 error codes (RFC 9113 section 7). */
 export const ErrorCode = {
   NO_ERROR: 0,
   PROTOCOL_ERROR: 1,

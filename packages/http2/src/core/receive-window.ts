@@ -37,9 +37,12 @@ export class ReceiveWindow {
   #used = 0;
   #inboundBytes = 0;
   #promisedBytes = 0;
-  /** Streams that hold memory here, oldest first. */
+  /** Streams that have memory charged for received data, oldest first. */
   readonly #holders = new Set<Http2Stream>();
-  /** Streams whose large message is waiting for window, oldest first, with the bytes they need. */
+  /**
+   * Streams that are waiting for flow-control window for a large message, oldest first. Each value
+   * is the number of bytes that the stream needs.
+   */
   readonly #waiting = new Map<Http2Stream, number>();
   /**
    * Streams that were promised window for a large message and still hold that message. At least one
@@ -142,7 +145,7 @@ export class ReceiveWindow {
     const limits = this.#limits;
     const least = 4 * limits.maxFrameBytes;
     if (limits.maxConnectionMemoryBytes - this.#inboundBytes < least && !this.#isShedding) {
-      // Too little memory is left for any stream to make progress, so some must be failed.
+      // Too little memory is left for any stream to make progress, so fail some streams.
       this.#shed();
     }
     const room = limits.maxConnectionMemoryBytes - limits.connectionWindowBytes;
@@ -184,7 +187,10 @@ export class ReceiveWindow {
     this.#isShedding = false;
   }
 
-  /** Drops a closed stream's pending window request and its promise. */
+  /**
+   * Removes a closed stream from the queue for flow-control window, and releases any window
+   * promised to it.
+   */
   forget(stream: Http2Stream): void {
     if (this.#waiting.size > 0) this.#waiting.delete(stream);
     if (!this.#favored.delete(stream)) return;

@@ -1,10 +1,10 @@
 /**
  * Rate limits on the stream resets and pings that a server accepts from one client.
  *
- * A reset is free for the client but costs the server work, so resets are budgeted, and the
- * connection is closed if most streams are reset right after opening. Calls with a deadline have a
- * separate budget, because they may all expire together after a pause. Pings are unrestricted while
- * there is traffic and have a minimum interval on a quiet connection.
+ * A reset is free for the client but costs the server work, so resets are rate-limited. The
+ * connection is also closed if most streams are reset right after they are opened. Calls with a
+ * deadline have a separate limit, because they may all expire together after a pause. Pings are
+ * unrestricted while there is traffic, but must keep a minimum interval on an idle connection.
  */
 
 import type { Http2Limits } from "./limits.ts";
@@ -56,14 +56,17 @@ export class ResetPingLimits {
     return isBeforeResponse && !this.#resets.take(nowMs) ? "resets" : null;
   }
 
-  /** Records that the client reset a call that had a deadline. Returns false if over the limit. */
+  /**
+   * Records that the client reset a call that had a deadline. Returns false if such resets exceed
+   * their rate limit.
+   */
   onExpiry(nowMs: number): boolean {
     return this.#expiries.take(nowMs);
   }
 
   /**
-   * Records a ping. `framesSent` is used to detect traffic since the previous ping. Returns false
-   * if over the limit.
+   * Records a ping. Returns false if the client has exceeded the ping limit. `framesSent` is used
+   * to detect traffic since the previous ping.
    */
   onPing(nowMs: number, framesSent: number, hasStreams: boolean): boolean {
     const limits = this.#limits;

@@ -15,7 +15,7 @@ export interface ConnectionRole {
   readonly mayKeepAlive: boolean;
   /** Returns true if the stream was never opened. Only HEADERS may refer to such a stream. */
   isIdle(streamId: number): boolean;
-  /** A complete header block for a stream that is not open. */
+  /** Called when a complete header block arrives for a stream that is not open. */
   onNewStream(streamId: number, list: HeaderList, endStream: boolean): void;
   /**
    * Called when the peer resets a stream, after the stream itself has been notified. `stream` is
@@ -29,7 +29,7 @@ export interface ConnectionRole {
   onPing(): void;
   onDrainPingAcknowledged(): void;
   onGoaway(lastStreamId: number, code: number, debug: string): void;
-  /** Output has drained, so work blocked on it may resume. */
+  /** Called when the output has drained, so that work blocked by backpressure can resume. */
   onOutputRoom(): void;
   /** Called about once a second. */
   onTick(nowMs: number): void;

@@ -27,7 +27,7 @@ export interface SendSink {
   onSendingFinished(stream: Http2Stream): void;
   /** The total size of all outboxes changed by `bytes`. */
   outboxChanged(bytes: number): void;
-  /** Output has drained, so work blocked on it may resume. */
+  /** Called when the output has drained, so that work blocked by backpressure can resume. */
   onOutputRoom(): void;
 }
 
@@ -44,8 +44,8 @@ export class SendFlow {
   /** Streams with an outbox, longest-waiting first. */
   readonly #blocked = new Set<Http2Stream>();
   /**
-   * Blocked streams whose own window is open. They wait only for the connection window or the
-   * socket.
+   * Blocked streams that still have stream-level window. They are waiting only for the connection
+   * window or the socket.
    */
   readonly #sendable = new Set<Http2Stream>();
   /** Streams under backpressure that are waiting for `onRoom`. */
@@ -66,7 +66,10 @@ export class SendFlow {
     return this.#writer.unflushedBytes >= this.#limits.maxQueuedOutputBytes;
   }
 
-  /** Whether so much output is queued that requests producing more should be delayed. */
+  /**
+   * Whether so much output is queued that new requests should be delayed, because their responses
+   * would add to it.
+   */
   get isFull(): boolean {
     const bytes = this.#outboxBytes + this.#writer.unflushedBytes;
     return bytes > this.#limits.maxConnectionMemoryBytes / 2;
@@ -219,8 +222,8 @@ export class SendFlow {
   }
 
   /**
-   * Like `raw`, but without a copy. The caller must not modify `bytes` while `hasCapacity` returns
-   * false.
+   * Like `raw`, but does not copy `bytes`. The caller must not modify `bytes` until `hasCapacity`
+   * returns true.
    */
   lend(stream: Http2Stream, bytes: Uint8Array): void {
     if (stream.outbox !== null) {
@@ -259,8 +262,8 @@ export class SendFlow {
   }
 
   /**
-   * Reserves output space for all bytes that can be sent now, because growing per frame would copy
-   * them repeatedly.
+   * Reserves output space for all bytes that can be sent now. Growing the buffer for each frame
+   * would copy its contents repeatedly.
    */
   #reserveFrames(stream: Http2Stream, bytesCount: number): void {
     const writer = this.#writer;
@@ -272,7 +275,10 @@ export class SendFlow {
     writer.output.reserve(sendable + FRAME_HEADER_BYTES * Math.ceil(sendable / max));
   }
 
-  /** Closes the local side after all queued data, with trailers or an empty DATA frame. */
+  /**
+   * Closes the local side of the stream after all queued data has been sent, by sending trailers or
+   * an empty DATA frame.
+   */
   finish(stream: Http2Stream, trailers: Uint8Array | null): void {
     if (stream.outbox === null) this.#end(stream, trailers);
     else stream.outbox.ending = trailers === null ? "end" : { trailers };
@@ -339,12 +345,15 @@ export class SendFlow {
     if (!this.isFull) this.#sink.onOutputRoom();
   }
 
-  /** Sends queued data of streams whose own window is open, longest-waiting first. */
+  /**
+   * Sends the queued data of streams that still have stream-level window, starting with the stream
+   * that has waited longest.
+   */
   pumpSendable(): void {
     let visits = this.#sendable.size;
     for (const stream of this.#sendable) {
       if (visits-- <= 0 || this.window <= 0 || this.isCongested || this.#sink.isEnded) return;
-      // A stream that does not finish moves to the back of the queue.
+      // If the stream cannot send all its data, it moves to the back of the queue.
       this.#sendable.delete(stream);
       this.#pump(stream);
     }

@@ -1,7 +1,8 @@
 /**
  * A connection's open streams, plus "lingering" streams that we closed while the peer may still be
- * sending. Frames for lingering streams are silently dropped (RFC 9113 section 5.1). Only a bounded
- * number of them is tracked; a client also tolerates late frames for any older stream.
+ * sending. Frames for lingering streams are silently dropped (RFC 9113 section 5.1). The set of
+ * lingering streams is bounded. A client also tolerates late frames for streams that were evicted
+ * from the set.
  */
 
 import { SequenceMap } from "@kvorum/base";
@@ -14,8 +15,9 @@ export class StreamTable {
   /** Streams opened over the connection's lifetime, including rejected ones. */
   openedCount = 0;
   /**
-   * Whether to tolerate late frames for evicted streams. Thousands of a client's calls may time out
-   * together, and the resulting late frames are not the peer's fault.
+   * Whether to tolerate late frames for streams that were evicted from the lingering set. Thousands
+   * of a client's calls may time out together, and the resulting late frames are not the peer's
+   * fault.
    */
   isForgiving = false;
   readonly #lingering = new Set<number>();

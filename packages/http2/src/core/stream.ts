@@ -1,6 +1,7 @@
 /**
- * The connection-level state of an HTTP/2 stream: both halves, the flow-control windows and queued
- * bytes. Subclasses interpret the frames as gRPC calls or plain HTTP requests.
+ * The state that a connection keeps for an HTTP/2 stream: whether each direction is closed, the
+ * flow-control windows and the queued bytes. Subclasses interpret the frames as gRPC calls or plain
+ * HTTP requests.
  */
 
 import type { HeaderList } from "./hpack-decoder.ts";
@@ -19,9 +20,12 @@ export abstract class Http2Stream {
   /** Whether END_STREAM was received (`remoteClosed`) or sent (`localClosed`). */
   remoteClosed = false;
   localClosed = false;
-  /** True once removed from the stream table. */
+  /** True once the stream has been removed from the stream table. */
   isGone = false;
-  /** True once dispatched. A protocol error on the stream then closes the connection. */
+  /**
+   * True once the stream has been dispatched to a handler. A protocol error on the stream then
+   * closes the connection.
+   */
   isHandedOn = false;
   /** True while a message is partially received. */
   isMidMessage = false;
@@ -30,7 +34,7 @@ export abstract class Http2Stream {
    * enough window for the rest of that message.
    */
   isCollecting = false;
-  /** True if the reader is paused. The window is not replenished. */
+  /** True while the reader is paused. The receive window is not replenished during that time. */
   isPaused = false;
 
   /**
@@ -41,11 +45,11 @@ export abstract class Http2Stream {
   /** Bytes of the receive window that are used and not yet replenished. */
   receiveUsed = 0;
   /**
-   * The part of `receiveUsed` that is buffered until the reader resumes, and is not replenished
-   * before then.
+   * The part of `receiveUsed` that is buffered for a paused reader. The window for these bytes is
+   * not replenished until the reader resumes.
    */
   receiveHeld = 0;
-  /** Unused extra window granted to a large message. */
+  /** Bytes of extra window that were granted for a large message and have not been used yet. */
   promisedBytes = 0;
   /** Memory held for received data. */
   inboundBytes = 0;

@@ -73,8 +73,8 @@ export class TimerWheel {
       this.#position++;
       const slot = this.#position % SLOTS;
       let timer = this.#slots[slot]!;
-      // Timers started here go to other slots, so this list only shrinks. A timer far in the future
-      // is visited several times.
+      // Timers started in this loop go to other slots, so this slot's list only shrinks. A timer
+      // that is due far in the future is rescheduled several times before it fires.
       while (timer !== null) {
         this.#unlink(timer);
         this.#count--;

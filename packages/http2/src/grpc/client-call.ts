@@ -24,12 +24,15 @@ export interface CallListener {
    * started.
    */
   onEnd(error: GrpcError | null): void;
-  /** Sending may resume after `send` returned false. */
+  /** Called when the caller may resume sending after `send` returned false. */
   onRoom(): void;
 }
 
 export interface CallOptions {
-  /** Names must be lowercase, and values of `-bin` names base64-encoded. */
+  /**
+   * The request metadata. Names must be lowercase. If a name ends in `-bin`, its value must be
+   * base64-encoded.
+   */
   readonly metadata?: Metadata;
   readonly timeoutMs?: number;
 }
@@ -292,8 +295,8 @@ export class ClientCall extends Http2Stream implements MessageSink {
   // ---- Reader flow control.
 
   /**
-   * Marks bytes as buffered by the reader. Their window is not replenished until `released` is
-   * called.
+   * Marks bytes as buffered by the reader. The flow-control window for these bytes is not
+   * replenished until `released` is called.
    */
   hold(bytesCount: number): void {
     this.receiveHeld += bytesCount;

@@ -207,7 +207,8 @@ export class ClientConnection implements ConnectionRole, CallClient {
   }
 
   onReset(_stream: Http2Stream | null): void {
-    // Not an error: a server that responds early resets the stream to stop the rest of the request.
+    // A reset is not an error here. A server that responds early resets the stream so that the
+    // client stops sending the request.
   }
 
   onStreamClosed(): void {

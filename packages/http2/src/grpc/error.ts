@@ -9,8 +9,9 @@ export class GrpcError extends Error {
   /** The response trailers, if any. */
   readonly metadata: Metadata;
   /**
-   * True if the server definitely did not process the request: it was never sent, was refused, or
-   * came after the server's GOAWAY. Only then is it unconditionally safe to retry a mutating call.
+   * True if the server definitely did not process the request, because the request was never sent,
+   * was refused, or came after the server's GOAWAY. Retrying a mutating call is guaranteed to be
+   * safe only in this case.
    */
   readonly isUnprocessed: boolean;
 

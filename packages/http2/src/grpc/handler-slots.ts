@@ -1,9 +1,11 @@
 /**
- * Limits the number of concurrent handlers per connection. Excess requests are queued, and rejected
- * if the queue is full. Calls that run longer than `runningHandlerMs` are assumed to be blocked and
- * release their slots when no others are free. A canceled call keeps its slot until its handler
- * finishes, for at most `canceledHandlerHoldMs`, so that a client cannot start more work by
- * canceling.
+ * Limits the number of concurrent handlers per connection. Excess requests are queued, or rejected
+ * if the queue is full.
+ *
+ * If no slot is free, calls that have run longer than `runningHandlerMs` are assumed to be blocked
+ * and lose their slots. A canceled call keeps its slot until its handler finishes or
+ * `canceledHandlerHoldMs` has passed. This prevents a client from starting more work by canceling
+ * calls.
  */
 
 import { assert } from "@kvorum/base";

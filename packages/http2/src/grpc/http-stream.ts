@@ -1,8 +1,10 @@
 /**
- * A plain HTTP request on an HTTP/2 connection. gRPC clients never send one, but this is how the
- * server's HTTP handlers (health, metrics, gateway) are reached over TLS when ALPN selects h2. The
- * handler is called once the headers have arrived and reads the body as a stream. Without a
- * handler, the request gets grpc-go's 415 response.
+ * A plain HTTP request on an HTTP/2 connection. gRPC clients never send such requests. Other
+ * clients use them to reach the server's HTTP handlers (health, metrics, gateway) over TLS when
+ * ALPN selects h2.
+ *
+ * The handler is called once the headers have arrived, and reads the body as a stream. If there is
+ * no handler, the request gets a 415 response, as in grpc-go.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -18,7 +20,7 @@ import type { CancelReason, Peer } from "./routes.ts";
 
 /** Receives a request body. */
 export interface HttpBodyReader {
-  /** Receives a chunk of the body, which may be retained. */
+  /** Receives a chunk of the body. The reader may retain the chunk. */
   onChunk(chunk: Uint8Array): void;
   /** Called when the body is complete. */
   onEnd(): void;
@@ -39,15 +41,16 @@ export interface HttpCall {
   /** Returns the first value of a header. `name` must be lowercase. */
   header(name: string): string | undefined;
   /**
-   * Starts delivering the body; buffered data is delivered synchronously. Until this is called, the
-   * client can send only one flow-control window.
+   * Starts delivering the body to `reader`. Data that is already buffered is delivered
+   * synchronously. Until this method is called, the client can send no more than one flow-control
+   * window of data.
    */
   readBody(reader: HttpBodyReader): void;
   pauseBody(): void;
   resumeBody(): void;
   /**
-   * Registers a callback for when the request is aborted before the handler completes its response.
-   * It runs immediately if that has already happened.
+   * Registers a callback that runs if the request is aborted before the handler completes its
+   * response. If the request has already been aborted, the callback runs immediately.
    */
   onCancel(callback: (reason: CancelReason) => void): void;
   /** Sends a complete response. Header names must be lowercase and not connection-specific. */
@@ -71,9 +74,9 @@ export interface HttpCall {
 export type HttpHandler = (call: HttpCall) => void;
 
 /**
- * A body with a content-length up to this size is received in full before the handler is called,
- * because curl 7 loses a response that arrives while it is still sending. The size is well below
- * the stream window, so that the whole body can arrive.
+ * If the content-length is at most this size, the whole body is received before the handler is
+ * called. This works around curl 7, which loses a response that arrives while it is still sending
+ * the request. The size is well below the stream window, so flow control cannot block the body.
  */
 const AWAITED_BODY_BYTES = 32 << 10;
 
@@ -88,8 +91,9 @@ export class HttpStream extends Http2Stream implements HttpCall {
   #reader: HttpBodyReader | null = null;
   #isDelivering = false;
   /**
-   * Whether the handler has been called. `isHandedOn` is not used for this, because an error in one
-   * request must not abort the other requests. Behind a proxy, many clients share one connection.
+   * Whether the handler has been called. Setting `isHandedOn` instead would make an error in this
+   * request close the connection and abort all other requests. Behind a proxy, those requests may
+   * belong to other clients.
    */
   #isHandled = false;
   #isEndTold = false;
@@ -100,7 +104,8 @@ export class HttpStream extends Http2Stream implements HttpCall {
   isOpen = true;
 
   constructor(server: CallServer, id: number, head: RequestHead, handler: HttpHandler | null) {
-    // Once the handler has been called, it is responsible for the timeout on the rest of the body.
+    // Once the handler has been called, the handler must enforce the timeout for the rest of the
+    // body.
     const isAwaited = handler === null || isSmall(head.contentLength);
     super(id, isAwaited ? "always" : "never", server.http.nowTick);
     this.#server = server;

@@ -51,14 +51,17 @@ export interface MessageSink {
    * parsing. Unless `isOwned` is true, the view is valid only during the call.
    */
   onFramedMessage(view: Uint8Array, isCompressed: boolean, isOwned: boolean): boolean;
-  /** The prefix declares an oversized message, or its flag is neither 0 nor 1. */
+  /**
+   * Called if the prefix declares an oversized message, or if its compression flag is neither 0 nor
+   * 1.
+   */
   onBadPrefix(flag: number, messageBytes: number): void;
 }
 
 /**
- * Splits a stream's data into messages. A message contained in one DATA frame is delivered as a
- * view. Others are assembled in an array that grows with the data actually received, not with the
- * declared length.
+ * Splits a stream's data into messages. A message that fits in one DATA frame is delivered as a
+ * view. A message that spans frames is assembled in an array that grows as data arrives, instead of
+ * being allocated at the declared length.
  */
 export class MessageReader {
   readonly #stream: Http2Stream;
@@ -69,7 +72,7 @@ export class MessageReader {
   /** Length of the message being assembled; -1 between messages. */
   #messageBytes = -1;
   #isCompressed = false;
-  /** Bytes received so far of a prefix that spans frames. */
+  /** If a message prefix spans frames, the number of its bytes received so far. */
   #prefixSeen = 0;
 
   constructor(stream: Http2Stream, http: StreamHost, sink: MessageSink) {

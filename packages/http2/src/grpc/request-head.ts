@@ -47,7 +47,7 @@ export class RequestHead {
   contentLength = -1;
   /** All fields except pseudo-headers, including `host` and protocol fields. */
   readonly fields: HeaderField[] = [];
-  /** The method, when the request is gRPC and its path is known. */
+  /** The route of the gRPC method, or null if the request is not gRPC or its path is unknown. */
   route: Route | null = null;
   /** Set if the request is rejected without running a handler. */
   earlyResponse: EarlyResponse | null = null;

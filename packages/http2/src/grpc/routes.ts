@@ -15,17 +15,23 @@ export interface CallContext {
   readonly path: string;
   /** Returns the first value of a metadata key. `name` must be lowercase. */
   metadata(name: string): string | undefined;
-  /** The client's timeout in milliseconds from arrival, or null if there is none. */
+  /**
+   * The client's timeout in milliseconds, measured from the arrival of the request. Null if the
+   * client set no timeout.
+   */
   readonly deadlineMs: number | null;
   readonly peer: Peer;
   /**
-   * Registers the cancellation callback; a call has only one. The callback runs at most once, if
-   * the client resets the call, the deadline expires or the connection closes before the response
-   * is sent. The handler must then stop working on the call. A handler that registers no callback
-   * must always respond, or its slot stays occupied for some time.
+   * Registers the cancellation callback. A call has only one such callback, and it runs at most
+   * once. It runs if the client resets the call, the deadline expires or the connection closes
+   * before the response is sent. The handler must then stop working on the call. A handler that
+   * registers no callback must always respond. Otherwise its handler slot stays occupied for some
+   * time.
    */
   onCancel(callback: (reason: CancelReason) => void): void;
-  /** False after a response, cancellation or close. Responding then has no effect. */
+  /**
+   * False once the call has been responded to, canceled or closed. Responding then has no effect.
+   */
   readonly isOpen: boolean;
 }
 
@@ -45,20 +51,22 @@ export interface UnaryCall extends CallContext {
   /** Responds with status OK. `message` is copied before returning. */
   respond(message: Uint8Array): void;
   /**
-   * Responds with status OK and one message consisting of `head` followed by `body`. `body` must
-   * not be modified afterwards, because a large one is sent in chunks as the client reads it.
+   * Responds with status OK and one message consisting of `head` followed by `body`. The caller
+   * must not modify `body` afterwards, because a large body is sent in chunks as the client reads
+   * it.
    */
   respondJoined(head: Uint8Array, body: Uint8Array): void;
   /**
-   * Starts an OK response whose single message of `messageBytes` is supplied in parts, so that it
-   * need not be fully in memory. The call stays open until `respondPart` has supplied all bytes.
-   * `fail` can still finish it with an error, which signals to the client that the message is
-   * incomplete.
+   * Starts an OK response that consists of one message of `messageBytes` bytes. The handler
+   * supplies the message in parts, so the whole message never has to be in memory. The call stays
+   * open until `respondPart` has supplied all bytes. Until then, `fail` can finish the call with an
+   * error, which signals to the client that the message is incomplete.
    */
   respondInParts(messageBytes: number): void;
   /**
-   * Sends the next part. If this returns false, wait for `onDrain`, and do not modify `part` until
-   * then or until the call finishes. Also returns false for the last part, which is copied.
+   * Sends the next part of the message. If this method returns false, wait for `onDrain`, and do
+   * not modify `part` until `onDrain` fires or the call finishes. The last part is copied, and the
+   * method always returns false for it.
    */
   respondPart(part: Uint8Array): boolean;
   /**

@@ -72,7 +72,7 @@ export class ServerCall
   #awaitedBytes = 0;
   /** Created only if the request is not a single message in a single frame. */
   #reader: MessageReader | null = null;
-  /** The request of a unary or server-streaming call, until its handler is called. */
+  /** Holds the request of a unary or server-streaming call until the handler is called. */
   #request: Uint8Array | null = null;
   /** The request (or its prefix) and its length, kept for slow-call reporting. */
   #noted: Uint8Array | null = null;
@@ -87,8 +87,8 @@ export class ServerCall
     this.#http = server.http;
     this.head = head;
     this.route = route;
-    // An unread response ties up its handler's resources. An unread watch does not, because it can
-    // catch up later.
+    // A response that the client does not read ties up the handler's resources, so the stream is
+    // reset. Bidirectional calls are exempt, because a watch can catch up later.
     this.resetsWhenUnread = !route.isBidi;
   }
 
@@ -526,7 +526,7 @@ export class ServerCall
 
   // ---- Completion.
 
-  /** Records the call's completion and releases everything except its queued output. */
+  /** Records the call's completion and releases its resources. Queued output is kept. */
   #finish(status: number, response: Uint8Array | null = null, responseBytes = 0): void {
     this.isOpen = false;
     if (this.#deadline !== null) {

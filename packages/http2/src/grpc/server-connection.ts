@@ -43,8 +43,8 @@ export interface ServerConnectionOptions extends ConnectionOptions {
 }
 
 /**
- * A client that has not acknowledged the drain ping by this time is assumed to have seen the
- * GOAWAY.
+ * A client that has not acknowledged the drain ping within this timeout is assumed to have received
+ * the GOAWAY.
  */
 const DRAIN_PING_TIMEOUT_MS = 1_000;
 
@@ -68,7 +68,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   /** Number of resets received for already closed streams. */
   #lateResets = 0;
   #highestId = -1;
-  /** Every odd stream ID from this one to the highest has been opened. */
+  /** Every odd stream ID from this ID through `#highestId` has been opened. */
   #contiguousFrom = 1;
   /** Streams with a higher ID arrived after our final GOAWAY and are dropped. */
   #lastAcceptedId = MAX_INT31;
@@ -179,8 +179,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
     if (id !== this.#highestId + 2) this.#contiguousFrom = id;
     this.#highestId = id;
     if (id <= this.#lastAcceptedId) return true;
-    // The client sent this request before it received our GOAWAY, which tells it that the request
-    // was not processed.
+    // The client sent this request before it received our GOAWAY. The GOAWAY already informs the
+    // client that the request was not processed.
     if (!endStream) http.streams.linger(id);
     return false;
   }
@@ -261,7 +261,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
 
   /**
    * Starts a graceful shutdown. Streams that the client opens before it receives the GOAWAY are
-   * still served, then the connection closes. See `onDrainPingAcknowledged`.
+   * still served. The connection closes once they have finished. See `onDrainPingAcknowledged`.
    */
   drain(): void {
     const http = this.http;
@@ -277,8 +277,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /**
-   * The client has seen the first GOAWAY. Sends the second, which carries the last accepted stream
-   * ID.
+   * Called once the client has received the first GOAWAY. Sends the second GOAWAY, which carries
+   * the last accepted stream ID.
    */
   onDrainPingAcknowledged(): void {
     if (!this.isDraining || this.#isFinalGoawaySent) return;
@@ -310,8 +310,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /**
-   * Releases the slots of blocked calls. Otherwise they could prevent the call that they are
-   * waiting for from running.
+   * Releases the handler slots of blocked calls. Otherwise, blocked calls could occupy every slot
+   * while the call that would unblock them stays queued.
    */
   #releaseLongCalls(): void {
     const { limits, nowTick, streams } = this.http;

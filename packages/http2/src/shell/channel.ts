@@ -163,7 +163,7 @@ export class GrpcChannel {
     return new Promise((resolve, reject) => new ConnectAttempt(options, resolve, reject));
   }
 
-  /** For ConnectAttempt: wraps a connected socket. */
+  /** Wraps a connected socket in a channel. Used by ConnectAttempt. */
   static over(socket: Socket, options: ChannelOptions, onReady: () => void): GrpcChannel {
     return new GrpcChannel(socket, options, onReady);
   }
@@ -200,7 +200,7 @@ export class GrpcChannel {
     });
   }
 
-  /** A streaming call of any kind. */
+  /** Starts a client-streaming, server-streaming or bidirectional call. */
   stream(path: string, options: UnaryOptions = {}): ClientStream {
     const stream = new ClientStream(this.#copier);
     const call = this.#begin(path, options, stream.listener);

@@ -1,8 +1,9 @@
 /**
- * Decides when the output of connections is written. Responses are written before the current
- * event-loop iteration ends. Stream messages are too, unless too many connections have output, for
- * example after an event with thousands of watchers. In that case, the remaining connections are
- * flushed in later iterations, together with any output that they have accumulated by then.
+ * Decides when the output of each connection is written. Responses are always written before the
+ * current event-loop iteration ends. Stream messages are normally written in the same iteration. If
+ * too many connections have output, for example after an event with thousands of watchers, some
+ * connections are flushed in later iterations. Those flushes include any output that has
+ * accumulated since.
  */
 
 import { type Scheduler, WorkQueue } from "@kvorum/base";

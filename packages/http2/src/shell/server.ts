@@ -99,8 +99,9 @@ export class Http2Server {
   }
 
   /**
-   * Takes ownership of a connected socket (after the handshake, for TLS). `firstBytes` are the
-   * bytes already read from it, including the client preface. That view is not retained.
+   * Takes ownership of a connected socket. A TLS socket must have completed its handshake.
+   * `firstBytes` holds the bytes already read from the socket, including the client preface, and is
+   * not retained.
    */
   accept(socket: Socket | TLSSocket | Duplex, firstBytes: Uint8Array | null): void {
     const address = (socket as Socket).remoteAddress ?? "";
@@ -198,7 +199,10 @@ export class Http2Server {
     if (this.#links.size === 0) this.#onEmpty?.();
   }
 
-  /** Schedules closing the largest connections until total memory is within its limit. */
+  /**
+   * Schedules a check that closes the connections using the most memory until the total is within
+   * the limit.
+   */
   #scheduleMemoryCheck(): void {
     if (this.#isMemoryCheckScheduled) return;
     this.#isMemoryCheckScheduled = true;

@@ -7,10 +7,10 @@ export const MAX_REQUEST_LINE_BYTES = 4096;
 
 /**
  * Result of protocol detection:
- * - `http2`: the complete client preface (prior knowledge).
- * - `http1`: a request line that ends in HTTP/1.0 or HTTP/1.1.
- * - `more`: undecided; read more, for at most `prefaceTimeoutMs`.
- * - `other`: neither; close the connection.
+ * - `http2`: the bytes contain the complete client preface (HTTP/2 with prior knowledge).
+ * - `http1`: the bytes contain a request line that ends in HTTP/1.0 or HTTP/1.1.
+ * - `more`: more bytes are needed. The caller should keep reading for at most `prefaceTimeoutMs`.
+ * - `other`: the protocol is neither HTTP/2 nor HTTP/1. The caller should close the connection.
  */
 export type SniffedProtocol = "http2" | "http1" | "more" | "other";
 

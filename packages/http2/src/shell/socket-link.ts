@@ -133,7 +133,10 @@ export class SocketLink implements ConnectionHost {
     }
   }
 
-  /** No input may crash the process, so a bug closes only this connection. */
+  /**
+   * Handles an exception from the connection by closing only this connection, because no input may
+   * crash the process.
+   */
   #failed(error: unknown): void {
     this.#owner.onFailure(this, error);
     this.#connection.end(ErrorCode.INTERNAL_ERROR, "internal error", false);

@@ -19,7 +19,7 @@ import { FrameParser, PREFACE, type SeenFrame, settings } from "./frames.ts";
 /** A call listener that records the events that it receives. */
 export class CallLog implements CallListener {
   readonly messages: string[] = [];
-  /** Undefined while the call is open, null for OK. */
+  /** The result of the call: undefined while the call is open, null for status OK, or the error. */
   error: GrpcError | null | undefined;
   ends = 0;
   rooms = 0;

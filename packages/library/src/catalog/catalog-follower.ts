@@ -8,9 +8,12 @@ import { type Change, CompactedError, UnsureProgressError, type Watch } from "..
 import { catalogPrefixes, loadCatalog } from "./read-catalog.ts";
 
 export interface FollowOptions {
-  /** Default: the whole catalog. The prefixes must not overlap. */
+  /** The key prefixes to follow, which must not overlap. Default: the whole catalog. */
   readonly prefixes?: readonly string[];
-  /** Loads without a quorum. Use it only with a client that has a single endpoint. */
+  /**
+   * Loads the catalog with serializable reads, which need no quorum. Use this option only with a
+   * client that has a single endpoint.
+   */
   readonly serializable?: boolean;
 }
 
@@ -81,7 +84,10 @@ export class CatalogFollower {
     });
   }
 
-  /** A write outside a prefix produces no event, so the server must report its progress. */
+  /**
+   * Requests a progress notification on each watch, because a write outside the watched prefix
+   * produces no event.
+   */
   #requestProgress(): void {
     for (const { watch } of this.#feeds) watch.requestProgress();
     if (this.#isRequestingProgress) return;
@@ -124,7 +130,8 @@ export class CatalogFollower {
       if (changes.length > 0) this.#pending.push({ revision, changes });
       if (this.#isFlushScheduled) continue;
       this.#isFlushScheduled = true;
-      // A transaction that spans prefixes reaches their watches in the same event-loop iteration.
+      // Defer the flush, so that a transaction that spans prefixes is applied as a whole. Its
+      // events reach all watches in the same event-loop iteration.
       this.#store.ports.timers.soon(() => this.#flush());
     }
   }

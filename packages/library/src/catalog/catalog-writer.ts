@@ -53,7 +53,10 @@ interface Wanted {
   readonly keptBeats?: ReadonlySet<string>;
 }
 
-/** Methods throw a `CatalogError` for invalid input and unknown instances, and pass on client errors. */
+/**
+ * Writes to the service catalog. Methods throw a `CatalogError` for invalid input or an unknown
+ * instance, and rethrow client errors unchanged.
+ */
 export class CatalogWriter {
   readonly #store: Store<string>;
   readonly #prefix: string;
@@ -140,7 +143,7 @@ export class CatalogWriter {
     return await this.#store.delete(nodeDrainKey(checkName("the node name", node)), options);
   }
 
-  /** Makes the listing agree with the other keys, as a checker would. */
+  /** Updates the instance's listing to match its other keys, as a checker would. */
   async reconcile(name: InstanceName, options: CallOptions = {}): Promise<void> {
     await this.#update(name, options, ({ definition, health, lease }) =>
       definition === null ? null : { definition, health, lease },
@@ -228,8 +231,8 @@ export class CatalogWriter {
   }
 
   /**
-   * If the caller is not permitted to read the node, the node is assumed to be healthy. The checker
-   * later corrects the listing.
+   * Reads the state of a node. If the caller is not permitted to read the node's keys, the node is
+   * assumed to be healthy, and the checker corrects the listing later.
    */
   async #readNode(node: string, options: CallOptions): Promise<NodeFacts> {
     const reads = { do: [{ get: nodeKey(node) }, { get: nodeDrainKey(node) }] } as const;
@@ -243,8 +246,8 @@ export class CatalogWriter {
   }
 
   /**
-   * Writes the keys that differ from the result of `decide`, unless another writer has changed them
-   * first.
+   * Calls `decide` to compute the instance's desired keys, and writes the keys that differ. If
+   * another writer changes the keys first, the update is retried.
    */
   async #update(
     name: InstanceName,
@@ -259,8 +262,9 @@ export class CatalogWriter {
       const { changes, values } = this.#changes(name, current, wanted, node);
       if (changes.length === 0) return true;
       const unchanged = [...values.keys()].map((key) => revisionCondition(current, key));
-      // Renewing a lease needs write permission on every key that is attached to it, including those that
-      // the checker adds later. Deleting the absent keys changes nothing, but verifies that permission.
+      // Renewing a lease requires write permission on every attached key, including keys that the
+      // checker adds later. Deleting a key that does not exist changes nothing, but verifies that
+      // the caller has this permission.
       for (const [key, value] of values)
         if (value === null && !current.entries.has(key)) changes.push({ delete: key });
       const write = { if: unchanged, do: changes };
@@ -294,7 +298,10 @@ export class CatalogWriter {
     return { changes, values };
   }
 
-  /** `attempt` returns false after a conflict with another writer. */
+  /**
+   * Calls `attempt` again whenever it returns false, which indicates a conflict with another
+   * writer.
+   */
   async #retry({ service, id }: InstanceName, attempt: () => Promise<boolean>): Promise<void> {
     for (let count = 0; count < MAX_UPDATE_ATTEMPTS; count++) if (await attempt()) return;
     throw new CatalogError("Conflict", `${service}/${id} is being changed by other writers`);

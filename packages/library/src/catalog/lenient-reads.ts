@@ -24,7 +24,10 @@ export async function unlessDenied<Result>(call: Promise<Result>): Promise<Resul
   }
 }
 
-/** Returns null for an invalid value. The view reports such values, and a writer replaces them. */
+/**
+ * Decodes an entry, or returns null if its value is invalid. `CatalogView` reports invalid values,
+ * and a writer replaces them.
+ */
 export function tryDecode<Value>(
   entry: Entry | null | undefined,
   decode: (text: string) => Value,

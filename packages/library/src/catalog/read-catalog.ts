@@ -10,7 +10,7 @@ export function catalogPrefixes(layout: CatalogLayout): string[] {
   return [CATALOG_ROOT, layout.prefix, ...layout.readPrefixes];
 }
 
-/** Returns no update for a key that is not valid UTF-8. */
+/** Converts entries to updates, skipping keys that are not valid UTF-8. */
 function toUpdates(entries: readonly Entry<unknown>[]): KeyUpdate[] {
   return entries.flatMap((entry) => {
     const key = keyText(entry.keyBytes);
@@ -44,7 +44,10 @@ export async function loadCatalog(
   return revision;
 }
 
-/** Returns a view that is not updated. With `prefixes`, it holds only that part of the catalog. */
+/**
+ * Reads the catalog once and returns a view that does not follow later changes. If `prefixes` is
+ * set, the view contains only the keys under those prefixes.
+ */
 export async function readCatalog(
   store: Store<unknown>,
   layout: CatalogLayout,

@@ -13,7 +13,7 @@ import { nextChange } from "./next-change.ts";
 import { checkRecipe, misplacedHoldOptions } from "./schemas.ts";
 import { withinTime } from "./within-time.ts";
 
-/** Blocks any number of waiters until its holder releases it or crashes. */
+/** A barrier that blocks any number of waiters until its holder releases it or crashes. */
 export class Barrier {
   readonly #store: Store<unknown>;
   readonly #name: Uint8Array;
@@ -145,7 +145,7 @@ export class Notice {
   }
 }
 
-/** Reads all keys, and again after each change, until `holds` returns true. */
+/** Reads all keys and calls `holds`. Repeats this after each change until `holds` returns true. */
 async function until(
   store: Store<string>,
   holds: (state: {

@@ -8,7 +8,10 @@ interface KeyedChange {
   readonly previous: unknown;
 }
 
-/** Above MAX_WAITING_CHANGES, changes of the same key are merged, so a slow reader costs bounded memory. */
+/**
+ * Buffers changes for one reader. If more than MAX_WAITING_CHANGES are buffered, changes to the
+ * same key are merged, which bounds the memory that a slow reader uses.
+ */
 export class ChangeBuffer<Change extends KeyedChange> {
   #changes: Change[] = [];
   /** The latest decoding error of each key. */

@@ -93,8 +93,8 @@ export class LockHandle {
   }
 
   /**
-   * Releases the lock. Does nothing if it is already lost or released. A failed release can be retried; at the
-   * latest, the lock is released when its lease expires.
+   * Releases the lock. Does nothing if the lock is already lost or released. If the call fails, it
+   * can be retried. Without a retry, the lock is released when its lease expires.
    */
   async release(options: CallOptions = {}): Promise<void> {
     checkOptions("release()", options, callSchema);
@@ -154,9 +154,9 @@ async function holdingLease(
 }
 
 /**
- * Runs `work` with a lease, and cleans up the lease and its keys if `work` fails. A closed client
- * is reported in preference to a lost lease, and a lost lease in preference to other errors. If the
- * wait is canceled, the cleanup does not block on an unresponsive server.
+ * Runs `work` with a lease, and cleans up the lease and its keys if `work` fails. If there are
+ * several causes, a closed client is reported first, then a lost lease, then any other error. If
+ * the wait is canceled, the cleanup does not block on an unresponsive server.
  *
  * @internal
  */

@@ -9,9 +9,9 @@ export interface JoinedSignal {
 }
 
 /**
- * Returns a signal that is aborted when any of `signals` is aborted. AbortSignal.any() is not used,
- * because on Node.js 20 and 22 it leaks for the lifetime of a source signal, and a shutdown signal
- * lives as long as the process.
+ * Returns a signal that is aborted when any of `signals` is aborted. This replaces
+ * AbortSignal.any(), which on Node.js 20 and 22 leaks memory for the lifetime of a source signal.
+ * For a shutdown signal, that is the lifetime of the process.
  */
 export function joinSignals(...signals: readonly AbortSignal[]): JoinedSignal {
   const joined = new AbortController();

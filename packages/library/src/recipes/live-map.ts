@@ -31,8 +31,8 @@ export interface LiveChange<Value> {
 /** Options for `LiveMap.open()`, `LiveValue.open()` and `ServiceRegistry.follow()`. */
 export interface LiveOptions extends CallOptions {
   /**
-   * Called for each stored value that cannot be decoded; `error.key` is its key. By default such a value
-   * produces a process warning.
+   * Called for each stored value that cannot be decoded. `error.key` identifies the key. By
+   * default, such a value produces a process warning.
    */
   readonly onUnreadable?: (error: ValueError) => void;
 }
@@ -140,7 +140,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     return this.#revision;
   }
 
-  /** The keys whose stored value cannot be decoded at present, with the error of each. */
+  /** Maps each key whose stored value currently cannot be decoded to its decoding error. */
   get errors(): ReadonlyMap<string, ValueError> {
     return this.#errors;
   }
@@ -165,7 +165,9 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     });
   }
 
-  /** A write outside the range produces no event, so the server must report its progress. */
+  /**
+   * Requests progress notifications, because a write outside the watched range produces no event.
+   */
   async #requestProgress(): Promise<void> {
     this.#isRequestingProgress = true;
     // Once the map is closed, #follow() resolves the remaining waiters.
@@ -178,11 +180,13 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   }
 
   /**
-   * Yields every change after this call, even if the loop starts later. Call it before you read the map, or
-   * without an `await` in between, to miss nothing. A reader that falls far behind sees only the latest state of
-   * each key. The iteration finishes when the map is closed, and throws `failure` if there is one.
+   * Yields every change made after this call, even if the loop starts later. To avoid missing a
+   * change, call this method before you read the map, or right after reading it with no `await` in
+   * between. A reader that falls far behind sees only the latest state of each key. The iteration
+   * finishes when the map is closed, and throws `failure` if that is set.
    *
-   * @param options.onUnreadable - called for each new value that is skipped because it cannot be decoded.
+   * @param options.onUnreadable - called for each new value that is skipped because it cannot be
+   *   decoded.
    */
   changes(
     options: {
@@ -255,8 +259,9 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   }
 
   /**
-   * Reads the range again if its history was compacted, or if the member runs an old version whose
-   * progress notifications are unreliable.
+   * Watches the range from the map's revision. Falls back to reading the range again if the history
+   * was compacted, or if the member runs an old version whose progress notifications are
+   * unreliable.
    */
   async #watchFromRevision(signal: AbortSignal): Promise<void> {
     try {
@@ -311,7 +316,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     }
     this.#revision = Math.max(this.#revision, revision);
     this.#settle(this.#revision);
-    // Reported last, so that the callback never sees half of a transaction.
+    // Report errors last, so that the callback never sees a partially applied transaction.
     for (const error of errors) this.#report(error);
   }
 
@@ -338,7 +343,7 @@ function decodingError(entry: Entry<unknown>): ValueError | null {
   }
 }
 
-/** Returns no update for a key that is not valid UTF-8. */
+/** Converts a watch event to an update. Returns an empty list if the key is not valid UTF-8. */
 function toUpdate<Value>(change: Change<Value>): Update<Value>[] {
   const entry = change.type === "put" ? change.entry : null;
   const key = keyText(change.type === "put" ? change.entry.keyBytes : change.keyBytes);

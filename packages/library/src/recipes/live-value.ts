@@ -17,10 +17,12 @@ export class LiveValue<Value = string> {
   readonly #map: LiveMap<Value>;
   readonly #key: string;
   /**
-   * The revision of the value that the application may still be using, or 0 for a missing key. It
-   * is set by the application's first read, and then to the revision of the last value yielded by a
-   * finished changes() loop. Later reads do not advance it, because they may come from unrelated
-   * code such as a request handler. Null before the first read.
+   * The revision of the value that the application may still be using. It is 0 for a missing key,
+   * and null before the first read.
+   *
+   * The application's first read sets this revision. When a changes() loop finishes, it becomes the
+   * revision of the last value that the loop yielded. Other reads do not advance it, because they
+   * may come from unrelated code such as a request handler.
    */
   #seenRevision: number | null = null;
 
@@ -67,9 +69,9 @@ export class LiveValue<Value = string> {
   }
 
   /**
-   * Yields each new value, and null when the key is deleted. If the value has changed since `current` was first
-   * read, it yields the latest value first, so no write is missed before the loop starts. Values that cannot be
-   * decoded are skipped and passed to `onUnreadable`.
+   * Yields each new value, and null when the key is deleted. If the value has changed since
+   * `current` was first read, the latest value is yielded first, so a write made before the loop
+   * starts is not missed. Values that cannot be decoded are skipped and reported to `onUnreadable`.
    */
   changes(
     options: {

@@ -24,7 +24,8 @@ export class LocalLockQueue {
   }
 
   /**
-   * Returns the queue for a lease and lock. Call take() or tryTake() on it synchronously.
+   * Returns the queue for a lease and lock. The caller must call take() or tryTake() on the queue
+   * synchronously, with no `await` in between.
    *
    * @param name - the absolute name of the lock.
    */
@@ -37,7 +38,10 @@ export class LocalLockQueue {
     return queue;
   }
 
-  /** Waits until the caller is first in the queue. Rejects with the signal's reason. */
+  /**
+   * Waits until the caller is first in the queue. If `signal` is aborted first, rejects with its
+   * reason.
+   */
   async take(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (this.tryTake()) return;
@@ -61,7 +65,10 @@ export class LocalLockQueue {
     return true;
   }
 
-  /** Requests the lock from etcd. If that fails or returns null, the next caller proceeds. */
+  /**
+   * Runs `work`, which requests the lock from etcd. If `work` fails or returns null, the next
+   * caller in the queue proceeds.
+   */
   async attempt<Won>(signal: AbortSignal, work: () => Promise<Won>): Promise<Won> {
     let won: Won | null = null;
     try {

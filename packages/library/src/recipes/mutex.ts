@@ -90,7 +90,8 @@ export class Mutex {
   #handle(held: HoldingLease, local: LocalLockQueue, acquired: AcquiredLock): LockHandle {
     const key = this.#store.keySpace.anchor(acquired.key);
     const token = acquired.revision;
-    // A later holder with the same lease has the same key.
+    // Check the create revision before deleting, because a later holder with the same lease uses
+    // the same key.
     const leaving = { if: [{ key, createRevision: token }], do: [{ delete: key }] };
     held.leave = (options) => this.#store.transaction(leaving, options);
     return new LockHandle({

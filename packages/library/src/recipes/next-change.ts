@@ -1,4 +1,4 @@
-/** Waiting for a change, for recipes that read their keys again after each one. */
+/** Waits for a change. Used by recipes that read their keys again after every change. */
 
 import type { Store } from "../store.ts";
 import { type Change, CompactedError, type WatchOptions } from "../watch.ts";

@@ -28,7 +28,7 @@ import { withinTime } from "./within-time.ts";
 export interface AttemptRecord {
   /** The number of times that the item was delivered. */
   readonly attempts: number;
-  /** The last attempt is over and its retry has been scheduled. */
+  /** True if the last attempt has finished and a retry has been scheduled. */
   readonly isScheduled?: boolean;
   /** The error that the latest nack() reported. */
   readonly error?: string;
@@ -46,7 +46,10 @@ export interface Candidate {
 
 const NO_VALUE = new Uint8Array(0);
 
-/** A missing or malformed record counts as no attempts, so that it cannot block its item. */
+/**
+ * Parses an attempt record. A missing or malformed record is treated as zero attempts, so that it
+ * cannot block the item.
+ */
 export function parseRecord(entry: Entry<unknown> | null | undefined): AttemptRecord {
   try {
     const record = JSON.parse(keyText(entry?.valueBytes ?? NO_VALUE) ?? "") as AttemptRecord;
@@ -106,7 +109,10 @@ export class QueueStorage {
     return { id, record: next, entry, token: claim!.revision, mayBeAcked: false };
   }
 
-  /** The condition that passes while a claim is held. Scheduling a retry overwrites the claim's key. */
+  /**
+   * Returns the transaction conditions that pass while the claim is held. They fail once a retry is
+   * scheduled, because that overwrites the claim's key.
+   */
   held({ id, token }: Claim<unknown>): readonly Condition<Uint8Array>[] {
     return [{ key: `claims/${id}`, revision: token }];
   }
@@ -165,7 +171,10 @@ export class QueueStorage {
     return await this.#run(guard, operations, call);
   }
 
-  /** Deletes a dead letter, and with `requeue` makes it an item again. Returns false if there is none. */
+  /**
+   * Deletes a dead letter. If `requeue` is true, the item is put back into the queue. Returns false
+   * if there is no dead letter with this ID.
+   */
   async removeDeadLetter(id: string, requeue: boolean, call: CallOptions): Promise<boolean> {
     const dead = await this.#keys.entry(`dead/${id}`, call);
     if (dead === null) return false;
@@ -177,7 +186,10 @@ export class QueueStorage {
     return await this.#run([{ key: `dead/${id}`, revision: dead.revision }], operations, call);
   }
 
-  /** If the queue is empty, deletes the records of items that a worker of release 0.1.0 finished. */
+  /**
+   * If the queue is empty, deletes the attempt records that workers of release 0.1.0 left behind
+   * when they finished items.
+   */
   async deleteOrphanedRecords(call: CallOptions): Promise<void> {
     const records = { prefix: "attempts/" };
     if ((await this.#keys.count(records, call)) === 0) return;
@@ -192,7 +204,10 @@ export class QueueStorage {
     return (await this.#keys.transaction({ if: conditions, do: operations }, call)).succeeded;
   }
 
-  /** Returns whether a deleted item was deleted in the same revision as this claim. */
+  /**
+   * Returns whether the item and this claim were deleted in the same revision, which means that
+   * this worker's ack was applied.
+   */
   #wasAckedBy({ id, token }: Claim<unknown>, call: CallOptions): Promise<boolean> {
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = call;
     return withinTime({ ...call, timeoutMs }, this.#keys.ports.timers, async (limit) => {

@@ -146,7 +146,8 @@ export class Queue<Value = string> {
     const { signal, ttlSeconds = DEFAULT_TTL_SECONDS } = options;
     const call = signal === undefined ? {} : { signal };
     const { timers } = this.#keys.ports;
-    // The first failure is not retried: a server that is unreachable from the start suggests a wrong address.
+    // Do not retry the first lease grant. If the server is unreachable from the start, the address
+    // is probably wrong.
     let lease = await this.#firstLease(ttlSeconds, call);
     if (lease === null) return;
     try {
@@ -214,8 +215,8 @@ export class Queue<Value = string> {
   ): Promise<string> {
     checkOptions(name, options, pushSchema);
     const call = callOptions(options);
-    // This revision is higher than the revision in the ID of every item whose push has already
-    // resolved.
+    // The current revision is higher than the revision in the ID of any item that was already
+    // pushed, so the new ID sorts after those items at the same priority.
     const { revision } = await this.#items.list({ prefix: "-" }, { ...call, limit: 1 });
     const id = [
       String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0"),
@@ -228,7 +229,10 @@ export class Queue<Value = string> {
     return id;
   }
 
-  /** Returns null if the signal is aborted first. */
+  /**
+   * Grants the worker's first lease. Returns null if the signal is aborted before the lease is
+   * granted.
+   */
   async #firstLease(ttlSeconds: number, call: CallOptions): Promise<Lease | null> {
     if (call.signal?.aborted) return null;
     try {
@@ -376,7 +380,10 @@ export class QueueItem<Value> extends Job<Value> {
     return this.#lease.signal;
   }
 
-  /** Removes the item from the queue. Returns false if the claim was lost, so the item is delivered again. */
+  /**
+   * Removes the item from the queue. Returns false if this worker has lost its claim, in which case
+   * the item is delivered again.
+   */
   async ack(options: CallOptions = {}): Promise<boolean> {
     checkOptions("ack()", options, callSchema);
     return await this.#storage.ack(this.#claim, callOptions(options));

@@ -5,8 +5,9 @@ import { checkRecipe } from "./schemas.ts";
 import { enqueue } from "./waiters.ts";
 
 /**
- * A distributed lock for many readers or one writer. It is granted in the order of the requests, so readers that
- * arrive after a waiting writer wait too. Fence the holder's writes as described for `LockHandle`.
+ * A distributed lock for many readers or one writer. Requests are granted in FIFO order, so a
+ * reader that arrives after a waiting writer must wait for that writer. Fence the holder's writes
+ * as described for `LockHandle`.
  */
 export class ReadWriteLock {
   readonly #store: Store<string>;

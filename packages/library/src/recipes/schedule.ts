@@ -40,8 +40,8 @@ export class Schedule {
   }
 
   /**
-   * Calls `work` for each due time that this process claims, until `signal` is aborted. It survives outages, and
-   * rejects if `work` throws or the server denies access.
+   * Calls `work` for each scheduled run that this process claims, until `signal` is aborted. The
+   * loop continues after an outage. Rejects if `work` throws or the server denies access.
    */
   async run(
     work: (due: Date) => void | Promise<void>,
@@ -62,8 +62,8 @@ export class Schedule {
   }
 
   /**
-   * Returns on abort without waiting for an unresponsive server. If the claim succeeds after the
-   * abort, that run is skipped.
+   * Like `#take()`, but returns when `signal` is aborted, without waiting for an unresponsive
+   * server. If the claim succeeds after the abort, that run is skipped.
    */
   #takeUntilAborted(due: number, signal: AbortSignal): Promise<"taken" | "gone" | "open"> {
     const { timers } = this.#store.ports;
@@ -77,8 +77,9 @@ export class Schedule {
   }
 
   /**
-   * Returns "taken" in the one process that claims this due time, and "open" if the outcome is unknown and the
-   * claim may be retried. The very first call only starts the schedule.
+   * Tries to claim the run that is scheduled for `due`. Returns "taken" in the one process that
+   * claims it, and "open" if the outcome is unknown and the claim may be retried. The very first
+   * call initializes the schedule and claims no run.
    */
   async #take(due: number): Promise<"taken" | "gone" | "open"> {
     let isMine = false;

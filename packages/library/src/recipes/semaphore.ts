@@ -11,8 +11,9 @@ const schema: Schema = {
 };
 
 /**
- * A distributed semaphore with at most `permits` holders at a time, granted in the order of the requests. All
- * clients must use the same number of permits. Fence the holders' writes as described for `LockHandle`.
+ * A distributed semaphore with at most `permits` holders at a time. Permits are granted in FIFO
+ * order. All clients must use the same number of permits. Fence the holders' writes as described
+ * for `LockHandle`.
  */
 export class Semaphore {
   readonly #store: Store<string>;

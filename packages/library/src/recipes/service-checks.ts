@@ -55,10 +55,7 @@ export type ServiceCheck =
       readonly tls?: boolean;
     })
   | (CheckOptions & {
-      /**
-       * A check whose state is the one that the application last reported with
-       * `Registration.beat()`.
-       */
+      /** A check whose state the application reports by calling `Registration.beat()`. */
       readonly type: "ttl";
       /** The check becomes critical after this long without a heartbeat. */
       readonly ttlSeconds: number;

@@ -121,7 +121,10 @@ export class ServiceRegistry {
     return entries.flatMap((entry) => readable(entry));
   }
 
-  /** Returns the instances of a service as a `LiveMap`. A malformed entry keeps its last good value. */
+  /**
+   * Returns the instances of a service as a `LiveMap`. If an instance's value becomes malformed,
+   * the map keeps its last valid value.
+   */
   async follow(service: string, options: LiveOptions = {}): Promise<LiveMap<ServiceInstance>> {
     return await LiveMap.open(this.#store, { prefix: prefixOf("follow()", service) }, options);
   }
@@ -132,7 +135,7 @@ function prefixOf(call: string, service: string): string {
   return `${service}/`;
 }
 
-/** Returns no instance for a malformed value. */
+/** Returns the decoded instance in an array, or an empty array if the value is malformed. */
 function readable(entry: Entry<ServiceInstance>): readonly ServiceInstance[] {
   try {
     return [entry.value];
@@ -200,7 +203,8 @@ export class Registration {
    */
   async renew(options: CallOptions = {}): Promise<void> {
     const lease = await this.#store.lease(this.#ttlSeconds, options);
-    // Set before the put, so that close() also removes a put that is in flight.
+    // Store the lease before the put, so that close() deregisters the instance even if the put is
+    // still in flight.
     this.#lease = lease;
     try {
       if (!this.#isClosed) await this.#write(lease, options);

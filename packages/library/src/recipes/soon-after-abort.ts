@@ -6,8 +6,9 @@ import { CLEANUP_GRACE_MS } from "../limits.ts";
 
 /**
  * Settles with the outcome of `work`. After the signal is aborted, `work` has CLEANUP_GRACE_MS to
- * clean up. If it takes longer, the returned promise rejects like a canceled call and `work`
- * continues in the background. A late result is passed to `drop`.
+ * clean up. If it takes longer, the returned promise rejects like a canceled call, and `work`
+ * continues in the background. If `work` then still produces a result, that result is passed to
+ * `drop`.
  */
 export function soonAfterAbort<Result>(
   work: Promise<Result>,

@@ -8,8 +8,9 @@ import { checkRecipe } from "./schemas.ts";
 const subscribeSchema: Schema = { options: { signal: signalRule, from: startRevisionRule } };
 
 /**
- * Publish-subscribe messaging. A subscriber receives each message that is published after its loop starts, once
- * and in order, even across reconnects. Earlier messages are available through `from` until they are compacted.
+ * Publish-subscribe messaging. A subscriber receives every message that is published after its loop
+ * starts. Messages arrive exactly once and in order, even across reconnects. To receive earlier
+ * messages that have not been compacted yet, set `from`.
  */
 export class Topic<Value = string> {
   readonly #store: Store<Value>;

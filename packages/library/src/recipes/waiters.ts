@@ -1,6 +1,6 @@
 /**
- * A queue of waiters in which several may proceed at a time. Each waiter is a key under `<name>/` that is attached
- * to a lease, and waiters are ordered by create revision.
+ * A queue of waiters, of which several may proceed at the same time. Each waiter is a key under
+ * `<name>/` that is attached to a lease. Waiters are ordered by create revision.
  */
 
 import type { Entry } from "../entry.ts";

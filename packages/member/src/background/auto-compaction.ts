@@ -26,14 +26,17 @@ export interface AutoCompactionOptions {
   /** The local store's current revision. */
   readonly revision: () => number;
   readonly compactRevision: () => number;
-  /** Requests a compaction without waiting. The next round checks the outcome. */
+  /**
+   * Proposes a compaction without waiting for the result. The next periodic check detects whether
+   * it succeeded.
+   */
   readonly compact: (revision: number) => void;
 }
 
 export class AutoCompaction {
   readonly #options: AutoCompactionOptions;
   #timer: TimerHandle | null = null;
-  /** Oldest first; `atMs` on the monotonic clock. */
+  /** Revision samples, oldest first. `atMs` is a monotonic clock time. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextCompactionMs: number;
   #askedRevision = 0;

@@ -28,7 +28,10 @@ export interface BackgroundTasksOptions {
   readonly world: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "metrics">;
   readonly checkpoints: IndexCheckpoints;
   readonly leadership: Leading;
-  /** Proposes auto-compactions without waiting. The next round checks the outcome. */
+  /**
+   * Used to propose auto-compactions without waiting for the result. The next periodic check
+   * detects whether they succeeded.
+   */
   readonly proposer: Pick<Proposer, "proposeQuietly">;
   /** Reports whether log entries must be retained for followers catching up after a snapshot. */
   readonly outgoing: Pick<OutgoingSnapshots, "holdsLog">;
@@ -68,7 +71,7 @@ export class BackgroundTasks {
       isAlone: () => store.members.list.length <= 1,
       holdsLog: () => outgoing.holdsLog,
       confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
-      // The log has a record to sync.
+      // Schedule the effect loop, because the WAL has a new record to sync.
       recorded: () => loop.schedule(),
     });
     this.commits = new BackendCommits({

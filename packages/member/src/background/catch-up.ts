@@ -7,7 +7,7 @@
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { WatchHub } from "@kvorum/store";
 
-/** Delay before retrying a full stream that has not signaled a drain. */
+/** Delay before retrying a full stream if it has not signaled that it has drained. */
 const RETRY_MS = 10;
 
 export class CatchUp {

@@ -47,7 +47,10 @@ export class CompactionJobs {
     });
   }
 
-  /** Calls `done` once deletion up to `revision` has finished; synchronously if it already has. */
+  /**
+   * Calls `done` once the compacted revisions up to `revision` have been deleted. If they are
+   * already deleted, `done` is called synchronously.
+   */
   whenDone(revision: number, done: () => void): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
     else this.#waiting.push({ revision, done });

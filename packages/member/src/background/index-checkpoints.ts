@@ -1,16 +1,20 @@
 /**
- * Checkpoints the key index to the backend to keep startup fast: on graceful shutdown, and
- * occasionally under heavy writes. Startup reads the last checkpoint and the revisions after it.
+ * Writes checkpoints of the key index to the backend to keep startup fast. A checkpoint is written
+ * on graceful shutdown, and occasionally under heavy writes. Startup reads the last checkpoint and
+ * the revisions after it.
  *
- * A checkpoint writes the whole index, so a new one waits until there are at least twice as many
- * new revisions as keys.
+ * A checkpoint contains the whole index, so the next checkpoint is not due until there are at least
+ * twice as many new revisions as keys.
  */
 
 import { RequestError } from "@kvorum/proto";
 import type { Store } from "@kvorum/store";
 import type { SlicedJobs } from "./sliced-jobs.ts";
 
-/** Startup reads about a million revisions per second. */
+/**
+ * The minimum number of new revisions between checkpoints. Startup reads about a million revisions
+ * per second.
+ */
 const MIN_NEW_REVISIONS = 1_000_000;
 
 export class IndexCheckpoints {
@@ -57,8 +61,8 @@ export class IndexCheckpoints {
       },
       (error) => {
         this.#isRunning = false;
-        // A RequestError is not a failure. Jobs are aborted with one when a snapshot replaces the
-        // store, and at shutdown, which writes its own checkpoint.
+        // A RequestError means that the job was aborted, not that it failed. This happens when a
+        // snapshot replaces the store, and at shutdown, which writes its own checkpoint.
         if (!(error instanceof RequestError)) this.#failed(error);
         ended();
       },

@@ -24,7 +24,10 @@ export class KeyspaceCleaning {
     this.#options = options;
   }
 
-  /** Call after entries were applied. Schedules deletion if any records are left over. */
+  /**
+   * Call after entries have been applied. Schedules deletion if any records of a removed subtree
+   * remain.
+   */
   wake(): void {
     const { keyspace, timers, guarded, commit } = this.#options;
     if (this.#isStopped || this.#timer !== null || !keyspace.hasLeftovers) return;

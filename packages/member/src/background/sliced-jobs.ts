@@ -21,8 +21,9 @@ export class SlicedJobs {
   }
 
   /**
-   * Runs the first slice synchronously if the budget allows. Calls either `done` or `failed`, once,
-   * unless the job is canceled first. Returns a function that cancels the job.
+   * Runs `generator` in time slices, and returns a function that cancels the job. The first slice
+   * runs synchronously if the scheduler's time budget allows. Unless the job is canceled, exactly
+   * one of `done` and `failed` is called.
    */
   run<Result>(
     generator: Generator<void, Result>,

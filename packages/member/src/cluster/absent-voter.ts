@@ -1,7 +1,8 @@
 /**
  * Recovers a single-member cluster after a second voter was added but never started. Without that
- * voter, nothing can be committed, not even its own removal. A member may proceed alone only if it
- * has started and the other voter has not, so the two can never remove each other.
+ * voter, nothing can be committed, not even the entry that removes it. A member may proceed alone
+ * only if it has started and the other voter has not, so the two voters can never remove each
+ * other.
  */
 
 import type { RawNode } from "@kvorum/raft";

@@ -1,7 +1,7 @@
 /**
- * A member's cluster-level background tasks: publishing its attributes, following the cluster
- * version (and deciding it when leader), checking for corruption, and raising alarms. All changes
- * go through the Raft log. docs/spec/apply.md 3, 6.4 and 7.
+ * A member's cluster-level background tasks: publishing its attributes, tracking the cluster
+ * version, checking for corruption, and raising alarms. The leader also decides the cluster
+ * version. All changes go through the Raft log. See docs/spec/apply.md 3, 6.4 and 7.
  */
 
 import { membershippb } from "@kvorum/proto";

@@ -14,7 +14,7 @@ import { logClusterVersion, releaseRefusal } from "./version-monitor.ts";
 const FIRST_STORAGE_VERSION = "3.6.0";
 const STORAGE_VERSION_KEY = utf8ToBytes("storageVersion");
 
-/** This release is older than the version that the cluster has agreed on. */
+/** The error for a member whose release is older than the cluster version. */
 export class OutdatedRelease extends Error {
   override readonly name = "OutdatedRelease";
 }

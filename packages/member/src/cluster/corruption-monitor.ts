@@ -122,7 +122,8 @@ export interface CorruptionMonitorPorts extends HashPorts {
   /** The hashes recorded by compactions, newest first. */
   readonly storedHashes: () => readonly StoredHash[];
   /**
-   * Raises CORRUPT for a member. ID 0 means the whole cluster, if the corrupt member is unknown.
+   * Raises the CORRUPT alarm for a member. If the corrupt member cannot be identified, the ID is 0,
+   * which stands for the whole cluster.
    */
   readonly raiseAlarm: (memberId: bigint) => void;
   /** Called if a check throws an unexpected error (a bug). */
@@ -140,7 +141,7 @@ export class CorruptionMonitor {
   readonly #ports: CorruptionMonitorPorts;
   readonly #options: CorruptionMonitorOptions;
   readonly #timers = new Set<TimerHandle>();
-  /** Newest revision at which the whole cluster agreed. */
+  /** The newest revision at which all members had the same hash. */
   #verifiedRevision = 0;
   #isStopped = false;
 
@@ -193,7 +194,8 @@ export class CorruptionMonitor {
         "leader-compact-revision": second.compactRevision,
       });
     }
-    // One mismatch proves corruption; any others would be consequences of it.
+    // Raise an alarm only for the first mismatch. It proves corruption, and any other mismatches
+    // would be consequences of it.
     if (accused.length > 0) ports.raiseAlarm(accused[0]!.id);
     const checkedCount = answers.filter(({ hash }) => hash !== null).length;
     ports.log.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
@@ -275,7 +277,8 @@ function accuse(evidence: {
   }
   for (const { id, hash } of answers) {
     if (hash === null) continue;
-    // The leader has applied everything that the peer had when it responded.
+    // The leader has applied every entry that the peer had applied when it responded, so the peer's
+    // revision cannot be higher.
     if (hash.revision > second.hashRevision) {
       const message = "revision from follower must be less than or equal to leader's";
       found.push({ id, message });

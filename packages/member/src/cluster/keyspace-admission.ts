@@ -15,7 +15,10 @@ import { type Member, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
 const QUERY_TIMEOUT_MS = 1000;
-/** Cache TTL for a member that can apply v2 requests; it may restart with a different binary. */
+/**
+ * How long to cache that a member can apply v2 requests. The result expires because the member may
+ * restart with a different binary.
+ */
 const PEER_KIND_TTL_MS = 60_000;
 /** Cache TTL for a member that cannot apply v2 requests or was unreachable. */
 const NEGATIVE_CACHE_TTL_MS = 3000;
@@ -96,8 +99,8 @@ export class KeyspaceAdmission {
     }
     const nowMs = clock.monotonicMs();
     const untilMs = nowMs + (isReached && appliesV2 ? PEER_KIND_TTL_MS : NEGATIVE_CACHE_TTL_MS);
-    // If the member was reachable, requests wait for the refresh. Such a member responds quickly,
-    // and it may have restarted with a different binary.
+    // If the member was reachable, requests wait for the refresh instead of using the stale result.
+    // A reachable member responds quickly, and it may have restarted with a different binary.
     const usableUntilMs = isReached ? untilMs : nowMs + PEER_KIND_TTL_MS;
     this.#verdicts.set(member.id, { appliesV2, untilMs, usableUntilMs });
   }

@@ -22,7 +22,7 @@ export class KeyspaceProposals implements KeyspaceWriting {
 
   propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted = () => true): void {
     if (!isInItsArea(request)) {
-      // Membership and the cluster version are stored in the same tree.
+      // Deny the request, because the v2 store also holds the membership and the cluster version.
       settled(new RequestError("PermissionDenied"), null);
       return;
     }

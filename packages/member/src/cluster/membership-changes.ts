@@ -44,7 +44,10 @@ export class MembershipChanges implements Membership {
   readonly isStrict: boolean;
   readonly #options: MembershipChangesOptions;
   readonly #waiting = new Map<bigint, ChangeSettled>();
-  /** Removals that raft already relies on, by request ID. Each is retried until it is applied. */
+  /**
+   * Member removals that raft already treats as having happened, by request ID. Each removal is
+   * proposed again until it is applied.
+   */
   readonly #due = new Map<bigint, () => void>();
 
   constructor(options: MembershipChangesOptions) {
@@ -137,10 +140,10 @@ export class MembershipChanges implements Membership {
   }
 
   /**
-   * Removes a voter without needing its vote, once this member has become leader without that vote.
-   * Raft assumes the removal as soon as this procedure starts. If the member restarted without the
-   * removal, it would need the other vote again. The removal is therefore always proposed, even if
-   * the disk is slow or the caller has canceled.
+   * Removes a voter without that voter's participation. The removal is proposed once this member
+   * has become leader on its own. Raft treats the voter as removed as soon as this procedure
+   * starts, but only the log entry makes that survive a restart. The removal is therefore always
+   * proposed, even if the disk is slow or the caller has canceled.
    *
    * A Go leader accepts one change at a time and silently drops the others, so the removal is
    * proposed again whenever a different change is applied.

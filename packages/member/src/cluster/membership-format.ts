@@ -41,7 +41,8 @@ export function chooseForm(known: {
 }): FormChoice {
   const { others } = known;
   const cluster = known.clusterVersion === null ? null : parseVersion(known.clusterVersion);
-  // No member is older than a decided cluster version. 3.0 is only a placeholder.
+  // Once the cluster version is decided, no member runs an older release. Cluster version 3.0 is
+  // only a placeholder.
   if (cluster !== null && compareVersions(cluster, FIRST_TO_READ_V3) >= 0) {
     return { form: "v3", isCertain: true };
   }
@@ -140,8 +141,9 @@ export function encodeSetter(
 }
 
 /**
- * Fields 5 to 16 of a v2 Request, all zero, as Go's writers emit them: dir, prevValue, prevIndex,
- * expiration, wait, since, recursive, sorted, quorum, time, stream. Not written: 8 and 17.
+ * Fields 5 to 16 of a v2 Request with zero values, as Go etcd encodes them: dir, prevValue,
+ * prevIndex, expiration, wait, since, recursive, sorted, quorum, time and stream. Fields 8 and 17
+ * are omitted.
  */
 const V2_ZERO_FIELDS = Uint8Array.of(
   ...[0x28, 0x00, 0x32, 0x00, 0x38, 0x00, 0x48, 0x00, 0x50, 0x00, 0x58, 0x00],

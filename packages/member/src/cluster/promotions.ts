@@ -63,7 +63,8 @@ export class Promotions {
   }
 
   /**
-   * Proposes the promotion with a timeout, because it is silently dropped if leadership is lost.
+   * Proposes the promotion with a timeout, because the proposal is silently dropped if this member
+   * loses leadership.
    */
   #promoteHere(id: bigint): Promise<readonly etcdserverpb.Member[]> {
     const { localId, membership, node, way } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Publishes this member's name and client URLs through the log once per startup, and the cluster
- * version when it is the leader. Both use the encoding that all members can read
- * (cluster/membership-format.ts). docs/spec/apply.md 3 and 7.
+ * Publishes this member's name and client URLs through the Raft log, once per startup. If this
+ * member is the leader, it also publishes the cluster version. Both entries use an encoding that
+ * all members can read (cluster/membership-format.ts). See docs/spec/apply.md 3 and 7.
  *
  * Attributes are published only once this member is known to be in the cluster, because Go etcd
  * crashes on attributes for an unknown member.
@@ -33,8 +33,9 @@ export interface PublicationOptions {
   readonly hasLeader: () => boolean;
   readonly propose: (setter: MembershipSetter, form: SetterForm, waiter: Waiter) => void;
   /**
-   * Proposes without forwarding, because another leader may have chosen a different cluster
-   * version. Returns true once the entry is in the local log.
+   * Proposes the entry only if this member is the leader. The proposal is never forwarded, because
+   * another leader may have chosen a different cluster version. Returns true once the entry is in
+   * the local log.
    */
   readonly proposeAsLeader: (setter: MembershipSetter, form: SetterForm) => boolean;
   /** Called once the member's attributes are published and it may serve clients. */
@@ -56,7 +57,10 @@ export class Publication {
     return this.#state === "done";
   }
 
-  /** Starts publishing if it is still due, a leader is known, and this member is in the cluster. */
+  /**
+   * Starts publishing this member's attributes if they are not published yet, a leader is known,
+   * and this member is in the cluster.
+   */
   check(): void {
     const { id, members, hasLeader, failed } = this.#options;
     if (this.#state !== "due" || this.#stopping.signal.aborted || !hasLeader()) return;
@@ -68,7 +72,8 @@ export class Publication {
   }
 
   /**
-   * Call after the store was replaced. The new store may already contain the pending publication.
+   * Call after a snapshot has replaced the store. The new store may already contain the attributes
+   * that this member is waiting to publish.
    */
   storeReplaced(): void {
     const { id, members, name, clientUrls } = this.#options;

@@ -1,10 +1,10 @@
 /**
- * Decides the cluster version. The leader keeps it at the lowest release among the members, so that
- * no member receives data it cannot read, and lowers it when a downgrade is requested.
- * docs/spec/apply.md 7.
+ * Decides the cluster version. The leader sets it to the lowest release that any member runs, so
+ * that every member can read the data it receives. The leader lowers the version when a downgrade
+ * is requested. See docs/spec/apply.md 7.
  *
- * Polls while this member is the leader: immediately on taking leadership, then a few seconds after
- * each poll. Polls never overlap. A later poll retries a lost proposal.
+ * The leader polls the members' versions as soon as it is elected, and again a few seconds after
+ * each poll. Polls never overlap. If a proposal is lost, a later poll retries it.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -21,7 +21,7 @@ import { type AskedMember, type MemberVersionsPorts, queryVersions } from "./mem
 
 /** Delay between polls. */
 const POLL_PAUSE_MS = 4000;
-/** Placeholder cluster version while some member's version is unknown. */
+/** The placeholder cluster version that is used until every member's version is known. */
 const FIRST_VERSION: MinorVersion = { major: 3, minor: 0 };
 
 export interface VersionDecision {
@@ -63,7 +63,10 @@ export class VersionMonitor {
    * current poll.
    */
   #isPollDue = false;
-  /** Identifies the latest decision. Earlier decisions may no longer be written. */
+  /**
+   * Counts decisions, and thereby identifies the latest. Only the latest decision may be written to
+   * the log.
+   */
   #decisionsCount = 0;
   #isStopped = false;
   /**

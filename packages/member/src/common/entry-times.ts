@@ -26,7 +26,7 @@ interface Append {
 }
 
 export class EntryTimes {
-  /** Appends with unapplied entries, in write order. */
+  /** The appends that contain unapplied entries, in the order in which they were written. */
   #appends: Append[] = [];
   #index = 0;
   #applyingMs = 0;
@@ -54,8 +54,8 @@ export class EntryTimes {
   }
 
   /**
-   * Timings of the entry being applied, or null if unknown. Valid while its waiter is being
-   * settled.
+   * Returns the timings of the entry being applied, or null if they are unknown. Call this method
+   * only while the entry's waiter is being notified of the result.
    */
   current(): EntryPhases | null {
     // Another leader may have overwritten the entry, so use the latest append.

@@ -58,8 +58,9 @@ export interface Reading {
    */
   readonly canReadNow: boolean;
   /**
-   * Calls back once: when all entries committed at the time of the call are applied, or with an
-   * error.
+   * Calls `callback` once all entries that were committed at the time of the call have been
+   * applied. If the read index request fails, `callback` receives the error instead. It is called
+   * only once.
    */
   afterReadIndex(callback: (error: RequestError | null) => void): void;
 }
@@ -68,7 +69,7 @@ export interface Leading {
   readonly isLeader: boolean;
   /** Whether this member knows of a leader. */
   readonly hasLeader: boolean;
-  /** This member has no vote. */
+  /** True if this member is a learner, which does not vote. */
   readonly isLearner: boolean;
   /**
    * False after a process pause. Another member may have become leader during the pause, so this

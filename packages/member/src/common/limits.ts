@@ -13,8 +13,8 @@ import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
 export const REQUEST_TIMEOUT_BASE_MS = 5000;
 
 /**
- * The maximum size of a v2 entry; larger ones fail with RequestTooLarge. The server applies
- * --max-request-bytes to v2 writes itself, because deletes are exempt from it.
+ * The maximum size of a v2 entry. Larger entries fail with RequestTooLarge. The server checks
+ * --max-request-bytes separately for v2 writes, because v2 deletes are exempt from that flag.
  */
 export const MAX_KEYSPACE_ENTRY_BYTES = 16 << 20;
 
@@ -34,8 +34,8 @@ export const MAX_PENDING_BACKEND_BYTES = 512 << 20;
 export const MAX_UNCOMMITTED_BYTES = 256 << 20;
 
 /**
- * Limits on the count and total size of follower proposal messages that are queued because they
- * cannot be accepted yet. Raft drops any further messages, and their clients time out.
+ * Limits on the number and total size of forwarded proposal messages that the leader queues while
+ * it cannot accept them. Raft drops any further messages, and their clients time out.
  */
 export const MAX_FORWARDED = 1000;
 export const MAX_FORWARDED_BYTES = 64 << 20;
@@ -55,8 +55,8 @@ export const MAX_TIMED_APPENDS = 4096;
 // Replication and apply ------------------------------------------------------------------------
 
 /**
- * Limit on entry bytes per apply batch. Large, because a single-member cluster applies without
- * yielding.
+ * Limit on entry bytes per apply batch. The limit is large because a single-member cluster applies
+ * entries without yielding.
  */
 export const MAX_APPLYING_BYTES = 64 << 20;
 
@@ -78,7 +78,10 @@ export const FORWARDING_MEMORY_MS = 1000;
  */
 export const MAX_WAITING_SNAPSHOTS = 16;
 
-/** The limits that bound in-flight data. The simulator overrides them so that it can reach them. */
+/**
+ * The limits on in-flight data. The simulator lowers them so that its small workloads can reach
+ * them.
+ */
 export interface FlowLimits {
   readonly unappliedEntries: number;
   readonly pendingBackendBytes: number;
@@ -110,7 +113,8 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
 export const COMPACTION_TURN_REVISIONS = 250;
 
 /**
- * Records of a removed v2 subtree deleted per event-loop iteration, and the delay between slices.
+ * The number of records of a removed v2 subtree that are deleted per event-loop iteration, and the
+ * delay between these slices.
  */
 export const CLEANING_SLICE_NODES = 500;
 export const CLEANING_PAUSE_MS = 10;

@@ -15,7 +15,10 @@ export interface MemberMetrics {
   readonly applyDuration: Labelled<Histogram>;
   readonly slowApplies: Counter;
   readonly walFsyncDuration: Histogram;
-  /** This and `longestLoopHold` are labeled by cause; see LoopHolds. */
+  /**
+   * `loopHoldDuration` and `longestLoopHold` are labeled by what blocked the event loop. See
+   * LoopHolds.
+   */
   readonly loopHoldDuration: Labelled<Histogram>;
   readonly longestLoopHold: Labelled<Gauge>;
   readonly backendCommitDuration: Histogram;

@@ -51,16 +51,23 @@ export interface MemberSettings {
   readonly compactionSleepIntervalMs: number;
   /** Null disables automatic compaction. */
   readonly autoCompaction: AutoCompactionPolicy | null;
-  /** Feature gate FastLeaseKeepAlive: a known lease is renewed without catching up first. */
+  /**
+   * Feature gate FastLeaseKeepAlive: if the lease exists, it is renewed without waiting for
+   * committed entries to be applied.
+   */
   readonly fastLeaseKeepAlive: boolean;
   /**
    * Feature gate LeaseCheckpoint: checkpoints the remaining TTL of long leases every five minutes.
    */
   readonly leaseCheckpoints?: boolean;
-  /** Feature gate LeaseCheckpointPersist: persists checkpoints even below cluster version 3.6. */
+  /**
+   * Feature gate LeaseCheckpointPersist: persists lease checkpoints even if the cluster version is
+   * below 3.6.
+   */
   readonly leaseCheckpointsPersist?: boolean;
   /**
-   * Feature gate PriorityRequest: leases are revoked even while overload rejects other requests.
+   * Feature gate PriorityRequest: lease revocations are accepted even while other requests are
+   * rejected because of overload.
    */
   readonly priorityRequests?: boolean;
   /** Interval between the leader's periodic corruption checks; 0 disables them. */
@@ -134,7 +141,10 @@ export interface MemberEnvironment {
   readonly entryTimes?: EntryTimes | undefined;
   /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
   readonly onV2Loading?: (sizeBytes: number) => void;
-  /** Called once, while the member opens; nothing is sent before the member starts. */
+  /**
+   * Creates the peer transport. Called once, while the member is being opened. No messages are sent
+   * until the member starts.
+   */
   readonly openTransport: (
     identity: { readonly memberId: bigint; readonly clusterId: bigint },
     receiver: PeerReceiver,

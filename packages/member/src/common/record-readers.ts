@@ -23,7 +23,9 @@ export interface RecordReaders {
 export interface FetchRequest {
   /** The approximate number of records in the whole range. */
   readonly rangeRecords: number;
-  /** 0 to measure the records without copying them. */
+  /**
+   * The maximum number of chunks to return. If it is 0, the records are measured but not copied.
+   */
   readonly maxChunks: number;
   readonly chunkBytes: number;
   makeBatch(): RecordBatch;

@@ -1,7 +1,7 @@
 /**
- * Schedules backend commits: one batch interval after the first change, or immediately when the
- * batch reaches its operation limit. docs/spec/disk-format.md 6.4. Durability comes from the log;
- * commits only bound how much a restart has to replay.
+ * Schedules backend commits. A batch is committed one batch interval after its first change, or as
+ * soon as it reaches its operation limit. See docs/spec/disk-format.md 6.4. The WAL provides
+ * durability, so commits only limit how many entries must be replayed after a restart.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";

@@ -1,4 +1,7 @@
-/** A corrupt index checkpoint in a real store file only costs a full scan. */
+/**
+ * If the index checkpoint in a real store file is corrupt, the only consequence is a full scan at
+ * startup.
+ */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -95,7 +95,8 @@ const empty: Content = { Type: raftpb.EntryType.EntryNormal, Data: null };
 interface GoData {
   readonly entries?: readonly Content[];
   /**
-   * The database's consistent index. Undefined omits it, as in a database that never held a key.
+   * The database's consistent index. If undefined, no index is written, as in a database that never
+   * held a key.
    */
   readonly consistentIndex?: number;
   readonly snapshotIndex?: number;

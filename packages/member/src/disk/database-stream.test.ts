@@ -6,7 +6,10 @@ import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/s
 import { exportDatabase, isExportFile } from "./database-export.ts";
 import { streamDatabase } from "./database-stream.ts";
 
-/** A stream of a 2 MB store. `step` runs the timers that are due after the stream has opened. */
+/**
+ * Creates a stream of a 2 MB store. Once the stream has opened, `step` runs the timers that are
+ * due.
+ */
 async function fixture() {
   const { disk, fileSystem, put } = snapshotSite();
   const { backend } = disk;

@@ -33,7 +33,7 @@ export interface StreamedDatabase extends ExportedDatabase {
 const GROWTH_CHECK_MS = 200;
 /** Bytes spooled per event-loop iteration. */
 const SPOOL_SLICE_BYTES = 256 << 10;
-/** Spool files per member. Each can be almost as large as the store. */
+/** The maximum number of spool files per member. Each file can be almost as large as the store. */
 const MAX_SPOOLS = 2;
 
 /** The paths of each member's spool files. */
@@ -81,7 +81,10 @@ interface ReaderOptions extends StreamPorts {
 
 class SpoolingReader {
   readonly #options: ReaderOptions;
-  /** Bytes returned to the caller, and bytes taken from the stream. The spool holds the difference. */
+  /**
+   * `#readBytes` counts the bytes returned to the caller, and `#takenBytes` the bytes taken from
+   * the stream. The spool file holds the bytes that were taken but not yet returned.
+   */
   #readBytes = 0;
   #takenBytes = 0;
   /** `offset` is the stream position of the file's first byte. */
@@ -105,7 +108,10 @@ class SpoolingReader {
     return target.subarray(0, count);
   }
 
-  /** Later reads throw `reason`. Never throws, because timers and the abort listener call it. */
+  /**
+   * Closes the reader, so that later reads throw `reason`. This method never throws, because timers
+   * and the abort listener call it.
+   */
   close(reason: unknown): void {
     if (this.#closed !== null) return;
     this.#closed = { reason };
@@ -146,7 +152,8 @@ class SpoolingReader {
     const { disk, startBytes, timers } = this.#options;
     return timers.after(GROWTH_CHECK_MS, () =>
       this.#closeOnError(() => {
-        // After a defragmentation the store is smaller, but the view keeps the old file on the disk.
+        // Shrinkage counts too. After a defragmentation the store is smaller, but the open view
+        // keeps the old file on disk.
         const change = Math.abs(disk.backend.sizeBytes - startBytes);
         if (change <= pinnedGrowthLimit(startBytes)) this.#timer = this.#watchGrowth();
         else this.#spoolSlice(new Uint8Array(SPOOL_SLICE_BYTES));
@@ -157,7 +164,8 @@ class SpoolingReader {
   #spoolSlice(buffer: Uint8Array): void {
     const { disk, path, stream, timers } = this.#options;
     const offset = this.#takenBytes;
-    // Checked for every slice, because other exports and the member use the same disk.
+    // Check the free space for every slice, because other exports and the member itself write to
+    // the same disk.
     requireFreeSpace(disk.fileSystem, { path, sizeBytes: stream.sizeBytes - offset });
     this.#spool ??= { file: this.#createSpoolFile(), offset };
     const count = this.#take(buffer);

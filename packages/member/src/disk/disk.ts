@@ -44,7 +44,7 @@ export interface Disk {
   readonly directory: DataDirectory;
   readonly snapshotFiles: SnapshotFiles;
   readonly fileSystem: FileSystem;
-  /** The snapshot that the log starts from; index 0 for none. */
+  /** The snapshot that the log starts from. Its index is 0 if there is no snapshot. */
   readonly snapshot: { readonly index: number; readonly term: number };
   /** Closes everything, flushing first on a graceful shutdown. */
   close(end: { isClean: boolean }): Promise<void>;
@@ -302,9 +302,10 @@ function forced(opened: OpenedLog, store: Store, logger: Logger): OpenedLog {
 }
 
 /**
- * Builds raft's in-memory log. It uses the store's configuration as of the applied index, because
- * the store does not emit conf changes at or below that index again. The snapshot's configuration
- * is used only if the store has no configuration. docs/spec/raft.md 17.4 (b).
+ * Builds raft's in-memory log. The log uses the store's raft configuration as of the applied index,
+ * because the store does not report configuration changes at or below that index to raft again. The
+ * snapshot's configuration is used only if the store has no configuration. See docs/spec/raft.md
+ * 17.4 (b).
  */
 function memoryLog(opened: OpenedLog, store: Store): MemoryStorage {
   const { snapshot, hardState, entries } = opened;
@@ -339,7 +340,10 @@ function checkAgainstLog(store: Store, snapshotIndex: number, file: string): voi
   }
 }
 
-/** ceil(floor(3 * election ticks / 2) * heartbeat) in seconds: 2 by default. */
+/**
+ * Returns the minimum lease TTL in seconds: `ceil(floor(3 * election ticks / 2) * heartbeat)`. With
+ * the default settings, this is 2.
+ */
 export function minLeaseTtlSeconds(settings: MemberSettings): number {
   const electionTicks = Math.floor(settings.electionTimeoutMs / settings.heartbeatIntervalMs);
   return Math.ceil((Math.floor((3 * electionTicks) / 2) * settings.heartbeatIntervalMs) / 1000);

@@ -11,8 +11,8 @@ export class FileJobs {
   readonly #running = new Set<Promise<unknown>>();
 
   /**
-   * Runs `work` and returns its result. After `stop`, rejects with RequestError Stopped without
-   * running it.
+   * Runs `work` and returns its result. If `stop` has been called, rejects with RequestError
+   * Stopped and does not run `work`.
    */
   async run<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { signal } = this.#stopping;

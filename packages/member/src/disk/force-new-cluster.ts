@@ -8,15 +8,17 @@
 import { raftpb } from "@kvorum/proto";
 import { encodeConfChangeContext } from "@kvorum/store";
 
-/** The log as read from disk, after its start snapshot. */
+/** The log as read from disk, beginning after the snapshot that it starts from. */
 export interface ForcedInput {
   readonly memberId: bigint;
-  /** The start snapshot's configuration; null at index 0. */
+  /**
+   * The configuration of the snapshot that the log starts from, or null if `snapshotIndex` is 0.
+   */
   readonly confState: Pick<raftpb.ConfState, "voters" | "learners"> | null;
   readonly snapshotIndex: number;
   /** Null if no hard state was ever persisted. */
   readonly hardState: raftpb.HardState | null;
-  /** Ascending from `snapshotIndex` + 1. */
+  /** The log entries in ascending order, starting at `snapshotIndex` + 1. */
   readonly entries: readonly raftpb.Entry[];
   /** The applied index of the store. */
   readonly consistentIndex: number;

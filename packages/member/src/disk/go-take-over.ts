@@ -1,11 +1,11 @@
 /**
- * Imports the database of a Go member (releases 3.4 to 3.7) into a Kvorum store, atomically with
- * the membership and raft configuration as of its applied index. The store applies later log
- * entries when it opens.
+ * Imports the database of a Go member (releases 3.4 to 3.7) into a Kvorum store. The membership and
+ * raft configuration as of the database's applied index are imported in the same atomic step. The
+ * store applies later log entries when it opens.
  *
- * Anything that cannot be imported is rejected before any change, with the file and the reason: v2
- * user data, unknown buckets, databases of newer releases, a member that is still running.
- * docs/spec/disk-format.md 2, 4 and 8; docs/spec/apply.md 3 and 9.
+ * The import is rejected before anything is changed if it finds v2 user data, unknown buckets, a
+ * database of a newer release, or a member that is still running. The error names the file and the
+ * reason. See docs/spec/disk-format.md 2, 4 and 8; docs/spec/apply.md 3 and 9.
  */
 
 import { join, resolve } from "node:path";
@@ -57,7 +57,7 @@ export async function takeOverGoMember(
       `no WAL found in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
     );
   }
-  // Go etcd uses the same log lock, so this fails if it is still running.
+  // Go etcd takes the same lock on the log, so this call fails if the Go member is still running.
   const log = LockedLog.open({
     fileSystem,
     directory: walDirectory,
@@ -164,7 +164,7 @@ interface Plan {
   readonly source: string;
   readonly snapshotIndex: number;
   readonly applied: SnapshotMarker;
-  /** This and `confState` are both null if the database's values are used. */
+  /** `membership` and `confState` are both null if the values in the database are used. */
   readonly membership: MembershipState | null;
   readonly confState: StoredConfState | null;
   readonly keyspace: KeyspaceImage;

@@ -1,13 +1,14 @@
 /**
- * Recovery from a log that ends before the store's applied index. The log is always written first,
- * so the disk must have lost synced sectors, as some disks do on power failure. The store is
- * complete up to its applied index. A sole voter may continue from that index, because no other
- * member can have later entries. The log then restarts after a snapshot of the store, so that the
- * gap is never replicated.
+ * Recovers from a log that ends before the store's applied index. Entries are always written to the
+ * log before they are applied, so the disk must have lost synced sectors, as some disks do on power
+ * failure. The store is complete up to its applied index. A sole voter may continue from that
+ * index, because no other member can have later entries. The log then restarts from a snapshot of
+ * the store, so that the gap is never replicated.
  *
  * Recovery is rejected if there are other voters, because this member has also lost state that it
- * acknowledged to them. It is also rejected if the log is empty, which more likely means that the
- * real log is in another directory. --force-new-cluster declares the missing data permanently lost.
+ * acknowledged to them. It is also rejected if the log is empty, because the real log is then
+ * probably in another directory. With --force-new-cluster, the operator declares the missing data
+ * permanently lost.
  */
 
 import { CorruptionError } from "@kvorum/base";

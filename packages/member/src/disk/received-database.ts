@@ -1,6 +1,7 @@
 /**
- * Installs a database received from the leader if the member crashed after recording its snapshot
- * in the log but before installing it. docs/spec/apply.md 9.
+ * Finishes installing a database that was received from the leader. This is needed if the member
+ * crashed after it recorded the snapshot in its log but before it installed the database. See
+ * docs/spec/apply.md 9.
  */
 
 import { CorruptionError } from "@kvorum/base";

@@ -6,7 +6,10 @@
  */
 export class DiskLag {
   readonly #maxTicks: number;
-  /** The committed index that the disk has yet to reach. Inactive while the disk is caught up. */
+  /**
+   * The commit index that the local disk has yet to reach. It has no effect while the disk is
+   * caught up.
+   */
   #awaitedIndex = 0;
   #ticks = 0;
 
@@ -14,7 +17,10 @@ export class DiskLag {
     this.#maxTicks = maxTicks;
   }
 
-  /** Call on each tick while leader. Returns true once per `maxTicks` ticks of lag. */
+  /**
+   * Call on each tick while this member is the leader. Returns true each time the disk has lagged
+   * for another `maxTicks` ticks.
+   */
   isTooLong({ stored, committed }: { stored: number; committed: number }): boolean {
     if (stored >= this.#awaitedIndex) {
       this.#awaitedIndex = committed;

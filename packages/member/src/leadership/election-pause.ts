@@ -1,7 +1,7 @@
 /**
- * Suspends the election timer while this member's vote is being synced. The timer then stays
- * suspended for an equal period, to allow for the peers' disks. Otherwise, if a sync took longer
- * than the election timeout, every election would time out before it was decided.
+ * Suspends the election timer while this member's vote is being synced to disk. After the sync, the
+ * timer stays suspended for as long as the sync took, because the peers must sync their votes too.
+ * Without this, every election would time out if a sync took longer than the election timeout.
  */
 export class ElectionPause {
   readonly #maxTicks: number;

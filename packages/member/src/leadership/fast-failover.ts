@@ -91,7 +91,8 @@ export class FastFailover {
     this.#timer = timers.after(delayMs, () => {
       if (!this.#shouldCampaign()) return;
       loop.run(() => node.campaign());
-      // Followers that have not noticed the exit yet ignore the pre-vote.
+      // Schedule a retry, because followers that have not yet noticed the leader's exit ignore the
+      // pre-vote.
       this.#campaignAfter(retryDelayMs, 2 * retryDelayMs);
     });
   }

@@ -10,7 +10,7 @@ import { type ErrorCode, RequestError } from "@kvorum/proto";
 
 /** Delay between attempts to reach the leader. */
 const RETRY_PAUSE_MS = 50;
-/** How long apply may take to catch up. */
+/** How long `catchUp` waits for committed entries to be applied. */
 const APPLY_WAIT_MS = 1000;
 /** Interval for polling the applied index. */
 const APPLY_LOOK_MS = 5;
@@ -49,9 +49,11 @@ export class LeaderForwarding {
   }
 
   /**
-   * Runs the operation on the leader. Rejects with any non-retryable error from `here` or `there`;
-   * with Timeout after the request timeout, or NoLeader if no leader is known by then; with
-   * Canceled if the caller has canceled; or with Stopped.
+   * Runs the operation on the leader. Rejects with:
+   * - any non-retryable error from `here` or `there`.
+   * - Timeout if the request timeout expires, or NoLeader if no leader is known at that time.
+   * - Canceled if the caller has canceled.
+   * - Stopped if `stop` has been called.
    */
   async ask<T>({ here, there, isWanted }: LeaderQuestion<T>): Promise<T> {
     const { clock, isLeader, leaderUrls, requestTimeoutMs } = this.#ports;
@@ -76,8 +78,9 @@ export class LeaderForwarding {
   }
 
   /**
-   * Call when the leader changes. Retries in-flight requests on the new leader, because the old one
-   * may be partitioned or stalled and never respond. Use only for idempotent requests.
+   * Call when the leader changes. Retries in-flight requests on the new leader, because the old
+   * leader may be partitioned or stalled and never respond. Use this method only if the requests
+   * are idempotent.
    */
   leaderChanged(): void {
     for (const giveUp of this.#asked) giveUp();

@@ -167,8 +167,8 @@ test("timeoutError() reports why a request timed out", () => {
   lead(1n);
   assert.equal(part.isLeader, true);
   assert.equal(metrics.leaderChanges.value, 2);
-  // Proposed within two election timeouts before this member became leader, so it went to the old
-  // leader.
+  // The request was proposed within two election timeouts before this member became leader, so it
+  // was sent to the old leader.
   assert.equal(codeAt(8001), "TimeoutDueToLeaderFail");
   assert.equal(codeAt(9999), "TimeoutDueToLeaderFail");
   assert.equal(codeAt(8000), "Timeout");

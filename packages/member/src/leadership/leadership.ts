@@ -25,8 +25,8 @@ const ELECTION_ADVANCE_MS = 5000;
 const MAX_PAUSED_ELECTIONS = 5;
 
 /**
- * How long a leader's disk may lag, in election timeouts. Brief lags are tolerated, because if all
- * disks are slow, each of them lags occasionally and a different leader would be no better.
+ * How long a leader's disk may lag, in election timeouts. Brief lags are tolerated: if all disks
+ * are slow, every disk lags occasionally, and a different leader would be no better.
  */
 const MAX_DISK_LAG_ELECTIONS = 3;
 
@@ -51,7 +51,7 @@ export class Leadership implements Leading {
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
   readonly #diskLag: DiskLag;
-  /** Leadership transfers attempted so far because the local disk lags. */
+  /** Number of leadership transfers attempted because the local disk was lagging. */
   #handoversCount = 0;
   #isLeader = false;
   #isOnlyVoter = false;
@@ -60,7 +60,10 @@ export class Leadership implements Leading {
   #leaderContactMs = Number.NEGATIVE_INFINITY;
   #previousTickMs = Number.NEGATIVE_INFINITY;
   #afterTick: (nowMs: number) => void = () => {};
-  /** Deadline for fast-forwarding the first election; null once that no longer applies. */
+  /**
+   * Deadline for fast-forwarding the first election. Null once the election may no longer be
+   * fast-forwarded.
+   */
   #advanceUntilMs: number | null = null;
 
   constructor(options: LeadershipOptions) {

@@ -6,8 +6,8 @@
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 
 /**
- * If no tick occurs for more intervals than this, the process may have been paused and lost
- * leadership.
+ * Maximum number of intervals without a tick. After a longer gap, the process may have been paused
+ * and may have lost leadership.
  */
 const MAX_LATE_TICKS = 3;
 

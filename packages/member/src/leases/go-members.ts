@@ -34,7 +34,8 @@ export class GoMembers {
   }
 
   /**
-   * Whether any peer is Go etcd. Null while peers are being queried; a later call has the result.
+   * Whether any peer is Go etcd. Returns null while peers are being queried; read the property
+   * again later to get the result.
    */
   get areThere(): boolean | null {
     if (this.#unknown.length === 0) return this.#hasGo;

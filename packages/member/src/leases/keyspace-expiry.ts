@@ -57,8 +57,8 @@ export class KeyspaceExpiry {
   }
 
   /**
-   * Whether the latest proposal is still in flight: its nodes still exist and its deadline has not
-   * passed.
+   * Whether the latest proposal is still in flight. This is the case if the nodes that it expires
+   * still exist and its deadline has not passed.
    */
   #isOnItsWay(): boolean {
     const { keyspace, clock } = this.#options;

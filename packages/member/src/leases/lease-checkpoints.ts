@@ -49,8 +49,8 @@ export class LeaseCheckpoints {
   }
 
   /**
-   * Clears a lease's checkpoint through the log, and resolves once the entry is applied. Until
-   * then, a leader change could undo a renewal. Rejects with a RequestError.
+   * Proposes an entry that clears a lease's checkpoint, and resolves once the entry is applied.
+   * Until then, a leader change could undo a renewal. Rejects with a RequestError.
    */
   forget(id: bigint): Promise<void> {
     return this.#write([{ ID: id, remainingTTL: 0 }]);

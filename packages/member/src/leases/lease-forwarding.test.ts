@@ -164,7 +164,7 @@ test("a leader returns LeaseNotFound only after a quorum has confirmed its leade
   assert.deepEqual(await codes(), ["NotPrimaryLessor", "NotPrimaryLessor"]);
   state.confirm = () => Promise.resolve(true);
   assert.deepEqual(await codes(), ["LeaseNotFound", "LeaseNotFound"]);
-  // The lease was granted, and its entry is applied during the confirmation.
+  // The entry that grants the lease is applied while leadership is being confirmed.
   state.confirm = () => {
     state.outcome = 60;
     state.exists = true;

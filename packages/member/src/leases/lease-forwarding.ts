@@ -49,9 +49,12 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
    * recognizes this member as the leader.
    */
   readonly confirmLeading: () => Promise<boolean>;
-  /** Clears a lease's checkpoint through the log. */
+  /** Proposes an entry that clears a lease's checkpoint. */
   readonly forgetCheckpoint: (leaseId: bigint) => Promise<void>;
-  /** Feature gate FastLeaseKeepAlive: a lease that is known is renewed without catching up. */
+  /**
+   * The FastLeaseKeepAlive feature gate. If true, a known lease is renewed without waiting for
+   * committed entries to be applied.
+   */
   readonly isFast: boolean;
 }
 
@@ -86,8 +89,8 @@ export class LeaseForwarding implements Leases {
   }
 
   /**
-   * Looks up a lease. Rejects like renew(), and with LeaderChanged if this leader is demoted during
-   * the call.
+   * Looks up a lease. Rejects with the same errors as renew(). Also rejects with LeaderChanged if
+   * this member loses leadership during the call.
    */
   timeToLive(question: LeaseQuestion, isWanted: () => boolean): Promise<PeerLease> {
     return this.#way.ask({
@@ -121,8 +124,9 @@ export class LeaseForwarding implements Leases {
   }
 
   /**
-   * Renews a lease as the leader; also serves PeerServices. If the lease has expired, waits for its
-   * revocation. Rejects with LeaseNotFound, NotPrimaryLessor, TimeoutWaitAppliedIndex or Stopped.
+   * Renews a lease as the leader, for a local client or for PeerServices. If the lease has expired,
+   * waits for it to be revoked. Rejects with LeaseNotFound, NotPrimaryLessor,
+   * TimeoutWaitAppliedIndex or Stopped.
    */
   async renewHere(id: bigint): Promise<number> {
     const { lessor, clock, isLeader, forgetCheckpoint, isFast } = this.#ports;
@@ -150,7 +154,10 @@ export class LeaseForwarding implements Leases {
     }
   }
 
-  /** Looks a lease up as the leader; rejects like renewHere(), and with Canceled. */
+  /**
+   * Looks up a lease as the leader. Rejects with the same errors as renewHere(). Also rejects with
+   * Canceled if `isWanted` returns false.
+   */
   async timeToLiveHere(
     { id, keys }: LeaseQuestion,
     isWanted: () => boolean = () => true,

@@ -14,7 +14,7 @@ export interface LeasePromotionPorts {
   readonly clock: Clock;
   /** Added to the remaining time of every lease. */
   readonly extendMs: number;
-  /** Called with any error other than the cancellation of all jobs. */
+  /** Called if the promotion fails, unless it failed because all jobs were canceled. */
   readonly failed: (error: unknown) => void;
 }
 

@@ -39,7 +39,7 @@ export class AppliedLog {
     this.#listeners.push(listener);
   }
 
-  /** Keeps WAL segments beyond `--max-wals`. */
+  /** Registers a retention rule that keeps WAL segments in excess of `--max-wals`. */
   retain(retention: LogRetention): void {
     this.#retentions.push(retention);
   }

@@ -1,9 +1,11 @@
 /**
- * Applies committed entries to the store in index order, each once, and passes each outcome to its waiter.
+ * Applies each committed entry to the store once, in index order, and passes the outcome to the
+ * entry's waiter.
  *
- * Applying is time-sliced: remaining entries, and the rest of a long entry (`Store.startApply`), follow
- * in later event-loop iterations. Reads in between see what has been applied so far. The first run applies
- * everything without yielding, because no client is served yet.
+ * Applying is time-sliced. When a slice expires, the remaining entries and the rest of a long entry
+ * (`Store.startApply`) are applied in later event-loop iterations. Reads between slices see what
+ * has been applied so far. The first run applies everything without yielding, because no client is
+ * served yet.
  */
 
 import { assert, type Clock, type Scheduler } from "@kvorum/base";
@@ -18,8 +20,8 @@ export interface ApplyEvents {
   /** Called after each entry is applied, before its waiter is settled. */
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void;
   /**
-   * Called after each apply slice with its duration, once waiters are settled. More entries may
-   * remain.
+   * Called with the duration of each apply slice, after the slice's waiters are settled. More
+   * entries may remain to be applied.
    */
   batchApplied(durationMs: number): void;
 }
@@ -43,7 +45,9 @@ export class ApplyQueue {
   readonly #slice: ApplySlice;
   /** Set by `attach`, before the first entry. */
   #events!: ApplyEvents;
-  /** Pending apply messages from raft. The first one resumes at entry `#position`. */
+  /**
+   * Pending apply messages from raft. Applying resumes at entry `#position` of the first message.
+   */
   #waiting: raftpb.Message[] = [];
   #position = 0;
   /** Whether the entry at `#position` is partially applied. */
@@ -116,7 +120,7 @@ export class ApplyQueue {
     else this.#whenEmpty.push(action);
   }
 
-  /** Resumes at `index` after a snapshot has replaced the store. */
+  /** Resumes applying from `index` after a snapshot has replaced the store. */
   continueFrom(index: number): void {
     assert(this.isEmpty, "the store was replaced while entries were waiting to be applied");
     assert(index > this.#appliedIndex, "a snapshot is not newer than the applied index");

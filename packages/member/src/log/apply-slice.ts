@@ -1,6 +1,6 @@
 /**
- * Decides when applying has to yield. Reading the clock costs a noticeable part of applying a small
- * entry, so it is read only after several small entries or one large entry.
+ * Decides when the apply loop must yield. Reading the clock is expensive compared with applying a
+ * small entry, so the clock is read only after several small entries or one large entry.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -37,6 +37,9 @@ export class ApplySlice {
     return false;
   }
 
-  /** Reads the clock; called between the steps of a large entry. */
+  /**
+   * Reads the clock and returns whether the slice has expired. Called between the steps of a large
+   * entry.
+   */
   readonly isOver = (): boolean => this.#clock.monotonicMs() >= this.#deadlineMs;
 }

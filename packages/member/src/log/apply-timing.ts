@@ -47,7 +47,7 @@ export class ApplyTiming {
 
   /**
    * Records the duration for the entries counted since the last call. If no entries were counted,
-   * the duration is added to that of the next call.
+   * the duration is carried over to the next call.
    */
   finish(durationMs: number): void {
     this.#unfinishedMs += durationMs;

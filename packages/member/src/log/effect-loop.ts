@@ -42,13 +42,16 @@ import { StorageReports } from "./storage-reports.ts";
 import { SyncPlace } from "./sync-placement.ts";
 
 export interface EffectLoopEvents extends ApplyEvents {
-  /** Raft's view of the leader changed. */
+  /** Called when raft's view of the leader changes. */
   leaderChanged(leaderId: bigint): void;
-  /** Messages for other members, in order. */
+  /** Sends messages to other members, in order. */
   send(messages: readonly raftpb.Message[]): void;
   /** The leader rejected these forwarded requests because of overload. They had no effect. */
   refused(requestIds: readonly bigint[]): void;
-  /** Whether a membership change from a follower is still valid after the changes before it. */
+  /**
+   * Whether a membership change from a follower is still valid after earlier changes have been
+   * applied.
+   */
   mayChange(change: raftpb.ConfChange): boolean;
   /** Called before the record of a snapshot from the leader is appended to the log. */
   snapshotTaken(index: number): void;
@@ -97,7 +100,7 @@ export class EffectLoop {
   readonly #storageReports = new StorageReports();
   readonly #syncPlace: SyncPlace;
   #turn: TimerHandle | null = null;
-  /** Responses that depend on entries that are in the WAL's buffer but not yet on disk. */
+  /** Responses that must wait until the entries in the WAL's buffer are synced to disk. */
   #awaitingSync: raftpb.Message[] = [];
   /** Responses that depend on the sync in progress. */
   #syncing: readonly raftpb.Message[] = [];
@@ -105,7 +108,10 @@ export class EffectLoop {
   #afterSync: (() => void)[] = [];
   /** The store of the snapshot currently being offered to raft. */
   #arrived: ArrivedStore | null = null;
-  /** Appends queued while a snapshot replaces the store; null otherwise. */
+  /**
+   * Appends that are queued while a snapshot replaces the store. Null if the store is not being
+   * replaced.
+   */
   #heldAppends: raftpb.Message[] | null = null;
   #isSyncing = false;
   #isRunning = false;
@@ -186,7 +192,7 @@ export class EffectLoop {
       this.#heldAppends !== null ||
       !this.#applying.isEmpty ||
       this.#awaitingSync.length > 0 ||
-      // Ignore proposals that are waiting for a leader, since one may never be elected.
+      // Ignore proposals that are waiting for a leader, because a leader may never be elected.
       this.#queue.isReady
     );
   }
@@ -226,8 +232,8 @@ export class EffectLoop {
   }
 
   /**
-   * Queues a conf change. It is passed to raft once a leader is known, if `isWanted` still returns
-   * true.
+   * Queues a conf change. Once a leader is known, the change is passed to raft if `isWanted` still
+   * returns true.
    */
   proposeConfChange(change: raftpb.ConfChange, isWanted: () => boolean): void {
     this.#queue.addChange(change, isWanted);
@@ -262,9 +268,9 @@ export class EffectLoop {
   }
 
   /**
-   * Offers raft a snapshot whose store is already built. Returns true if raft accepts it, in which
-   * case the member takes ownership of the store. Otherwise nothing changes and the caller still
-   * owns it.
+   * Offers raft a snapshot whose store is already built. If raft accepts the snapshot, returns
+   * true, and the member takes ownership of the store. Otherwise nothing changes, and the caller
+   * still owns the store.
    */
   takeSnapshot(message: raftpb.Message, arrived: ArrivedStore): boolean {
     assert(!this.isReplacingStore, "received a second snapshot while the store is being replaced");
@@ -286,7 +292,8 @@ export class EffectLoop {
   }
 
   /**
-   * Runs a change to raft's state (a tick, message or conf change) and its effects synchronously.
+   * Calls `change`, which updates raft's state with a tick, message or conf change. Then executes
+   * the resulting effects synchronously.
    */
   run(change: () => void): void {
     if (this.#hasStopped) return;

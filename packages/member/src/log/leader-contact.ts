@@ -12,7 +12,7 @@ import { MAX_MISSED_HEARTBEATS } from "../common/limits.ts";
 
 export class LeaderContact {
   readonly #node: Pick<RawNode, "lead" | "leadSilenceTicks">;
-  /** ID of the leader if it was unreachable and has sent nothing since; otherwise 0. */
+  /** ID of the leader if a delivery to it failed and it has sent nothing since. Otherwise 0. */
   #lostId = 0n;
 
   constructor(node: Pick<RawNode, "lead" | "leadSilenceTicks">) {

@@ -1,11 +1,12 @@
 /**
  * Decides when a linearizable read may be served. A sole voter that has applied every committed
- * entry serves it immediately. Any other member first needs a read index. docs/spec/apply.md 10.
+ * entry serves the read immediately. Any other member first needs a read index. docs/spec/apply.md
+ * 10.
  *
  * A sole voter need not wait for entries that it commits later, because no client has seen their
  * results. This holds only after the voter has been fully caught up once in the current term and
  * configuration, and has applied an entry of that term. Before then, another member may have served
- * clients from entries that this member has yet to commit or apply.
+ * clients from entries that this member has not yet committed or applied.
  */
 
 import type { Clock } from "@kvorum/base";

@@ -57,8 +57,8 @@ export class PendingRequests {
   }
 
   /**
-   * Fails the requests proposed before `beforeMs`, each with the error from `errorOf`. Whether they
-   * take effect is unknown.
+   * Fails the requests proposed before `beforeMs`, each with the error from `errorOf`. These
+   * requests may still take effect.
    */
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): number {
     let expired = 0;

@@ -109,7 +109,7 @@ export class Proposer implements Proposing {
     }
   }
 
-  /** Times out the requests proposed before `beforeMs`. Whether they take effect is unknown. */
+  /** Times out the requests proposed before `beforeMs`. These requests may still take effect. */
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): void {
     const { proposals, metrics } = this.#options;
     metrics.proposalsFailed.add(proposals.expire(beforeMs, errorOf));

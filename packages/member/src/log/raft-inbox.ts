@@ -2,17 +2,17 @@
  * Queue of proposals for raft: local entries, conf changes, and proposals forwarded by followers.
  * Everything queued since the last loop iteration is submitted together.
  *
- * Raft accepts no proposals without a leader or during a leadership transfer, and a removed or
- * unreachable leader would not receive them. In those cases proposals stay queued until the client
- * cancels or the request times out, so losing a member only delays other members' clients until the
- * next election. A canceled proposal must not take effect later, when it could overwrite newer
- * writes.
+ * Raft accepts no proposals without a leader or during a leadership transfer. A removed or
+ * unreachable leader would not receive proposals. In those cases proposals stay queued until the
+ * client cancels or the request times out. The loss of a member therefore only delays other
+ * members' clients until the next election. A canceled proposal must not take effect later, when it
+ * could overwrite newer writes.
  *
- * A leader accepts one conf change at a time. The next one, local or forwarded, stays queued until
- * the previous one is applied, because it would otherwise be dropped silently. The membership has
- * changed by then, so it is revalidated.
+ * A leader accepts one conf change at a time and silently drops any others. Each local or forwarded
+ * change therefore stays queued until the previous change is applied. The queued change is then
+ * validated again, because the membership has changed.
  *
- * A leader that has applied its own removal is about to stop and can replicate nothing. Its
+ * A leader that has applied its own removal is about to stop and cannot replicate entries. Its
  * proposals fail immediately, with an error that lets clients retry on another member.
  */
 
@@ -33,7 +33,10 @@ export interface RaftInboxOptions {
   readonly node: RawNode;
   readonly proposals: PendingRequests;
   readonly clock: Clock;
-  /** Whether a membership change from a follower is still valid after the changes before it. */
+  /**
+   * Whether a membership change from a follower is still valid after earlier changes have been
+   * applied.
+   */
   readonly mayChange: (change: raftpb.ConfChange) => boolean;
   /** Called when this leader drops a forwarded proposal because of overload. */
   readonly refuse: (proposal: raftpb.Message) => void;
@@ -96,8 +99,9 @@ export class RaftInbox {
   }
 
   /**
-   * Queues a follower's proposal if raft cannot accept it yet. This member is the leader, or was
-   * until recently. Returns false if the caller should pass the proposal directly to raft.
+   * Queues a follower's proposal if raft cannot accept it yet. Called on a member that is, or
+   * recently was, the leader. Returns false if the caller should pass the proposal directly to
+   * raft.
    */
   hold(message: raftpb.Message): boolean {
     if (this.isOpen && !this.#isEarlyChange(message)) return false;
@@ -110,7 +114,8 @@ export class RaftInbox {
   }
 
   /**
-   * Submits all queued proposals if raft accepts them now. Call on every tick while any are queued.
+   * Submits all queued proposals if raft accepts them now. Call on every tick while the queue is
+   * not empty.
    */
   propose(): void {
     if (this.isEmpty) return;
@@ -172,7 +177,9 @@ export class RaftInbox {
   }
 }
 
-/** Decodes a message's conf changes, skipping malformed ones, which raft rejects. */
+/**
+ * Decodes the conf changes in a message. Malformed changes are skipped, because raft rejects them.
+ */
 function changesIn({ entries }: raftpb.Message): raftpb.ConfChange[] {
   const changes: raftpb.ConfChange[] = [];
   for (const { Type, Data } of entries) {

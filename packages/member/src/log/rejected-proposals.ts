@@ -1,11 +1,12 @@
 /**
- * The message with which an overloaded leader rejects a follower's proposals. Without it, clients
- * would wait for the full request timeout and not learn that their requests had no effect.
- * docs/spec/peer-protocol.md 5.
+ * Encodes and decodes the message that an overloaded leader sends to reject a follower's proposals.
+ * Without this message, clients would wait for the full request timeout and not learn that their
+ * requests had no effect. docs/spec/peer-protocol.md 5.
  *
- * It is a rejecting MsgAppResp whose context holds the request IDs, eight bytes each, big-endian.
- * Leaders send no other MsgAppResp, and members without this extension ignore it: raft ignores a
- * MsgAppResp on a non-leader, and drops those from an earlier term.
+ * The message is a MsgAppResp with `reject` set. Its context holds the request IDs, eight bytes
+ * each, big-endian. Leaders send no other MsgAppResp. Members without this extension ignore the
+ * message, because raft ignores a MsgAppResp on a non-leader and drops messages from an earlier
+ * term.
  */
 
 import { DecodeError, raftpb, v2pb } from "@kvorum/proto";

@@ -1,7 +1,7 @@
 /**
  * Deduplicates storage acknowledgments to raft. While entries are being written, raft attaches
- * their acknowledgment to every append, because it cannot know which append completes first. All
- * but the first are stale, and raft would log each of them.
+ * their acknowledgment to every append, because it cannot know which append completes first. Every
+ * acknowledgment after the first is stale, and raft would log each stale acknowledgment.
  */
 
 import type { raftpb } from "@kvorum/proto";

@@ -9,7 +9,7 @@ import { MessageType } from "@kvorum/raft";
 
 /** Maximum number of recent messages that a rate is computed from. */
 const RATE_MESSAGES = 200;
-/** A rate is zero after this long without a message. */
+/** The rate is reported as zero if there has been no message for this long. */
 const RATE_IDLE_MS = 1000;
 /** Approximate size of a message without its entries. */
 const MESSAGE_BYTES = 32;

@@ -12,8 +12,8 @@ const notice = (to: bigint, commit = 1) => message({ type: MsgApp, to, commit, r
 const append = (to: bigint) => message({ type: MsgApp, to, entries: [raftpb.createEntry()] });
 
 /**
- * Sets up a leader of members 2 and 3 whose second write arrived `pauseMs` after its first was
- * committed.
+ * Sets up a leader with followers 2 and 3. The second write arrived `pauseMs` after the first write
+ * was committed.
  */
 function afterPause(pauseMs: number) {
   const time = new FakeTime();

@@ -21,7 +21,10 @@ const LEAST_WAIT_MS = 0.5;
 
 interface Follower {
   waiting: raftpb.Message | null;
-  /** When raft produced the first notice since the last entries; null if there is none. */
+  /**
+   * When raft produced the first notice after the last append with entries. Null if there has been
+   * no such notice.
+   */
   noticeMs: number | null;
   isInRun: boolean;
   forwardedMs: number;
@@ -76,8 +79,8 @@ export class CommitNotices {
   };
 
   /**
-   * Call before closing the connection to member `id`, because a delayed notice may carry the
-   * commit of that member's removal.
+   * Flushes delayed notices and drops the state of member `id`. Call before closing the connection
+   * to that member, because a delayed notice may report that its removal is committed.
    */
   forget(id: bigint): void {
     this.flush();

@@ -1,6 +1,6 @@
 /**
  * Connects raft to the transport: sends messages, maintains the peer set, and reports connectivity.
- * A MsgSnap bypasses the transport's queues and is first turned into a full snapshot.
+ * A MsgSnap is expanded into a full snapshot, which bypasses the transport's queues.
  * docs/spec/peer-protocol.md 2, 3 and 7.
  */
 

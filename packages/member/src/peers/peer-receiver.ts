@@ -37,7 +37,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
     },
     reportDown: parts.peerDown,
     reportSnapshot: (id, outcome) => outgoing.ended(id, outcome),
-    // A peer rejected this member because it was removed from the cluster.
+    // A peer reported that this member has been removed from the cluster.
     removedFromCluster: () => selfRemoval.leave(0),
   };
 }

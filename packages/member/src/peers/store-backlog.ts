@@ -1,11 +1,11 @@
 /**
- * Applies backpressure to peers while the store cannot flush its batches, because of a
- * defragmentation or a slow disk. Above the limit, appends are dropped as if lost by the network,
- * and forwarded requests are rejected. Nothing dropped is acknowledged. Heartbeats continue, which
- * prevents elections and resumes appends once the store has caught up.
+ * Applies backpressure to peers while a defragmentation or a slow disk keeps the store from
+ * flushing its batches. Above the limit, appends are dropped as if lost by the network, and
+ * forwarded requests are rejected. Dropped messages are never acknowledged. Heartbeats are still
+ * processed, so no election starts, and appends resume once the store has caught up.
  *
- * A member that is shutting down also drops these messages. Otherwise it would keep waiting for its
- * disk for as long as other members write.
+ * A member that is shutting down also drops appends and forwarded requests. Otherwise it would keep
+ * waiting for its disk for as long as other members write.
  */
 
 import { raftpb } from "@kvorum/proto";

@@ -1,6 +1,7 @@
 /**
- * Writes a very large store batch on a dedicated worker thread, which exits afterwards. It shares
- * the reader threads' entry point, so that a bundle needs only one file for both.
+ * Writes a very large store batch on a dedicated worker thread, which exits afterwards. The thread
+ * uses the same entry point as the reader threads, so that a bundle needs only one file for both
+ * kinds of thread.
  */
 
 import { type MessagePort, Worker } from "node:worker_threads";

@@ -17,7 +17,7 @@ import { RecordQueue } from "./record-queue.ts";
 export interface LargeReadParts {
   readonly store: Store;
   readonly backend: Backend;
-  /** Null to read all records on the main thread. */
+  /** The reader threads. If null, all records are read on the main thread. */
   readonly readers: RecordReaders | null;
   readonly jobs: SlicedJobs;
   readonly logger: Logger;
@@ -28,7 +28,7 @@ export interface LargeReadParts {
   isReplacingStore(): boolean;
 }
 
-/** The part of a gRPC call that sends one message in parts. */
+/** The subset of the gRPC call interface that is needed to send one message in chunks. */
 export interface ChunkedCall {
   readonly isOpen: boolean;
   /** Identifies the client. All reads of one client share a position in the queue for memory. */
@@ -51,7 +51,10 @@ export interface LargeReadCaller {
 }
 
 export class LargeRead {
-  /** Timers that the owner of this read advances and uses to enforce the limits on slow clients. */
+  /**
+   * Elapsed times, which the owner of this read updates and uses to enforce the limits on slow
+   * clients.
+   */
   readonly elapsed = { sendingMs: 0, idleMs: 0, pinnedMs: 0 };
   /** The size of the backend when the read started to pin the store. Set by the owner. */
   pinnedAtBytes = 0;
@@ -101,8 +104,8 @@ export class LargeRead {
   }
 
   /**
-   * Whether the read pins the store: it has selected its keys, and it either delays a compaction or
-   * keeps a replaced store open.
+   * Whether the read pins the store. This is the case if the read has selected its keys and is
+   * either delaying a compaction or keeping a replaced store open.
    */
   get pinsStore(): boolean {
     return this.#selecting === null && this.#read?.pinsStore === true;
@@ -137,8 +140,8 @@ export class LargeRead {
   }
 
   /**
-   * Starts copying the records that the read still needs into memory, so that it can stop pinning
-   * the store.
+   * Starts copying the read's remaining records into memory, so that the read can stop pinning the
+   * store.
    */
   retain(): void {
     const reserve = (bytes: number): boolean => {

@@ -1,6 +1,6 @@
 /**
- * Large reads from the request to the last byte, on the main thread and on reader threads, with slow
- * clients, little memory, cancellations, revoked permissions and replaced stores.
+ * End-to-end tests of large reads, on the main thread and on reader threads. They cover slow
+ * clients, low memory, cancellations, revoked permissions and replaced stores.
  */
 
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
- * All large reads of a member. They share one memory budget, and a periodic sweep keeps slow
- * clients from pinning the store or blocking other reads (docs/decisions/0008-large-reads.md).
+ * Manages all large reads of a member. The reads share one memory budget. A periodic sweep keeps
+ * slow clients from pinning the store or blocking other reads (docs/decisions/0008-large-reads.md).
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";

@@ -7,12 +7,13 @@
 export const READS_BUDGET_BYTES = 512 << 20;
 export const READS_BUDGET_SHARE = 1 / 8;
 
-/** Chunks that a response fetches ahead of its client, if the budget has spare memory. */
+/** Number of chunks that a response prefetches if the budget has spare memory. */
 export const WINDOW_CHUNKS = 4;
 
 /**
- * Bytes that a response may buffer until its length is known, so that its records are read only
- * once. The remaining records are measured first and read again for sending.
+ * Maximum number of bytes that a response buffers while its length is being computed. Buffered
+ * records are read only once. The remaining records are read twice: once to measure them and once
+ * to send them.
  */
 export const BUFFERED_RESPONSE_BYTES = 256 << 20;
 
@@ -21,7 +22,7 @@ export const BATCH_CHUNKS = 8;
 export const BATCH_RECORDS = 16 * 1024;
 export const BATCH_MEASURED_BYTES = 8 << 20;
 
-/** A range with fewer records is not worth a round trip to a reader thread. */
+/** A range with fewer records than this is not worth a round trip to a reader thread. */
 export const THREAD_MIN_RECORDS = 16;
 
 /**
@@ -30,29 +31,32 @@ export const THREAD_MIN_RECORDS = 16;
  */
 export const CONCURRENT_READS = 8;
 
-/** Large reads that may wait for memory. Further reads fail with TooManyRequests. */
+/**
+ * Maximum number of large reads that may wait for memory. Further reads fail with TooManyRequests.
+ */
 export const WAITING_READS = 10_000;
 
 /** How often running reads are checked against the limits below. */
 export const SWEEP_INTERVAL_MS = 100;
 
 /**
- * A response drops its prefetched chunks if its client accepts no chunk for this long, or if it has
- * been sending for this long and another read needs the memory.
+ * A response drops its prefetched chunks in either of these cases:
+ * - The client has accepted no chunk for this long.
+ * - The response has been sending for this long, and another read needs the memory.
  */
 export const TRIM_AFTER_MS = 1000;
 
 /**
- * If a read still lacks memory, a response is canceled if its client has accepted no chunk for
- * EVICT_IDLE_MS or if it has been sending for EVICT_SENDING_MS.
+ * Limits that apply while a read still lacks memory. A response is then canceled if its client has
+ * accepted no chunk for EVICT_IDLE_MS, or if the response has been sending for EVICT_SENDING_MS.
  */
 export const EVICT_IDLE_MS = 3000;
 export const EVICT_SENDING_MS = 60_000;
 
 /**
- * A read that has no memory to retain its records delays a compaction, or keeps a replaced store
- * open, for at most PIN_LIMIT_MS. It is canceled earlier if the backend grows by PIN_QUOTA_SHARE of
- * the quota or by PIN_GROWTH_BYTES.
+ * Limits for a read that lacks the memory to retain its records. Such a read may delay a compaction
+ * or keep a replaced store open for at most PIN_LIMIT_MS. The read is canceled earlier if the
+ * backend grows by PIN_QUOTA_SHARE of the quota or by PIN_GROWTH_BYTES.
  */
 export const PIN_LIMIT_MS = 60_000;
 export const PIN_QUOTA_SHARE = 1 / 8;
@@ -68,9 +72,9 @@ export const READER_THREADS = 4;
 export const READS_BEFORE_THREAD_RECORDS = 10_000;
 
 /**
- * A reader thread is started when shorter ranges are read at this total rate. A lower rate uses
- * less than 5% of the main thread's time, which delays small requests less than starting and
- * warming up a thread would.
+ * A reader thread is started when ranges of at most READS_BEFORE_THREAD_RECORDS records are read at
+ * this total rate. Below this rate, the reads use less than 5% of the main thread's time. That
+ * delays small requests less than starting and warming up a thread would.
  */
 export const THREAD_FROM_BYTES_PER_SECOND = 16 << 20;
 

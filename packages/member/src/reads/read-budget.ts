@@ -1,6 +1,7 @@
 /**
- * The memory that all large reads share. A read that does not fit waits. The next read to start
- * belongs to the client with the fewest running reads, so a greedy client delays only itself.
+ * The memory budget that all large reads share. A read waits if the budget has too little free
+ * memory for it. The next read to start belongs to the client with the fewest running reads, so a
+ * greedy client delays only itself.
  */
 
 import { assert } from "@kvorum/base";
@@ -41,7 +42,10 @@ export class ReadBudget {
   readonly #waiting = new Set<Waiter>();
   readonly #running = new Map<object, number>();
 
-  /** @param options.maxReading - limits the running reads that have not called `hasRead`. */
+  /**
+   * @param options.maxReading - the maximum number of running reads that have not yet called
+   *   `hasRead`.
+   */
   constructor(options: { limitBytes: number; maxWaiting: number; maxReading?: number }) {
     this.#maxReading = options.maxReading ?? Number.POSITIVE_INFINITY;
     this.#limitBytes = options.limitBytes;

@@ -14,7 +14,7 @@ export interface FetchMessage {
   readonly batch: RecordBatch;
   /** The numbers of the buffers to fill. If empty, the records are only measured. */
   readonly buffers: readonly number[];
-  /** Buffers that the reader does not have yet, in the order of their numbers. */
+  /** Buffers that have not been sent to the reader before, ordered by buffer number. */
   readonly newBuffers: readonly SharedArrayBuffer[];
 }
 

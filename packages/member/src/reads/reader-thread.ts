@@ -1,7 +1,8 @@
 /**
- * The entry point of a reader thread, which fetches batches of records from the store's file. It
- * keeps no state about a read, and holds an LMDB read transaction only while it works on a batch.
- * With other worker data, the thread writes a commit instead (commit-thread.ts).
+ * The entry point of a reader thread, which fetches batches of records from the store's file. The
+ * thread keeps no per-read state, and holds an LMDB read transaction only while it works on a
+ * batch. If `workerData` selects the commit role, the thread writes a commit instead
+ * (commit-thread.ts).
  */
 
 import { statSync } from "node:fs";

@@ -2,8 +2,8 @@
  * Fetches the records of a large read in response order, on a reader thread or on the main thread,
  * and queues them as chunks. Queued chunks are only a cache: they can be dropped and fetched again.
  *
- * A gRPC message starts with its length, so all records are measured before the first is sent.
- * Chunks from that pass are kept as long as there is memory for them.
+ * A gRPC message starts with its length, so all records are measured before the first record is
+ * sent. Chunks that are fetched during measuring are kept as long as there is memory for them.
  */
 
 import type { Backend } from "@kvorum/storage";
@@ -39,7 +39,9 @@ export interface QueuedChunk extends Chunk {
   readonly start: RecordPosition;
 }
 
-/** Rows in the first batch of a range, whose record size is not known yet. */
+/**
+ * Number of rows in the first batch of a range, which is fetched before the record size is known.
+ */
 const FIRST_BATCH_RECORDS = 1024;
 
 export class RecordQueue {
@@ -73,9 +75,10 @@ export class RecordQueue {
   }
 
   /**
-   * Measures more records, and queues them if there is memory. Returns true if it can be called
-   * again immediately.
-   * @param isSelecting - the main thread is still selecting keys, so only a reader thread may fetch.
+   * Measures more records, and queues them if there is memory. Returns true if the caller may call
+   * this method again immediately.
+   * @param isSelecting - true if the main thread is still selecting keys, in which case only a
+   *   reader thread may fetch.
    * @throws CorruptionError
    */
   measure(isSelecting: boolean): boolean {
@@ -95,7 +98,8 @@ export class RecordQueue {
   }
 
   /**
-   * Queues more records for sending. Returns true if it can be called again immediately.
+   * Queues more records for sending. Returns true if the caller may call this method again
+   * immediately.
    * @throws CorruptionError
    */
   prefetch(): boolean {
@@ -198,7 +202,8 @@ export class RecordQueue {
       return;
     }
     this.#isFetching = false;
-    // The backend decides whether a record that the thread could not read is corrupt.
+    // If the thread could not read a record, read it through the backend, which determines whether
+    // the record is corrupt.
     if (result.rows === 0) this.#localFetches = "next";
     if (result.error !== undefined) {
       this.#localFetches = "all";
@@ -240,7 +245,7 @@ export class RecordQueue {
     return true;
   }
 
-  /** Adjusts the ticket to the memory that the chunks hold. */
+  /** Adjusts the ticket's reservation to match the memory that the chunks use. */
   #settle(): void {
     if (this.#isFetching) return;
     const { chunkBytes, ticket } = this.#options;

@@ -66,7 +66,10 @@ async function pass(fixture: ReadFixture, ms: number, each = (): void => {}): Pr
   }
 }
 
-/** Compacts, and waits until everything is deleted and committed. */
+/**
+ * Compacts the store, and waits until the compacted records are deleted and the deletions are
+ * committed.
+ */
 async function compactPhysically(fixture: ReadFixture): Promise<void> {
   fixture.compact(fixture.store.revision);
   for (let sweeps = 0; fixture.store.runCompactionSlice(); sweeps++) {

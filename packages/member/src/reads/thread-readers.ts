@@ -22,7 +22,7 @@ import type { FetchedMessage, FromReader, ToReader } from "./reader-messages.ts"
 const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.js";
 export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 
-/** Readers with one thread for each spare CPU. */
+/** Creates a reader pool with one thread for each spare CPU. */
 export function threadReaders({ clock, timers }: { clock: Clock; timers: Timers }): RecordReaders {
   const maxThreads = Math.min(READER_THREADS, Math.max(1, availableParallelism() - 1));
   return new ThreadReaders({ clock, timers, maxThreads });
@@ -42,7 +42,7 @@ export class ThreadReaders implements RecordReaders {
     this.#options = options;
   }
 
-  /** Includes threads that are starting. */
+  /** The number of reader threads, including threads that are still starting. */
   get threadsCount(): number {
     return this.#threads.length;
   }
@@ -56,7 +56,7 @@ export class ThreadReaders implements RecordReaders {
       this.#isThreadWanted = false;
       thread = this.#idlestThread();
     } catch (error) {
-      // Creating a thread fails if the process is at its limit.
+      // Creating a thread fails if the process has reached its thread limit.
       this.#options.timers.soon(() =>
         done({ rows: 0, length: 0, chunks: [], error: String(error) }),
       );

@@ -1,8 +1,8 @@
 /**
  * Receives a snapshot from the leader. The database is written to a file, verified, and converted
- * to a Kvorum store next to the current one. Only then is it offered to raft through the effect
- * loop. If raft accepts it, the loop installs it; otherwise it is deleted.
- * docs/spec/peer-protocol.md 7; docs/spec/disk-format.md 3.8.
+ * to a Kvorum store next to the current store. Only then is the snapshot offered to raft through
+ * the effect loop. If raft accepts the snapshot, the loop installs the new store. Otherwise the new
+ * store is deleted. docs/spec/peer-protocol.md 7; docs/spec/disk-format.md 3.8.
  */
 
 import { join } from "node:path";
@@ -87,7 +87,8 @@ export class IncomingSnapshots {
     this.#arriving = arriving;
     const startMs = this.#options.clock.monotonicMs();
     let offset = 0;
-    // bbolt files have no checksums; records in Kvorum's format have their own.
+    // Compute checksums only for bbolt files, which have none. Records in Kvorum's format already
+    // have checksums.
     const checksums = arriving.isCopy ? null : new BlockChecksums();
     // Sync in the background while receiving, so that the final sync is short.
     let syncedBytes = 0;

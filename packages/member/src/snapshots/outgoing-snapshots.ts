@@ -1,15 +1,15 @@
 /**
  * Sends snapshots to followers that need entries this leader has already compacted. Raft's message
  * is only a trigger: the snapshot contains the applied state at the time of the export. The
- * database is sent as a bbolt file, or as an LMDB copy if the follower accepts that.
+ * database is sent as a bbolt file, or as an LMDB copy if the follower accepts that format.
  * docs/spec/apply.md 9; docs/spec/peer-protocol.md 7.
  *
- * The in-memory log is not trimmed during a transfer, nor afterwards until the follower has caught
- * up or HOLD_MS has passed. Otherwise the follower would immediately need another snapshot.
+ * The in-memory log is retained during a transfer, and afterwards until the follower has caught up
+ * or HOLD_MS has passed. Otherwise the follower would immediately need another snapshot.
  *
- * Raft retries as soon as a failure is reported. A follower that keeps failing (with a full disk,
- * for example) would be sent the whole database several times a second, so consecutive failures are
- * reported with exponential backoff.
+ * Raft retries as soon as a failure is reported. A follower that keeps failing, for example because
+ * its disk is full, would be sent the whole database several times a second. Consecutive failures
+ * are therefore reported with exponential backoff.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -26,7 +26,7 @@ import type { FileJobs } from "../disk/file-jobs.ts";
 
 /** How long entries are retained after a transfer, in milliseconds. */
 const HOLD_MS = 30_000;
-/** Backoff after the second consecutive failure; doubled for each further one. */
+/** Backoff after the second consecutive failure. It doubles with each further failure. */
 const FIRST_PAUSE_MS = 200;
 const MAX_PAUSE_MS = 5000;
 
@@ -38,7 +38,10 @@ export interface OutgoingSnapshotsOptions {
   readonly timers: Timers;
   /** Null if this member can only send bbolt files. */
   readonly copies: StoreCopies | null;
-  /** Resolves when the backend holds a fresh key index checkpoint, or none can be made. */
+  /**
+   * Resolves when the backend holds a fresh key index checkpoint, or when no checkpoint can be
+   * created.
+   */
   readonly checkpointed: () => Promise<void>;
   /** Notifies raft that the message could not be sent. */
   readonly dropped: (id: bigint) => void;
@@ -122,8 +125,8 @@ export class OutgoingSnapshots {
   /**
    * Stops retaining extra entries for followers that have caught up after a snapshot, or that raft
    * no longer tracks.
-   * @param options - progress: raft's progress of each follower; neededFrom: the index from which
-   *   the log is retained anyway.
+   * @param options - `progress` returns raft's progress for each follower. `neededFrom` is the
+   *   first index that the log retains in any case.
    */
   releaseLog(options: {
     readonly progress: () => readonly Pick<Progress, "id" | "state" | "match">[];
@@ -191,8 +194,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Handles a failed export, such as on a full disk. The transfers fail, but this member keeps
-   * serving.
+   * Handles an export that failed, for example because the disk is full. The transfers fail, but
+   * this member keeps serving.
    */
   #giveUp(error: StorageError): void {
     const waiting = this.#waiting;

@@ -1,15 +1,16 @@
 /**
- * Takes log snapshots. Once enough entries have been applied since the last one and are durable in
- * the backend, a `.snap` file and then a WAL snapshot record are written for that index. Earlier
- * data is no longer needed for recovery, so segments are released and old files removed.
- * docs/spec/apply.md 9; docs/spec/disk-format.md 3.8, 3.9 and 4.
+ * Takes log snapshots. A snapshot is due once enough entries have been applied since the previous
+ * snapshot and are durable in the backend. A `.snap` file is written first, and then a WAL snapshot
+ * record for the same index. Earlier data is no longer needed for recovery, so WAL segments are
+ * released and old files are removed. docs/spec/apply.md 9; docs/spec/disk-format.md 3.8, 3.9 and
+ * 4.
  *
  * The record uses the backend's durable index, not the in-memory applied index, so it never refers
  * to state that the backend could lose.
  *
- * In-memory entries serve slightly lagging followers. A single-member cluster keeps no applied
- * entries. Otherwise the last `snapshotCatchUpEntries` are kept, or all entries while a snapshot is
- * in flight to a follower.
+ * Applied entries are kept in memory so that slightly lagging followers can catch up. A
+ * single-member cluster keeps no applied entries. A larger cluster keeps the last
+ * `snapshotCatchUpEntries` entries, or all entries while a snapshot is in flight to a follower.
  */
 
 import { assert, type Clock } from "@kvorum/base";
@@ -21,7 +22,9 @@ import type { Disk } from "../disk/disk.ts";
 
 /** Interval between checks for files to purge. */
 export const PURGE_INTERVAL_MS = 30_000;
-/** Fraction by which the in-memory log may exceed its retained entries before it is trimmed. */
+/**
+ * The in-memory log is trimmed once it exceeds the number of entries to retain by this fraction.
+ */
 const TRIM_SHARE = 0.25;
 /** Minimum interval between snapshots in milliseconds, because each costs several syncs. */
 const MIN_INTERVAL_MS = 1000;
@@ -60,8 +63,8 @@ export class Snapshots {
    */
   readonly #terms: { readonly index: number; readonly term: number }[];
   /**
-   * A snapshot whose WAL record is not durable yet. A sync that was already in progress when the
-   * record was written does not make it durable.
+   * A snapshot whose WAL record is not durable yet. A sync that started before the record was
+   * written does not make the record durable.
    */
   #pending: { readonly index: number; syncs: number } | null = null;
   #isSaving = false;
@@ -93,8 +96,9 @@ export class Snapshots {
   }
 
   /**
-   * Call when the leader's snapshot is written to the log. A local snapshot still being saved is
-   * older and must not be recorded after it, because recovery starts at the last record.
+   * Call when the leader's snapshot is written to the log. Any local snapshot that is still being
+   * saved is older. It must not be recorded after the leader's snapshot, because recovery starts at
+   * the last record.
    */
   superseded(index: number): void {
     this.#lastIndex = index;

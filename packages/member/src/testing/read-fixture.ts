@@ -85,7 +85,7 @@ export interface ReadFixture {
   readonly time: FakeTime;
   readonly log: ReturnType<typeof recordLog>;
   put(key: string, value: string): void;
-  /** Compacts the store, and deletes all revisions that may be deleted now. */
+  /** Compacts the store, and deletes every compacted revision that can be deleted now. */
   compact(revision: number): void;
   /** Reads ALL_KEYS. Resolves with the error, or null on success. */
   read(

@@ -27,16 +27,18 @@ export interface HttpClientOptions {
 /** Options for one request. A timeout that is absent or 0 is disabled. */
 export interface HttpRequest {
   readonly method?: string;
-  /** Sent as is. By default, the path and query of the URL. */
+  /** The request path, which is sent unmodified. Defaults to the path and query of the URL. */
   readonly path?: string;
   readonly headers?: OutgoingHttpHeaders;
-  /** Sent with any method, including GET. */
+  /** The request body. It is sent with any method, including GET. */
   readonly body?: string | Uint8Array | null | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
-   * Whether the request can safely be retried. A server may close a pooled connection just as it is
-   * reused. If this is true, the request is then retried on a new connection. If it is unset, the
-   * request then fails. If it is false, the request never uses the pool.
+   * Whether the request can safely be retried. This matters because a server may close a pooled
+   * connection just as the client reuses it.
+   * - If true, such a request is retried on a new connection.
+   * - If unset, such a request fails.
+   * - If false, the request never uses the pool.
    */
   readonly isIdempotent?: boolean;
   /** Timeout for establishing the connection, including the TLS handshake. */
@@ -81,7 +83,10 @@ export class HttpClient {
     this.#options = options;
   }
 
-  /** Sends a request and reads the whole response. Rejects if its body exceeds `maxBodyBytes`. */
+  /**
+   * Sends a request and reads the whole response. Rejects if the response body exceeds
+   * `maxBodyBytes`.
+   */
   async send(
     url: string,
     request: HttpRequest & { readonly maxBodyBytes?: number } = {},
@@ -214,7 +219,8 @@ export class HttpClient {
       };
       let socket: Socket;
       try {
-        // No ALPN is offered: the peer port of Go etcd would select h2, but it serves HTTP/1.1.
+        // Do not offer ALPN, because the peer port of Go etcd would select h2 even though it serves
+        // HTTP/1.1.
         const route = tunnel === undefined ? address : { ...address, socket: tunnel };
         socket = isSecure
           ? connectTls(route, tls?.() ?? RUNTIME_DEFAULTS, onReady)
@@ -231,7 +237,7 @@ export class HttpClient {
   }
 }
 
-/** Reads a message body. Destroys the stream and returns null if it exceeds `maxBytes`. */
+/** Reads a message body. If the body exceeds `maxBytes`, destroys the stream and returns null. */
 export async function readBody(message: IncomingMessage, maxBytes: number): Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;

@@ -57,7 +57,7 @@ const PURPOSES = {
 };
 
 let lastSerial = 0x1000;
-/** RSA keys are slow to generate, so certificates of the same size share one. */
+/** RSA keys are slow to generate, so all certificates with the same key size share one key pair. */
 const rsaKeys = new Map<KeyKind, KeyPairKeyObjectResult>();
 
 export function generateKeys(kind: KeyKind = "P-256"): KeyPairKeyObjectResult {

@@ -24,7 +24,7 @@ export interface CaseFiles {
    * `probeCa`.
    */
   readonly local?: PemPair;
-  /** What the remote side presents. */
+  /** The certificate and key that the remote side presents. */
   readonly remote: PemPair;
   /** The serial numbers in a listener's CRL. */
   readonly revoked?: readonly string[];

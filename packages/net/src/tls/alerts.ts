@@ -48,19 +48,23 @@ export function remoteAlertText(error: Error): string | null {
   return `remote error: tls: ${ALERT_TEXTS.get(Number(number)) ?? `alert(${number})`}`;
 }
 
-/** Extracts the secret that `fatalAlertRecord` needs from a `keylog` line, if the line has it. */
+/**
+ * Extracts the secret that `fatalAlertRecord` needs from a `keylog` line. Returns null if the line
+ * does not contain that secret.
+ */
 export function serverTrafficSecret(line: Buffer): Buffer | null {
   const hex = /^SERVER_TRAFFIC_SECRET_0 \w+ (\w+)/.exec(line.toString("latin1"))?.[1];
   return hex === undefined ? null : Buffer.from(hex, "hex");
 }
 
 /**
- * Encodes a fatal alert, for a server to write to the underlying socket before it closes the
- * connection. Node has no API to send one, and without it a rejected client sees only EOF.
+ * Encodes a fatal alert, which a server writes to the underlying socket before it closes the
+ * connection. Node has no API to send an alert, and without an alert a rejected client sees only
+ * EOF.
  *
  * The record is valid only during the `secureConnection` event. At that point a TLS 1.2 server has
- * not sent ChangeCipherSpec, so the alert is plaintext, and a TLS 1.3 server has sent nothing under
- * its application traffic key, so the sequence number is 0.
+ * not sent ChangeCipherSpec, so the alert is plaintext. A TLS 1.3 server has sent nothing under its
+ * application traffic key, so the sequence number is 0.
  * @returns null if the record cannot be encrypted
  */
 export function fatalAlertRecord(
@@ -84,7 +88,7 @@ export function fatalAlertRecord(
   const plaintext = Buffer.from([FATAL, alert, ALERT_RECORD]);
   const recordHeader = header(ENCRYPTED_RECORD, plaintext.length + AUTH_TAG_BYTES);
   const cipher = createCipheriv(
-    // The overloads of the AEAD ciphers have the same shape.
+    // The cast is safe, because the overloads for all AEAD ciphers have the same signature.
     suite.cipher as "aes-128-gcm",
     derive("tls13 key", suite.keyBytes),
     derive("tls13 iv", NONCE_BYTES),

@@ -33,7 +33,10 @@ export interface TlsSettings {
   /** False accepts any certificate. */
   readonly isServerVerified?: boolean;
   readonly protocol?: TlsProtocol;
-  /** Replaces the host name check. Called after the chain is verified; throws to reject. */
+  /**
+   * Replaces the host name check. Called after the chain is verified. The function must throw to
+   * reject the certificate.
+   */
   readonly checkIdentity?: (leaf: Certificate, host: string) => void;
 }
 
@@ -55,16 +58,16 @@ export interface TlsTarget {
 
 interface Prepared {
   readonly options: ConnectionOptions;
-  /** Null if the runtime verifies the chain before our checks run. */
+  /** The trusted CAs. Null if the runtime verifies the chain before Kvorum's checks run. */
   readonly trusted: TrustStore | null;
 }
 
 const prepared = new WeakMap<TlsSettings, Prepared>();
 
 /**
- * Starts a connection and calls `onVerified` once the server's certificate is accepted. If it is
- * rejected, the socket is destroyed with a CertificateError. Callers must wait for `onVerified`,
- * not for the `secureConnect` event, which also fires for rejected certificates.
+ * Starts a connection and calls `onVerified` once the server's certificate is accepted. If the
+ * certificate is rejected, the socket is destroyed with a CertificateError. Callers must wait for
+ * `onVerified`, because the `secureConnect` event also fires for rejected certificates.
  * @throws if the certificate or key in `settings` is unusable
  */
 export function connectTls(
@@ -120,7 +123,7 @@ function prepare(settings: TlsSettings): Prepared {
     const options = entries.map(([name, pem]) => [name, Buffer.from(pem!).toString()] as const);
     result = { options: Object.fromEntries(options), trusted: null };
   } else {
-    // Only OpenSSL can see the default CAs, which command-line options of Node may change.
+    // Only OpenSSL has access to the default CAs, which Node's command-line options may change.
     const usesDefaultCas = ca === undefined && isServerVerified !== false;
     const context = secureContextOptions(settings);
     result = {

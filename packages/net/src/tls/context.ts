@@ -23,8 +23,8 @@ const SIGNATURE_SCHEMES = [
 ].join(":");
 
 /**
- * @param options - acceptedCas: for a listener, the CAs to name in its certificate request, which
- * clients with several certificates use to choose one.
+ * @param options - `acceptedCas` lists the CAs that a listener names in its certificate request. A
+ *   client with several certificates uses this list to choose a certificate.
  */
 export function secureContextOptions(options: {
   readonly cert?: string | Uint8Array;
@@ -39,8 +39,8 @@ export function secureContextOptions(options: {
     ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),
     ...(key === undefined ? {} : { key: Buffer.from(key) }),
     // Use security level 0, because higher levels reject certificates that Go accepts, and the
-    // default level differs between Node versions. The other restrictions of those levels are
-    // configured explicitly.
+    // default level differs between Node versions. The other restrictions that the higher levels
+    // impose are configured explicitly.
     ciphers: `${protocol?.ciphers ?? DEFAULT_CIPHERS}:!kDHE:@SECLEVEL=0`,
     sigalgs: SIGNATURE_SCHEMES,
     // Even an empty list keeps Node from loading its built-in CAs.

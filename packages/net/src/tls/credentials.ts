@@ -80,8 +80,8 @@ export function decodePrivateKey(der: Buffer): KeyObject | null {
 }
 
 function certificatesOf(input: TlsInput, ifNone: string): Buffer[] {
-  // Go silently skips a block that follows a byte order mark. Report an error for it even if the
-  // file has other certificates.
+  // Go silently skips a block that follows a byte order mark. Report such a block as an error, even
+  // if the file has other certificates.
   const certificates = pemCertificates(input.bytes);
   if (certificates.length > 0 && !input.bytes.includes(UTF8_BOM_BEFORE_BLOCK)) return certificates;
   throw missingBlock(certificates.length > 0 ? "unreadable certificate" : ifNone, input);
@@ -104,7 +104,7 @@ function missingBlock(problem: string, { name, bytes }: TlsInput): TlsInputError
   return new TlsInputError(`${problem} in ${name}${hint === null ? "" : `: ${hint}`}`);
 }
 
-/** Names the usual reasons why a file does not have the expected PEM block. */
+/** Returns a hint about a common mistake that explains why a file lacks the expected PEM block. */
 function formatHint(bytes: Buffer): string | null {
   if (bytes.includes(UTF8_BOM_BEFORE_BLOCK)) return "remove the byte order mark before -----BEGIN";
   if (/^(fffe|feff)/.test(bytes.toString("hex", 0, 2))) return "it is UTF-16; save it as ASCII";
@@ -116,8 +116,8 @@ function formatHint(bytes: Buffer): string | null {
 }
 
 /**
- * Guesses whether the bytes are DER. The sequence tag alone is not enough, because with a short
- * length it is indistinguishable from text that starts with "0".
+ * Guesses whether the bytes are DER. Checking the sequence tag is not enough, because a sequence
+ * with a short length looks like text that starts with "0".
  */
 export function looksLikeDer(bytes: Buffer): boolean {
   return bytes[0] === Tag.Sequence && (bytes[1]! > 0x80 || bytes[1] === bytes.length - 2);

@@ -8,7 +8,7 @@ import { getSystemErrorMap } from "node:util";
 import { type KeyPair, parseCaBundle, parseKeyPair, TlsInputError } from "./credentials.ts";
 import type { TlsCredentials } from "./normalize.ts";
 
-/** Larger certificate, key, CA and CRL files are rejected. */
+/** Certificate, key, CA and CRL files larger than this are rejected. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 
 /** An empty path means that the file is not configured. */
@@ -19,11 +19,11 @@ export interface TlsPaths {
 }
 
 /**
- * Returns a reader of the file's current contents. It returns the same object until the file
- * changes. A pipe, such as `<(command)`, is read only once.
+ * Returns a function that reads the file's current contents. The function returns the same object
+ * until the file changes. A pipe, such as `<(command)`, is read only once.
  *
- * The reader throws TlsInputError while the file is unreadable, rather than returning old contents:
- * an operator who deletes a certificate wants it out of use.
+ * While the file is unreadable, the function throws TlsInputError instead of returning the old
+ * contents. An operator who deletes a certificate expects that it is no longer used.
  */
 export function watchFile(path: string): () => Buffer {
   let current: { readonly stats: BigIntStats; readonly bytes: Buffer } | null = null;

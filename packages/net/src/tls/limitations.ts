@@ -1,4 +1,7 @@
-/** Detects certificates that work with Go etcd but not with Node, so that startup can fail. */
+/**
+ * Detects certificates that work with Go etcd but not with Node, so that they can be rejected at
+ * startup.
+ */
 
 import { X509Certificate } from "node:crypto";
 import { parseCertificate } from "../x509/certificate.ts";

@@ -18,13 +18,18 @@ export interface TlsCredentials {
   readonly key?: Buffer;
 }
 
-/** Longer strings are never echoed in an error, because they might be key material. */
+/**
+ * Matches a likely file path. Strings too long to match are never echoed in an error, because they
+ * might be key material.
+ */
 const PATH = /^[^\n]{1,255}\.(pem|crt|cer|cert|der|key)$/i;
 
 /**
- * Converts `tls.ca`, `tls.cert` and `tls.key` to canonical PEM. Each may be a PEM string, or the
- * bytes of a PEM (UTF-8 or UTF-16) or DER file; `ca` may also be an array of these.
- * @throws TypeError that names the option and says what was expected, for example for a path
+ * Converts `tls.ca`, `tls.cert` and `tls.key` to canonical PEM. Each option may be a PEM string,
+ * the bytes of a PEM file in UTF-8 or UTF-16, or the bytes of a DER file. `ca` may also be an array
+ * of such values.
+ * @throws TypeError if an option is invalid, for example if it is a file path. The message names
+ *   the option and the expected value.
  */
 export function normalizeTlsCredentials(options: {
   readonly ca?: unknown;
@@ -70,7 +75,7 @@ function toPem(name: "tls.ca" | "tls.cert" | "tls.key", value: unknown): TlsInpu
   return { name, bytes: pem === undefined ? bytes : Buffer.from(pem) };
 }
 
-/** Decodes UTF-16, and removes byte order marks, also between concatenated files. */
+/** Decodes UTF-16 and removes byte order marks, including marks between concatenated files. */
 function cleanText(bytes: Buffer): string {
   const isUtf16 = /^(fffe|feff)/.test(bytes.toString("hex", 0, 2));
   return (isUtf16 ? decodeTextFile(bytes) : bytes.toString()).replaceAll("\uFEFF", "");

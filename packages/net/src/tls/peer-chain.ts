@@ -27,7 +27,10 @@ export function peerChain(peer: Partial<DetailedPeerCertificate> | null): Chain 
   return leaf === undefined ? null : [leaf, ...others];
 }
 
-/** Runs `verify`, and adds the prefix of Go's crypto/tls to the CertificateError that it throws. */
+/**
+ * Runs `verify`. If it throws a CertificateError, adds the prefix that Go's crypto/tls uses to the
+ * error message.
+ */
 export function withTlsPrefix<T>(verify: () => T): T {
   try {
     return verify();

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
 
-/** The bundles of the common distributions. The first one that exists is used. */
+/** CA bundle paths of the common Linux distributions. The first bundle that exists is used. */
 const BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -19,8 +19,8 @@ type Environment = { readonly [name: string]: string | undefined };
 
 /**
  * Returns the system bundle and the files in the system's certificate directories, as PEM.
- * SSL_CERT_FILE replaces both, and SSL_CERT_DIR names other directories. If none of them has a
- * certificate, Node's built-in list is used.
+ * SSL_CERT_FILE replaces both the bundle and the directories, and SSL_CERT_DIR selects different
+ * directories. If no certificate is found, Node's built-in list is used.
  */
 export function systemCas(environment: Environment): Buffer {
   const file = environment["SSL_CERT_FILE"] ?? "";
@@ -32,7 +32,9 @@ export function systemCas(environment: Environment): Buffer {
   return Buffer.from((found.size > 0 ? [...found] : rootCertificates).join("\n"));
 }
 
-/** The system's CAs plus those of NODE_EXTRA_CA_CERTS, for commands that act as clients. */
+/**
+ * Returns the system's CAs and the CAs in NODE_EXTRA_CA_CERTS, for commands that act as clients.
+ */
 export function defaultCas(environment: Environment): Buffer {
   const extra = readCertificates(environment["NODE_EXTRA_CA_CERTS"] ?? "");
   return Buffer.concat([systemCas(environment), Buffer.from(`\n${extra}`)]);

@@ -1,6 +1,6 @@
 /**
- * The error codes that Node uses for the same conditions, so that callers can handle Node's errors
- * and CertificateError alike.
+ * The codes of CertificateError. Node uses the same codes for the same conditions, so callers can
+ * handle both kinds of error in the same way.
  */
 export type CertificateErrorCode =
   | "CERT_HAS_EXPIRED"
@@ -10,7 +10,10 @@ export type CertificateErrorCode =
   | "INVALID_PURPOSE"
   | "UNABLE_TO_VERIFY_LEAF_SIGNATURE";
 
-/** A certificate is malformed or failed verification. The message is Go's, if Go has one. */
+/**
+ * A certificate is malformed or failed verification. If Go reports the same error, the message
+ * matches Go's.
+ */
 export class CertificateError extends Error {
   override readonly name = "CertificateError";
   readonly code: CertificateErrorCode;

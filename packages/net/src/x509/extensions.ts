@@ -19,7 +19,10 @@ export interface NameConstraints {
 /** Object identifiers are hexadecimal DER content. A limit that is absent is Infinity. */
 export interface Extensions {
   basicConstraints: { readonly isCa: boolean; readonly maxPathLength: number } | null;
-  /** The first 16 key usage bits, `digitalSignature` being the highest; 0 if unrestricted. */
+  /**
+   * The first 16 key usage bits, with `digitalSignature` as the most significant bit. 0 if key
+   * usage is unrestricted.
+   */
   keyUsage: number;
   /** Empty if unrestricted. */
   extendedKeyUsages: readonly string[];
@@ -75,7 +78,9 @@ export function parseExtensions(list: readonly DerValue[]): Extensions {
   return result;
 }
 
-/** Stores one extension in `result`. Returns false if any part of it cannot be enforced. */
+/**
+ * Stores one extension in `result`. Returns false if any part of the extension cannot be enforced.
+ */
 function parseExtension(oid: string, value: DerValue, result: Extensions): boolean {
   const sequence = (): DerValue => value.read(Tag.Sequence);
   switch (oid) {

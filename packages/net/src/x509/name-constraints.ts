@@ -15,8 +15,8 @@ import {
 } from "./general-names.ts";
 
 /**
- * Limit on the number of names multiplied by the number of constraints, for one certificate under
- * one CA. This bounds the CPU time.
+ * Limits the CPU time for checking one certificate against one CA. The number of names multiplied
+ * by the number of constraints must not exceed this value.
  */
 const MAX_COMPARISONS = 250_000;
 

@@ -14,7 +14,7 @@ const ED25519 = "2b6570";
 const CURVES = ["2b81040021", "2a8648ce3d030107", "2b81040022", "2b81040023"];
 
 const MIN_RSA_BITS = 1024;
-/** The upper limits bound the CPU time that a remote certificate can cost. */
+/** The upper limits bound the CPU time needed to verify a remote certificate. */
 const MAX_RSA_BITS = 8192;
 const MAX_RSA_EXPONENT = 2n ** 31n - 1n;
 
@@ -79,7 +79,10 @@ export class PublicKey {
     }
   }
 
-  /** Returns why `signed` does not carry a valid signature of this key, or null if it does. */
+  /**
+   * Verifies the signature of `signed` with this key. Returns null if the signature is valid, and
+   * otherwise the reason why it is not.
+   */
   signatureProblem({ data, algorithm, signature }: SignedData): string | null {
     if (this.problem !== null) return this.problem;
     try {

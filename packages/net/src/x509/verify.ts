@@ -1,9 +1,9 @@
 /**
  * Certificate path validation with the rules of Go's crypto/x509, which etcd uses.
  *
- * Unlike OpenSSL, Go treats every trusted certificate as an anchor, tries every issuer with the
- * right name whatever its key identifier, and ignores the leaf's key usage bits and Netscape type.
- * It is stricter about SHA-1, name encodings and the common name.
+ * Unlike OpenSSL, Go treats every trusted certificate as an anchor, and tries every issuer whose
+ * name matches, regardless of its key identifier. Go also ignores the leaf's key usage bits and
+ * Netscape type. Go is stricter than OpenSSL about SHA-1, name encodings and the common name.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -56,7 +56,7 @@ export function verifyChain(presented: Chain, options: VerifyOptions): void {
   );
 }
 
-/** Yields each path from the leaf to a trust anchor, linked by names only. */
+/** Yields each candidate path from the leaf to a trust anchor. Issuers are matched by name only. */
 function* candidatePaths([leaf, ...intermediates]: Chain, trusted: TrustStore): Generator<Chain> {
   let budget = MAX_ISSUER_CANDIDATES;
   function* extend(path: Chain): Generator<Chain> {
@@ -106,7 +106,8 @@ function linkError(path: Chain, nowMs: number): CertificateError | null {
 function issuerProblem(path: Chain, index: number): string | null {
   const { version, extensions } = path[index]!;
   const { basicConstraints, keyUsage } = extensions;
-  // A certificate from before version 3 has no extensions. It may sign only as a trust anchor.
+  // Certificates older than X.509 version 3 have no extensions. Such a certificate may be an issuer
+  // only if it is the trust anchor.
   const isCa = basicConstraints?.isCa ?? (version < 3 && index === path.length - 1);
   if (!isCa || (keyUsage !== 0 && (keyUsage & KeyUsage.CertSign) === 0)) {
     return "x509: invalid signature: parent certificate cannot sign this kind of certificate";

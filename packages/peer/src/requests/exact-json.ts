@@ -5,7 +5,10 @@
 
 import { parse } from "lossless-json";
 
-/** No 64-bit integer has more digits, and converting a very long literal to bigint is slow. */
+/**
+ * Matches at most 20 digits, which is enough for any 64-bit integer. Converting a much longer
+ * literal to bigint would be slow.
+ */
 const INTEGER = /^-?[0-9]{1,20}$/;
 
 /** Like JSON.parse, but integers are bigint. The caller checks the shape. @throws SyntaxError */

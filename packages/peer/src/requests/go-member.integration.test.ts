@@ -1,4 +1,7 @@
-/** Sends every peer request to the host's Go etcd 3.4. Skipped if it is not installed. */
+/**
+ * Sends every peer request to the host's Go etcd 3.4. The tests are skipped if etcd 3.4 is not
+ * installed.
+ */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";

@@ -2,8 +2,8 @@
  * The PeerRequests client over HTTP, for Go etcd 3.4 to 3.7 and Kvorum members. See
  * docs/spec/peer-protocol.md 8.
  *
- * A member's URLs are tried in order until one returns a usable response or a definitive error. The
- * timeout covers all of them. Any later retry is up to the caller.
+ * A member's URLs are tried in order until one URL returns a usable response or a definitive error.
+ * One timeout covers all URLs. The caller is responsible for any further retries.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -284,7 +284,10 @@ function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 
-/** Parses a response that has no IDs; doubles are precise enough for its counters. */
+/**
+ * Parses a JSON response that contains no 64-bit IDs. Doubles are precise enough for the counters
+ * in such a response.
+ */
 function readObject(body: Uint8Array): Readonly<Record<string, unknown>> | null {
   try {
     const value: unknown = JSON.parse(bytesToUtf8(body));

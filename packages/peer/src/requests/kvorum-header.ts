@@ -1,7 +1,7 @@
 /**
- * A /version response header. It indicates that the member is not Go etcd, whatever version it
- * reports, and that it can read the log entries of every release. A header is used because the body
- * must match etcd's byte for byte.
+ * A /version response header that identifies a Kvorum member. A member that sends it is not Go
+ * etcd, regardless of the version it reports, and can read the log entries of every release. A
+ * header is used because the response body must match etcd's byte for byte.
  */
 export const KVORUM_HEADER = "X-Kvorum";
 /** The header's value in releases that apply v2 API requests. Earlier releases send 1. */

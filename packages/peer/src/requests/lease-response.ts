@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the LeaseInternalResponse sent between members. A lease may have many keys,
- * so they are passed through in encoded form.
+ * Encodes and decodes the LeaseInternalResponse sent between members. The keys are passed through
+ * without being decoded, because a lease may have many keys.
  */
 
 import { concatBytes } from "@kvorum/base";

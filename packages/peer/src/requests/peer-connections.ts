@@ -1,7 +1,7 @@
 /**
  * Short HTTP requests to peer URLs, over pooled connections (docs/spec/peer-protocol.md 11 and 13).
- * A Go member closes a connection after about 5 s of idleness, which can race with a request, so
- * only idempotent requests use the pool.
+ * A Go member closes a connection that has been idle for about 5 s. The close can race with a new
+ * request, so only idempotent requests use the pool.
  */
 
 import type { CachingResolver } from "@kvorum/names";
@@ -13,14 +13,17 @@ import {
   MAX_RESPONSE_BYTES,
 } from "./limits.ts";
 
-/** Called for each new connection, so that renewed files are used. May throw. */
+/**
+ * Returns the TLS settings. Called for each new connection, so that renewed certificate files are
+ * used. May throw.
+ */
 export type TlsForConnection = () => TlsSettings;
 
 export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
-  /** Sent even with a GET. */
+  /** The request body. It is sent even if the method is GET. */
   readonly body: Uint8Array | null;
   readonly isIdempotent: boolean;
   /** The limit on the response body, if it is lower than the default. */
@@ -30,7 +33,7 @@ export interface PeerRequest {
 export class PeerConnections {
   readonly #client: HttpClient;
 
-  /** @param names - null: use Node's resolver */
+  /** @param names - the host name resolver, or null to use Node's resolver */
   constructor(tls: TlsForConnection | null, names: CachingResolver | null) {
     const pool = {
       maxSockets: MAX_CONNECTIONS_PER_ADDRESS,
@@ -39,7 +42,10 @@ export class PeerConnections {
     this.#client = new HttpClient({ tls, lookup: names?.lookup, pool });
   }
 
-  /** Rejects with PeerRequestError, which includes the signal's reason if that was the cause. */
+  /**
+   * Sends a request. On failure, rejects with PeerRequestError. If the signal aborted the request,
+   * the error includes the abort reason.
+   */
   async send(url: string, request: PeerRequest, signal: AbortSignal): Promise<HttpResponse> {
     try {
       return await this.#client.send(url, { maxBodyBytes: MAX_RESPONSE_BYTES, ...request, signal });

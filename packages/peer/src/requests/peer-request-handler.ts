@@ -56,8 +56,8 @@ export class PeerRequestHandler {
   }
 
   /**
-   * Handles the request, possibly asynchronously, and returns true. Returns false for a path that
-   * it does not serve.
+   * Handles the request, possibly asynchronously, and returns true. Returns false if this handler
+   * does not serve the request's path.
    */
   handle(request: IncomingMessage, response: ServerResponse): boolean {
     const exchange: Exchange = { request, response };
@@ -275,7 +275,7 @@ function allows({ request, response }: Exchange, method: "GET" | "POST"): boolea
   return false;
 }
 
-/** Like `allows`, but the lease paths send no Allow header. */
+/** Like `allows` for POST, but omits the Allow header, because the lease paths do not send it. */
 function allowsPost({ request, response }: Exchange): boolean {
   if (request.method === "POST") return true;
   refuse(response, 405, "Method Not Allowed");

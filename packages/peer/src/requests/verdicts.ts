@@ -1,7 +1,7 @@
 /**
- * The HTTP status and message of each definitive error that the requesting member must distinguish
- * from an incidental failure. Both client and server use these tables. See
- * docs/spec/peer-protocol.md 8.4 to 8.6.
+ * Maps definitive errors to HTTP statuses and messages, so that the requesting member can
+ * distinguish these errors from other failures. Both the client and the server use these tables.
+ * See docs/spec/peer-protocol.md 8.4 to 8.6.
  */
 
 import { type ErrorCode, RequestError } from "@kvorum/proto";
@@ -68,8 +68,8 @@ export const renewVerdicts: VerdictTable = [
 ];
 
 /**
- * The errors of a time-to-live request. They differ from `renewVerdicts` only in the error for
- * losing leadership during the lease lookup.
+ * The errors of a time-to-live request. The only difference from `renewVerdicts` is the error that
+ * is returned if the member loses leadership during the lease lookup.
  */
 export const timeToLiveVerdicts: VerdictTable = [
   leaseNotFound,

@@ -1,5 +1,5 @@
 /**
- * Frames recorded between two members of release 3.4.23, and the short forms of release 3.7.
+ * Frames recorded between two etcd 3.4.23 members, and the shorter encodings that etcd 3.7 uses.
  * docs/spec/peer-protocol.md 5 and 6.
  */
 

@@ -15,7 +15,7 @@ import type {
 } from "../transport/transport-options.ts";
 import type { PeerReceiver, SnapshotSink } from "../transport-port.ts";
 
-/** Long enough that only a hang exceeds it, even on a busy host. */
+/** A timeout that is long enough to expire only if a test hangs, even on a busy host. */
 const HANG_LIMIT_MS = 180_000;
 
 export const CLUSTER_ID = 0xba727bc531d249a5n;

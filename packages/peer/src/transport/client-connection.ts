@@ -1,9 +1,10 @@
 /**
- * An outgoing connection to a peer. It dials with a timeout, parses responses and closes once.
+ * An outgoing connection to a peer. It dials with a timeout, parses responses, and is closed only
+ * once.
  *
- * The owner receives `opened`, then the headers, body and end of each response, and finally exactly
- * one `closed` with the reason. If the owner closes the connection itself, it receives no further
- * callbacks.
+ * The owner's callbacks are called in this order: `opened`, then the headers, body and end of each
+ * response, and finally `closed`, exactly once and with the reason. If the owner closes the
+ * connection itself, it receives no further callbacks.
  */
 
 import { connect as connectTcp, type Socket } from "node:net";
@@ -77,7 +78,9 @@ export class ClientConnection {
     return this.#isClosed;
   }
 
-  /** Whether the connection is between responses, with none partially received. */
+  /**
+   * Whether the connection is between responses, meaning that no response is partially received.
+   */
   get isIdle(): boolean {
     return this.#reader.isIdle;
   }

@@ -170,7 +170,7 @@ test("Prober probes over two connections every four seconds and reports round-tr
   time.advance(1_000);
   assert.equal(a.observer.total("round trips b2"), 2, "after five seconds, for each connection");
   assert.equal(a.logger.count("prober"), 0);
-  // Far more than the apparent drift that the fake round trips cause.
+  // This drift is far larger than the apparent drift that the fake round trips cause.
   driftMs = 30_000;
   for (let i = 0; i < 8; i++) await probe();
   assert.equal(a.observer.total("round trips b2"), 4, "then every thirty seconds");

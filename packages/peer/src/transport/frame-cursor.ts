@@ -23,16 +23,17 @@ export class FrameCursor {
   #gathered: Uint8Array | null = null;
   #gatheredBytes = 0;
 
-  /** Supplies the next chunk. The previous one must have been fully consumed. */
+  /** Supplies the next chunk. The previous chunk must have been fully consumed. */
   feed(chunk: Uint8Array): void {
-    // Views of a plain Uint8Array cost much less than views of a Buffer, and each entry needs three.
+    // Creating a view of a plain Uint8Array is much cheaper than creating a view of a Buffer, and
+    // each entry needs three views.
     this.#chunk = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     this.#position = 0;
   }
 
   /**
-   * Returns the next `length` bytes, or null if more input is needed. After null, call again with
-   * the same length.
+   * Returns the next `length` bytes, or null if more input is needed. If the result is null, the
+   * next call must pass the same length.
    */
   take(length: number): Uint8Array | null {
     const chunk = this.#chunk;
@@ -79,7 +80,10 @@ export class FrameCursor {
     return chunk === null ? EMPTY_BYTES : chunk.subarray(this.#position);
   }
 
-  /** Returns a buffer that fits the gathered bytes plus `count` more, capped at `length`. */
+  /**
+   * Returns a buffer that can hold the bytes gathered so far plus `count` more. Its size never
+   * exceeds `length`.
+   */
   #room(length: number, count: number): Uint8Array {
     const held = this.#gatheredBytes;
     const gathered = this.#gathered;

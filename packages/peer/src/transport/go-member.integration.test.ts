@@ -1,9 +1,10 @@
 /**
- * Joins a Go member's cluster as a learner made of the transport, an in-memory log and a minimal
- * follower that acknowledges entries. The learner receives a snapshot and appends, stays connected
- * while idle, and is notified of its removal. docs/spec/peer-protocol.md 10.
+ * Joins a Go member's cluster as a learner. The learner consists of the transport, an in-memory log
+ * and a minimal follower that acknowledges entries. It receives a snapshot followed by append
+ * messages, stays connected while idle, and is notified of its removal. docs/spec/peer-protocol.md
+ * 10.
  *
- * Requires Debian's etcd (3.4) on PATH, and is skipped without it.
+ * The tests are skipped unless Debian's etcd (3.4) is on PATH.
  */
 
 import assert from "node:assert/strict";
@@ -158,8 +159,8 @@ class Follower {
   #base = { index: 0, term: 0 };
   #entries: raftpb.Entry[] = [];
   /**
-   * The data of the entries, as strings. Each entry is decoded only once, because blocking the
-   * event loop for five seconds would time out the streams.
+   * The data of the entries, as strings. Each entry is decoded only once, because repeated decoding
+   * could block the event loop, and the streams time out after five seconds.
    */
   readonly values: string[] = [];
   heartbeats = 0;
@@ -289,11 +290,12 @@ test("a learner on HttpTransport participates in a Go member's cluster until it 
   assert.ok(metadata.confState!.learners.includes(id));
   assert.equal(learner.receiver.snapshots[0]!.type, MsgSnap);
 
-  // Until the Go member has dialled too, responses are sent by POST, whose queue is short. A burst
-  // of appends would overflow it, and the peer would be reported as unreachable (pipeline.test.ts).
+  // Until the Go member has also dialled the learner, responses are sent by POST. The POST queue is
+  // short, so a burst of appends would overflow it and the peer would be reported as unreachable
+  // (pipeline.test.ts).
   await streamsUp(learner);
 
-  // Next come appends, first one alone and then many concurrently.
+  // Replicate a single append, and then many concurrent appends.
   await go.put("single", "first-append");
   await learner.until("the append has come", () =>
     follower.values.some((v) => v.includes("first-append")),
@@ -309,8 +311,8 @@ test("a learner on HttpTransport participates in a Go member's cluster until it 
   const { in: incoming, out } = learner.streams;
   assert.deepEqual([incoming, out], [2, 2]);
 
-  // Send the database back. The Go member validates and saves it, and raft then discards it as
-  // stale.
+  // Send the database back to the Go member, which validates and saves it. Raft then discards the
+  // snapshot as stale.
   learner.transport.sendSnapshot(
     raftMessage({
       ...learner.receiver.snapshots[0]!,

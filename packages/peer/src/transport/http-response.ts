@@ -1,9 +1,9 @@
 /**
- * An incremental HTTP/1.1 response parser. It handles headers and bodies that are chunked, of fixed
- * length, or delimited by connection close. See RFC 9112, sections 2 to 7.
+ * An incremental HTTP/1.1 response parser. It parses the headers, and then a body that is chunked,
+ * has a fixed length, or is delimited by connection close. See RFC 9112, sections 2 to 7.
  *
- * It replaces Node's parser because Raft stream bodies pass through it: each socket chunk is
- * delivered as views, with no intermediate stream object. Headers and chunk lines are limited in
+ * This parser is used instead of Node's because it carries the Raft streams. It delivers each
+ * socket chunk as views, with no intermediate stream object. Headers and chunk lines are limited in
  * size. Trailers, chunk extensions and informational (1xx) responses are skipped.
  */
 
@@ -55,7 +55,7 @@ export class ResponseReader {
     this.#maxHeadBytes = maxHeadBytes;
   }
 
-  /** Whether the parser is between responses, with none partially received. */
+  /** Whether the parser is between responses, meaning that no response is partially received. */
   get isIdle(): boolean {
     return this.#awaited === "head" && this.#partialHead === null;
   }

@@ -203,7 +203,7 @@ test("HttpTransport marks a peer active on its first stream, and inactive when i
 test("HttpTransport closes a peer's previous stream when the peer dials a new one", async (t) => {
   const [a, b] = await connected(t);
   const before = b.streams.in;
-  // A second instance of the same member, whose streams replace those of the first.
+  // Start a second instance of the same member. Its streams replace the first instance's streams.
   const twin = await member(t, { id: B });
   twin.transport.addPeer(A, [a.url]);
   await a.until("the former streams are closed", () => a.logger.count("closed TCP") >= 2);

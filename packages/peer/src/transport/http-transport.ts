@@ -3,8 +3,8 @@
  * and 8.7.
  *
  * Each peer has independent sockets, timers and queues, so one peer never delays another. Messages
- * that cannot be sent or queued within the limits are dropped. Drops are reported once per peer and
- * event-loop iteration. Nothing that a peer sends or fails to send causes an exception here.
+ * that cannot be sent or queued within the limits are dropped. Drops are reported once per peer in
+ * each event-loop iteration. Invalid or missing data from a peer never causes an exception here.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";

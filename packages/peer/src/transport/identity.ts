@@ -1,11 +1,15 @@
 /**
- * Peer identity and compatibility: ID formatting, versions, the headers of every request to a Raft
- * path, and the check that both sides apply. See docs/spec/peer-protocol.md 2.
+ * Peer identity and compatibility. Covers ID formatting, versions, the headers sent with every
+ * request to a Raft path, and the compatibility check that both sides run. See
+ * docs/spec/peer-protocol.md 2.
  */
 
 import { compareVersions, type MinorVersion, parseVersion } from "@kvorum/base";
 
-/** Lower-case hexadecimal without leading zeros, as in headers, paths, log lines and metrics. */
+/**
+ * Formats an ID as lower-case hexadecimal without leading zeros. Headers, paths, log lines and
+ * metrics use this format.
+ */
 export function idText(id: bigint): string {
   return id.toString(16);
 }
@@ -65,7 +69,10 @@ export function speaksStreams(version: string | undefined): boolean {
  * recognize neither this header nor SNAPSHOT_HEADER.
  */
 export const ACCEPTED_SNAPSHOT_HEADER = "X-Kvorum-Accept-Snapshot";
-/** The database format of a snapshot POST. If absent, it is bbolt. */
+/**
+ * The header that names the database format of a snapshot POST. If the header is absent, the format
+ * is bbolt.
+ */
 export const SNAPSHOT_HEADER = "X-Kvorum-Snapshot";
 
 /**

@@ -2,12 +2,12 @@
  * Encodes and decodes raftpb.Message. See docs/spec/peer-protocol.md 9.
  *
  * The encoder always writes fields 1 to 8, 10 and 11 in numeric order, as etcd 3.4 to 3.6 do. It
- * writes the snapshot (9) and context (12) only if present, and never the fields of local storage
- * messages (13, 14). Every release can read this format. The encoder is not generated, so that it
- * can write directly into the stream's buffer in one pass.
+ * writes the snapshot (9) and context (12) only if they are present. It never writes fields 13 and
+ * 14, which belong to local storage messages. Every release can read this format. The encoder is
+ * not generated code, so that it can write directly into the stream's buffer in one pass.
  *
- * The decoder accepts the same input as the generated decoder, except that it rejects numbers
- * beyond 2^53, which cannot be legitimate. Byte fields are views of the input.
+ * The decoder accepts the same input as the generated decoder, except that it rejects numbers above
+ * 2^53, which never occur in a valid message. Byte fields are views of the input.
  */
 
 import { DecodeError, int64Size, raftpb, varintSize } from "@kvorum/proto";
@@ -89,7 +89,8 @@ function writeBytes(tag: number, value: Uint8Array, output: OutputBuffer): void 
 }
 
 /**
- * @throws DecodeError if the bytes are not a valid message, or not one that Raft could have sent.
+ * @throws DecodeError if the bytes are malformed, or if they encode a message that Raft could not
+ *   have sent.
  */
 export function readMessage(bytes: Uint8Array): raftpb.Message {
   const message = raftpb.decodeMessage(bytes);

@@ -30,13 +30,17 @@ export class MessageEncoder implements FrameEncoder {
   }
 }
 
-/** Writes a length-prefixed message. A snapshot body also starts with one. */
+/**
+ * Writes a length-prefixed message. The body of a snapshot request starts with a message in the
+ * same format.
+ */
 export function writeMessageFrame(message: raftpb.Message, output: OutputBuffer): void {
   output.reserve(LENGTH_BYTES);
   const lengthFromEnd = output.pendingBytes;
   output.length += LENGTH_BYTES;
   writeMessage(message, output);
-  // Growing the buffer may have moved the frame, but not its offset from the consumed position.
+  // Growing the buffer may have moved the frame. The frame's offset from the consumed position is
+  // unchanged.
   const messageBytes = output.pendingBytes - lengthFromEnd - LENGTH_BYTES;
   output.uint64At(output.length - messageBytes - LENGTH_BYTES, messageBytes);
 }

@@ -1,6 +1,7 @@
 /**
- * Tracks whether a peer is connected, and since when. An established stream or a response to a POST
- * marks it active. A failure to dial, read or write marks it inactive until the next success.
+ * Tracks whether a peer is connected, and since when. The peer becomes active when a stream is
+ * established or a POST gets a response. It becomes inactive when a dial, read or write fails, and
+ * stays inactive until the next success.
  */
 
 import { idText } from "./identity.ts";
@@ -28,7 +29,10 @@ export class PeerStatus {
     this.#context.observer.activeChanged(this.#id, true);
   }
 
-  /** `action` is what failed, such as "dial" or "write". */
+  /**
+   * Marks the peer as inactive. `action` names the operation that failed, such as "dial" or
+   * "write".
+   */
   deactivate(action: string, reason: string): void {
     if (this.#context.isStopped) return;
     const fields = { "peer-id": idText(this.#id), error: `failed to ${action} (${reason})` };

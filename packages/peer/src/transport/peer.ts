@@ -160,8 +160,8 @@ export class Peer implements Target, StreamWriterOwner {
       error: reason,
     });
     this.status.deactivate(`write ${streamLogName(writer.kind)}`, reason);
-    // Report the loss even if nothing was queued. Data in the kernel buffer is lost too, and Raft
-    // detects that soonest by probing the peer.
+    // Report the loss even if no messages were queued, because data in the kernel buffer is also
+    // lost. Raft then probes the peer, which is the fastest way to detect the missing messages.
     this.#context.lost(this.#id, messagesCount);
   }
 

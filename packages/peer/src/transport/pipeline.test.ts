@@ -98,7 +98,8 @@ test("Pipeline retries a POST once if a keep-alive connection turns out to be cl
   const peer = await ScriptedPeer.listen(
     t,
     ({ socket, connection }) => {
-      // The first connection serves one request and resets on the second, as an idle timeout would.
+      // The first connection serves one request and is reset on the second request. This simulates
+      // an idle timeout.
       if (connection > 1 || peer.requests.length === 1) return NO_CONTENT;
       socket.resetAndDestroy();
       return null;

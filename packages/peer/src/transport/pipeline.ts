@@ -20,8 +20,8 @@ interface Post {
    */
   readonly mayRepeat: boolean;
   /**
-   * Whether this is a retry, because the first attempt used a pooled connection that the peer had
-   * closed.
+   * Whether this is a retry. A message is retried if the first attempt used a pooled connection
+   * that the peer had closed.
    */
   isRepeated: boolean;
 }

@@ -34,7 +34,10 @@ export class Prober {
   #reportTimer: TimerHandle;
   #smoothedMs: number | null = null;
   #driftMs = 0;
-  /** The error of the last completed probe; null if it succeeded or none has completed. */
+  /**
+   * The error from the last completed probe. Null if that probe succeeded or if no probe has
+   * completed.
+   */
   #failure: string | null = null;
   #isStopped = false;
 

@@ -34,13 +34,13 @@ const MAX_FAILING_SENDERS = 64;
 export interface PeerDirectory {
   peer(id: bigint): Peer | null;
   /**
-   * Whether the ID is a peer or a remote. Other IDs get no metrics, because their cardinality is
-   * unbounded.
+   * Whether the ID belongs to a peer or a remote. Other IDs are not used as metric labels, because
+   * the number of label values would be unbounded.
    */
   isKnown(id: bigint): boolean;
   /**
-   * Records the sender of a request that passed the compatibility check, unless it is already
-   * known.
+   * Records an unknown sender as a remote. Call only for a request that passed the compatibility
+   * check.
    */
   learnRemote(id: bigint, urls: readonly string[]): void;
 }
@@ -173,7 +173,8 @@ export class RaftHandler {
     response.removeHeader("Connection");
     response.setHeader("Transfer-Encoding", "chunked");
     response.flushHeaders();
-    // Unread input would prevent detecting that the connection has closed.
+    // Discard any input, because unread data would keep the socket from reporting that the
+    // connection has closed.
     request.resume();
     peer.snapshotFormat = headerOf(request, ACCEPTED_SNAPSHOT_HEADER.toLowerCase()) ?? null;
     const takesCommits = headerOf(request, ACCEPTED_COMMITS_HEADER.toLowerCase()) === "1";

@@ -1,9 +1,9 @@
 /**
- * Receives one POST /raft/snapshot. The body is a length, a MsgSnap, and then the database. See
+ * Receives one POST /raft/snapshot. The body consists of a length, a MsgSnap, and the database. See
  * docs/spec/peer-protocol.md 7.
  *
- * The message is validated before any of the database is written. A truncated body leaves nothing
- * behind: the sink is either finished or aborted, exactly once.
+ * The message is validated before any of the database is written. If the body is truncated, all
+ * received data is discarded. The sink is either finished or aborted, exactly once.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -90,7 +90,7 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Returns true once the message has been read and the database can follow. */
+  /** Returns true once the whole message has been read. The remaining bytes are the database. */
   #readMessage(): boolean {
     if (this.#messageBytes < 0) {
       const length = this.#cursor.take(LENGTH_BYTES);

@@ -1,6 +1,7 @@
 /**
- * Sends one POST /raft/snapshot: a length-prefixed MsgSnap, then the database in chunks, yielding
- * to the event loop between them. See docs/spec/peer-protocol.md 7.
+ * Sends one POST /raft/snapshot. The body is a length-prefixed MsgSnap followed by the database.
+ * The database is sent in chunks, and the sender yields to the event loop between chunks. See
+ * docs/spec/peer-protocol.md 7.
  *
  * There is a stall timeout but no overall timeout. The body is closed exactly once. The outcome is
  * reported exactly once, unless the peer is removed during the transfer.
@@ -86,8 +87,8 @@ export class SnapshotSender implements ConnectionOwner {
 
   answerHead(head: ResponseHead): void {
     this.#head = head;
-    // Stop sending, because a response that arrives before the end of the database is a rejection.
-    // Wait a few seconds for the response body.
+    // A response that arrives before the whole database is sent is a rejection. Stop sending, and
+    // wait a few seconds for the response body.
     this.#timer?.cancel();
     this.#timer = this.#context.timers.after(this.#context.limits.stalledMs, () =>
       this.#answered(),

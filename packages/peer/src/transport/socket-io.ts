@@ -1,7 +1,7 @@
 /**
- * Fast paths for peer socket I/O. Most messages between members are a few dozen bytes, for which
- * Node's streams cost more than Raft itself: a 64 KiB allocation per read, and a task after each
- * read and write.
+ * Fast paths for peer socket I/O. Most messages between members are only a few dozen bytes long.
+ * For such messages, Node's streams cost more than Raft itself, because they allocate 64 KiB per
+ * read and schedule a task after each read and write.
  */
 
 import { writeSync } from "node:fs";
@@ -10,13 +10,16 @@ import { descriptorOf } from "@kvorum/base/node-internals";
 
 const READ_BYTES = 64 * 1024;
 /**
- * Size of the slab shared by short chunks. It is small because a single Raft log entry retains the
- * whole slab.
+ * Size of the slab that short chunks share. The slab is small because a single Raft log entry can
+ * keep the whole slab in memory.
  */
 const SLAB_BYTES = 4096;
 const SHORT_CHUNK_BYTES = SLAB_BYTES / 2;
 
-/** The read buffer shared by all connections. Each read is copied out before the next. */
+/**
+ * The read buffer that all connections share. Data is copied out of the buffer before the next
+ * read.
+ */
 let readBuffer: Uint8Array | null = null;
 
 /**
@@ -63,7 +66,8 @@ export class DirectWriter {
     try {
       return writeSync(descriptor, bytes, start, length);
     } catch {
-      // The socket is full or broken. The stream will hit the same condition and wait or report it.
+      // The socket is full or broken. The stream's write hits the same condition, and then waits or
+      // reports the error.
       return 0;
     }
   }

@@ -1,11 +1,11 @@
 /**
- * An incoming stream. This member dials the peer and reads its messages from a long-lived response
- * body, redialing until the peer is removed. See docs/spec/peer-protocol.md 3.
+ * An incoming stream. This member dials the peer and reads the peer's messages from a long-lived
+ * response body. It keeps redialing until the peer is removed. See docs/spec/peer-protocol.md 3.
  *
- * It makes one attempt per 100 ms, and moves to the peer's next URL after a failure. The first
- * attempts after losing a stream are faster, to find out promptly whether the peer has exited. A
- * connection that receives nothing for 5 s is considered dead. All messages in one socket chunk are
- * passed to Raft in one call.
+ * The dialer makes one attempt per 100 ms, and moves to the peer's next URL after a failure. The
+ * first attempts after losing a stream are faster, to detect promptly whether the peer has exited.
+ * A connection that receives nothing for 5 s is considered dead. All messages in one socket chunk
+ * are passed to Raft in one call.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -27,7 +27,7 @@ import { type FrameDecoder, type StreamKind, streamLogName } from "./stream-kind
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 
-/** Identical rejections recur every 100 ms, so only one in this many is logged. */
+/** Identical rejections recur every 100 ms, so only one line is logged per this many rejections. */
 const REFUSALS_PER_LINE = 100;
 
 /** The first attempts after losing a stream use `redialPaceMs` divided by this factor. */
@@ -162,8 +162,9 @@ export class StreamDialer implements ConnectionOwner {
     const wasStreaming = this.#decoder !== null;
     this.#decoder = null;
     if (wasStreaming) {
-      // An exiting process may accept one more connection before its listener closes. A stream
-      // that was only just opened gets no quick redials, so a flapping peer is not flooded.
+      // Redial quickly more than once, because an exiting process may accept one more connection
+      // before its listener closes. Skip the quick redials if the stream had only just opened, to
+      // avoid flooding a flapping peer.
       const { clock, limits } = this.#context;
       const wasStable = clock.monotonicMs() - this.#attemptedAtMs >= limits.redialPaceMs;
       this.#quickRedialsLeft = wasStable ? this.#urls.texts().length + 2 : 0;
@@ -240,8 +241,8 @@ export class StreamDialer implements ConnectionOwner {
   }
 
   /**
-   * Checks once more before timing out: if this process was suspended, bytes may be waiting in the
-   * kernel.
+   * Checks for incoming data once more before timing out. If this process was suspended, unread
+   * bytes may be waiting in the kernel.
    */
   #giveUp(connection: ClientConnection): void {
     const { lastReadMs } = connection;

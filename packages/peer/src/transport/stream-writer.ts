@@ -1,6 +1,6 @@
 /**
- * An outgoing stream. The peer dials it, and this member writes its messages to the response body.
- * See docs/spec/peer-protocol.md 3, 5 and 6.
+ * An outgoing stream. The peer opens the connection, and this member writes messages for that peer
+ * to the response body. See docs/spec/peer-protocol.md 3, 5 and 6.
  *
  * Messages are encoded immediately into one buffer. Once per event-loop iteration, `flush` sends
  * the buffer as one HTTP chunk in one socket write. While the socket is busy, the buffer
@@ -23,7 +23,7 @@ import type { TransportContext } from "./transport-context.ts";
 
 /** Maximum bytes per socket write. `writeStalledMs` applies to each such write. */
 const WRITE_BYTES = 1024 * 1024;
-/** How many sent messages accumulate in `#messageEnds` before they are removed. */
+/** The offsets of sent messages are removed from `#messageEnds` once this many have accumulated. */
 const FORGOTTEN_AT_ONCE = 1024;
 const LAST_CHUNK = Buffer.from("0\r\n\r\n", "latin1");
 
@@ -65,7 +65,10 @@ export class StreamWriter {
       kind: StreamKind;
       socket: Socket;
       owner: StreamWriterOwner;
-      /** For the append stream: whether the peer accepts frames that carry only a commit index. */
+      /**
+       * Whether the peer accepts frames that carry only a commit index. Applies only to the append
+       * stream.
+       */
       takesCommits: boolean;
     },
   ) {
@@ -115,7 +118,8 @@ export class StreamWriter {
   }
 
   /**
-   * Passes everything encoded to the socket, immediately or when the write in progress completes.
+   * Passes all encoded messages to the socket. If a write is in progress, they are passed when that
+   * write completes.
    */
   flush(): void {
     const output = this.#output;
@@ -205,8 +209,8 @@ export class StreamWriter {
   }
 
   /**
-   * Checks once more before timing out: if this process was suspended, the write callback may be
-   * pending.
+   * Checks for progress once more before timing out. If this process was suspended, the write
+   * callback may be waiting to run.
    */
   #giveUp(): void {
     const writesEnded = this.#writesEnded;

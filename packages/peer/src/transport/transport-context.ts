@@ -96,8 +96,8 @@ export class TransportContext {
   }
 
   /**
-   * Records that messages to member `id` were lost. A count of 0 means that messages may have been
-   * lost. Raft is notified once, at the end of the event-loop iteration.
+   * Records that messages to member `id` were lost. A count of 0 means that it is unknown whether
+   * any messages were lost. Raft is notified once, at the end of the event-loop iteration.
    */
   lost(id: bigint, messagesCount: number): void {
     if (this.#isStopped) return;

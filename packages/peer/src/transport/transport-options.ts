@@ -23,8 +23,8 @@ export type PeerLogFields = {
 };
 
 /**
- * Logs a constant message with fields. Messages and field names match Go etcd's if it has an
- * equivalent.
+ * Logs a constant message with fields. If Go etcd has an equivalent log line, the message and field
+ * names match that line.
  */
 export interface PeerLogger {
   debug(message: string, fields: PeerLogFields): void;
@@ -34,11 +34,14 @@ export interface PeerLogger {
 }
 
 /**
- * Receives events for the `etcd_network_*` metrics. It is called at most once per peer, channel and
- * event-loop iteration, never per message. Must not throw.
+ * Receives events for the `etcd_network_*` metrics. Events are not reported per message, but at
+ * most once per peer and channel in each event-loop iteration. The methods must not throw.
  */
 export interface PeerObserver {
-  /** `etcd_network_active_peers`; each change to false also counts as a disconnection. */
+  /**
+   * Updates `etcd_network_active_peers`. Each call with `isActive` false also counts as a
+   * disconnection.
+   */
   activeChanged(id: bigint, isActive: boolean): void;
   sentBytes(id: bigint, bytes: number): void;
   /** Link heartbeats on message streams are counted under ID 0, as in etcd. */

@@ -1,5 +1,6 @@
 /**
- * Rotates through a peer's URLs, using each until it fails. Shared by all connections to the peer.
+ * Rotates through a peer's URLs. Each URL is used until it fails. All connections to the peer share
+ * one rotation.
  */
 
 export interface PeerUrl {
@@ -15,8 +16,8 @@ export interface PeerUrl {
 }
 
 /**
- * Parses a peer URL. Returns null unless it has the scheme http, https, unix or unixs, and an
- * address.
+ * Parses a peer URL. Returns null if the URL has no address, or if its scheme is not http, https,
+ * unix or unixs.
  */
 export function parsePeerUrl(text: string): PeerUrl | null {
   const socket = /^unix(s?):\/\/([^\0-\x20\x7f]+)$/.exec(text);
@@ -52,7 +53,9 @@ export class UrlRotation {
     return this.#urls[this.#next] ?? null;
   }
 
-  /** Advances to the next URL, unless an earlier failure of `url` already did. */
+  /**
+   * Advances to the next URL, unless an earlier failure has already moved the rotation past `url`.
+   */
   failed(url: PeerUrl): void {
     if (this.#urls[this.#next] === url) this.#next = (this.#next + 1) % this.#urls.length;
   }

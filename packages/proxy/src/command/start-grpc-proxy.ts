@@ -11,8 +11,8 @@ import type { RunProxy } from "./process-port.ts";
 import { createLog, forEver, listenFailure, notifyReady, readFile, sourceOf } from "./shared.ts";
 
 /**
- * Upper bound on the advertised stream limit, the same as for members. A higher limit would let one
- * client exhaust memory.
+ * Upper bound on the advertised stream limit. Members use the same bound. A higher limit would let
+ * one client exhaust memory.
  */
 const MAX_STREAMS = 10_000;
 
@@ -62,7 +62,8 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     isOrdered: flags.bool("experimental-serializable-ordering"),
     leasingPrefix: flags.string("experimental-leasing-prefix"),
     advertiseClientUrl: flags.string("advertise-client-url"),
-    // The proxy's certificate need not cover the address at which the proxy checks itself.
+    // Skip verification, because the proxy's certificate may not cover the address that the proxy
+    // uses for its own health check.
     ownTls: listenTls === null ? null : () => ({ ...ownPair(listenTls), isServerVerified: false }),
     hostName: process.hostName,
     resolverPrefix: flags.string("resolver-prefix"),

@@ -73,8 +73,8 @@ export class EndpointFollower {
     const { look, onChange, log } = this.#options;
     try {
       const endpoints = await look();
-      // Ignore an empty result: members may not have published their URLs yet, or DNS returned no
-      // records.
+      // Ignore an empty result. The members may not have published their URLs yet, or DNS may have
+      // returned no records.
       if (endpoints.length > 0 && keyOf(endpoints) !== this.#current) {
         this.#current = keyOf(endpoints);
         log.info("endpoints changed", { endpoints });
@@ -92,7 +92,10 @@ function keyOf(endpoints: readonly string[]): string {
   return [...endpoints].sort().join(",");
 }
 
-/** Returns the client URLs of all voting members. Learners reject most calls. */
+/**
+ * Returns the client URLs of all voting members. Learners are excluded because they reject most
+ * calls.
+ */
 export async function memberUrls(client: Client, timeoutMs: number): Promise<readonly string[]> {
   const { members } = await client.unary(cluster.memberList, {}, { timeoutMs });
   return members.filter(({ isLearner }) => !isLearner).flatMap(({ clientURLs }) => clientURLs);

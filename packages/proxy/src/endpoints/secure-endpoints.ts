@@ -25,7 +25,9 @@ export async function secureEndpoints(
   return endpoints.filter((_, i) => problems[i] === null);
 }
 
-/** Resolves with the reason for rejecting the endpoint, or null. */
+/**
+ * Resolves with the reason for rejecting the endpoint, or with null if the endpoint is accepted.
+ */
 function probe(text: string, tls: TlsSettings): Promise<string | null> {
   const endpoint = parseEndpoint(text);
   const { address, security } = endpoint;

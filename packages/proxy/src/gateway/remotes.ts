@@ -35,8 +35,8 @@ export class Remotes {
   }
 
   /**
-   * Returns the members to try for one connection, in order. Inactive members come last, because
-   * they may have recovered.
+   * Returns the members to try for one connection, in order. Inactive members are included at the
+   * end, because they may have recovered.
    */
   candidates(): readonly Remote[] {
     const active = this.#active;

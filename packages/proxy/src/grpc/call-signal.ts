@@ -1,16 +1,16 @@
 import type { CallContext } from "@kvorum/http2";
 
 /**
- * A minimal AbortSignal that is aborted when the client cancels its call. A real AbortSignal, with
- * its event dispatch, would take a quarter of the time of a small call.
+ * A minimal AbortSignal that is aborted when the client cancels its call. A real AbortSignal and
+ * its event dispatch would account for a quarter of the time spent on a small call.
  */
 export class CallSignal {
   aborted = false;
   #listeners: (() => void)[] = [];
 
   /**
-   * Creates a signal for `call`. A call can have only one `onCancel` handler, and the signal
-   * registers it.
+   * Creates a signal for `call`. The signal registers an `onCancel` handler, and a call can have
+   * only one such handler.
    */
   static of(call: CallContext): AbortSignal {
     return new CallSignal(call) as unknown as AbortSignal;

@@ -13,9 +13,7 @@ const WATCH_TIMEOUT_MS = 3000;
 /** The key that probes read. It does not need to exist. */
 const PROBE_KEY = utf8ToBytes("a");
 
-/**
- * Checks the cluster with a quorum read. A permission error also shows that the cluster is healthy.
- */
+/** Checks the cluster with a quorum read. A permission error is also treated as healthy. */
 export async function checkCluster(client: Client): Promise<Health> {
   try {
     await client.unary(kv.range, { key: PROBE_KEY }, { timeoutMs: GET_TIMEOUT_MS });

@@ -12,7 +12,7 @@ export interface KvService {
   call(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array>;
 }
 
-/** The cluster's KV service. Takes and returns keys as clients see them. */
+/** The cluster's KV service. Keys in requests and responses do not include the namespace prefix. */
 export class ClusterKv implements KvService {
   readonly #upstream: Upstream;
   readonly #passages: ReadonlyMap<string, Passage>;

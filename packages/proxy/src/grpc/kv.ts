@@ -124,7 +124,10 @@ function writtenKeys(txn: pb.TxnRequest): readonly KeyRange[] {
   });
 }
 
-/** Returns the header revision of any response. The header is the same field in all of them. */
+/**
+ * Returns the header revision of any KV response. The header has the same field number in every
+ * response type.
+ */
 function headerRevision(response: Uint8Array): number {
   return pb.decodeCompactionResponse(response).header?.revision ?? 0;
 }

@@ -115,7 +115,7 @@ export class LeaseRenewals {
 
   /**
    * Called after the connection to a member is lost. After a delay, resends the pending renewals to
-   * another member, including those that arrive during the delay.
+   * another member. Renewals that are requested during the delay are sent with them.
    */
   #sendAgain(): void {
     const paused = pause(RENEWAL_RETRY_MS, this.#client.closing, this.#timers);
@@ -127,7 +127,8 @@ export class LeaseRenewals {
     if (renewal.TTL <= 0) return;
     const receivedMs = this.#clock.monotonicMs();
     this.#recent.set(renewal.ID, renewal);
-    // Cap the cache time, so that a one-second lease does not lose half of its TTL here.
+    // Limit how long the response is cached, so that a one-second lease does not lose half of its
+    // TTL in the cache.
     const shareMs = Math.min(SHARED_RENEWAL_MS, (renewal.TTL * 1000) / 6);
     this.#timers.after(Math.max(0, receivedMs + shareMs - this.#clock.monotonicMs()), () => {
       if (this.#recent.get(renewal.ID) === renewal) this.#recent.delete(renewal.ID);

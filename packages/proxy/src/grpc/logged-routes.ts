@@ -7,7 +7,10 @@ import {
 } from "@kvorum/http2";
 import type { Logger } from "@kvorum/telemetry";
 
-/** Routes that write a log line for each call: --experimental-enable-grpc-logging, --debug. */
+/**
+ * Routes that write a log line for each call. Enabled by --experimental-enable-grpc-logging or
+ * --debug.
+ */
 export class LoggedRoutes extends GrpcRoutes {
   readonly #log: Logger;
 

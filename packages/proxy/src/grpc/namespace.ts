@@ -20,7 +20,7 @@ interface WithKey {
 
 export class Namespace {
   readonly #prefix: Uint8Array;
-  /** The first key after all keys with the prefix; [0] if there is none. */
+  /** The smallest key that sorts after all keys with the prefix, or [0] if there is no such key. */
   readonly #end: Uint8Array;
 
   constructor(prefix: Uint8Array) {
@@ -37,8 +37,8 @@ export class Namespace {
   }
 
   /**
-   * Prefixes a key. An empty key stays empty so that the cluster rejects it, because the prefix
-   * would make it valid.
+   * Adds the prefix to a key. An empty key is left unchanged, so that the cluster rejects it.
+   * Adding the prefix would turn it into a valid key.
    */
   #addToKey(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : this.add(key);

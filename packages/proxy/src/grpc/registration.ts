@@ -1,7 +1,7 @@
 /**
- * Registers proxies in the cluster, so that a MemberList request to one proxy returns all of them.
- * The key is `<prefix>/<advertised URL>` within the namespace, attached to a lease that the proxy
- * keeps alive.
+ * Registers proxies in the cluster, so that a MemberList request to any proxy returns all proxies.
+ * Each proxy writes the key `<prefix>/<advertised URL>` within the namespace. The key is attached
+ * to a lease that the proxy keeps alive.
  */
 
 import { bytesToUtf8, type Timers, utf8ToBytes } from "@kvorum/base";
@@ -66,7 +66,7 @@ export class Registration {
         if (!(error instanceof ClientError)) throw error;
         if (this.#isClosed) return;
         this.#log.warn("failed to register", { error: error.message });
-        // The next attempt creates a new lease, so do not keep this one alive.
+        // Stop renewing this lease, because the next attempt creates a new lease.
         await session?.close({ timeoutMs: RETRY_MS }).catch(() => {
           // The lease is no longer renewed and will expire.
         });

@@ -38,7 +38,8 @@ export class Upstream {
   }
 
   /**
-   * Makes a unary call on behalf of `call`, and cancels it if `call` is cancelled.
+   * Makes a unary call to the cluster on behalf of `call`. The upstream call is cancelled if `call`
+   * is cancelled.
    *
    * @throws ClientError
    */

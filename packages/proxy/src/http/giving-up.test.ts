@@ -69,8 +69,8 @@ test("GrpcTunnel does not mark a member as failed if the client disconnects", as
   const listeners = createServer((socket) => {
     socket.on("error", () => {});
     tunnel.accept(socket, null);
-    // When the member connection closes too, the tunnel decides whether the member failed, and then
-    // destroys the client socket again.
+    // Once the connection to the member has also closed, the tunnel decides whether the member
+    // failed. It then destroys the client socket a second time.
     socket.on("close", () => t.mock.method(socket, "destroy", () => done()));
   });
   const client = connect(await listening(t, listeners), "127.0.0.1");

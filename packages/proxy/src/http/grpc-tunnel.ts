@@ -1,6 +1,7 @@
 /**
- * Tunnels each HTTP/2 connection, unmodified, to one member. All gRPC clients use HTTP/2. If that
- * member disconnects, the client reconnects and is routed to another member.
+ * Tunnels each HTTP/2 connection to one member without modifying it. This covers all gRPC clients,
+ * because they use HTTP/2. If the member disconnects, the client reconnects and is routed to
+ * another member.
  */
 
 import { connect as connectPlain, type Socket } from "node:net";

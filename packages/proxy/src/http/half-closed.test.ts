@@ -28,8 +28,8 @@ test("a half-closed client gets the response to a write, but long-lived response
   };
   const written = ask("PUT /v2/keys/a?value=1");
   while (waiting.length === 0) await once(server, "request");
-  // The responses to these requests close when their clients half-close. The writing client
-  // half-closed even earlier.
+  // These two requests are cancelled when their clients half-close. The client of the write request
+  // half-closed before them.
   await ask("GET /v2/keys/a?wait=true");
   await ask("POST http://a/v3/watch");
   waiting[0]!.end("done");

@@ -1,7 +1,8 @@
 /**
- * Clients that half-close the connection after a request still get the response, because a write
- * may have been applied. A half-close looks like a disconnect, so requests that wait for other
- * clients are cancelled when the client closes its side.
+ * Handles clients that half-close the connection after sending a request. Such a client still gets
+ * the response, because a write may have been applied. Requests that wait for other clients, such
+ * as watches and locks, are cancelled instead, because a half-close is indistinguishable from a
+ * disconnect.
  */
 
 import type { Server } from "node:http";

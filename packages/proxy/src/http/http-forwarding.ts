@@ -1,6 +1,6 @@
 /**
- * Forwards an HTTP request to each member in order until one responds, with any status. A request
- * whose response was lost may therefore be applied twice.
+ * Forwards an HTTP request to each member in order, until a member responds with any status. If a
+ * response is lost, the request goes to the next member and may be applied twice.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
@@ -109,7 +109,7 @@ export class HttpForwarding {
     const seconds = (performance.now() - startMs) / 1000;
     this.#options.metrics.handled(method, { status, seconds });
     response.writeHead(status, endToEnd(incoming.headers));
-    // The headers of a watch arrive long before its first event.
+    // Flush the headers now, because a watch sends its headers long before its first event.
     response.flushHeaders();
     incoming.pipe(response);
     finished(incoming, (error) => {

@@ -107,9 +107,10 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
 }
 
 /**
- * Returns the TLS settings for gRPC connections. If the proxy's certificate names a user, it is
- * omitted, because members with --client-cert-auth would authenticate every client as that user.
- * The members' JSON gateway does not take a user from the certificate.
+ * Returns the TLS settings for gRPC connections. If the proxy's certificate names a user, the
+ * certificate is omitted, because members with --client-cert-auth would authenticate every client
+ * as that user. HTTP/1 requests are unaffected, because the members' JSON gateway does not take the
+ * user from the certificate.
  */
 function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   const { user } = tls();

@@ -1,6 +1,6 @@
 /**
- * The members' client URLs. They are refreshed periodically from any member that responds, and
- * shuffled each time. URLs that failed recently are skipped.
+ * Tracks the members' client URLs. The list is refreshed periodically from any member that
+ * responds, and is shuffled after each refresh. URLs that failed recently are skipped.
  */
 
 import type { Logger } from "@kvorum/telemetry";
@@ -80,7 +80,8 @@ export class MemberEndpoints {
   async #refresh(): Promise<void> {
     const { requests, isRequestError, log } = this.#options;
     const reasons: string[] = [];
-    // Each URL has a separate timeout, so that a dead member does not delay the others for long.
+    // Each URL has a separate timeout, so that a dead member does not delay the requests to other
+    // members for long.
     for (const peerUrl of this.#peerUrls) {
       try {
         const limits = { timeoutMs: MEMBERS_TIMEOUT_MS };

@@ -15,13 +15,13 @@ export interface MemberTls {
   readonly settings: TlsSettings;
   /** The common name of the certificate; empty if there is none. */
   readonly user: string;
-  /** The same settings, but without the certificate if the certificate names a user. */
+  /** A copy of `settings` that omits the certificate if it names a user. */
   readonly anonymous: TlsSettings;
 }
 
 /**
- * Returns a reader of the current settings. While the files are unusable, such as halfway through
- * a renewal, it returns the previous settings.
+ * Returns a function that reads the current settings. While the files are unusable, such as halfway
+ * through a renewal, the function returns the previous settings.
  * @throws TlsInputError if the files are unusable now
  */
 export function memberTls(paths: TlsPaths): () => MemberTls {

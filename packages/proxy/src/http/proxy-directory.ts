@@ -1,6 +1,7 @@
 /**
- * The proxy's persistent state, `proxy/cluster` in its data directory. It stores the last known
- * peer URLs of the members, which take precedence over the configuration after a restart.
+ * The proxy's persistent state, which is the file `proxy/cluster` in its data directory. The file
+ * stores the members' last known peer URLs. After a restart, these URLs take precedence over the
+ * configuration.
  */
 
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";

@@ -58,7 +58,7 @@ export class ClientCluster implements LeasingCluster {
   }
 
   watch(keys: KeyRange, startRevision: number): RecordWatch {
-    // A member without a leader would deliver no events.
+    // Require a leader, because a member without a leader would deliver no events.
     const options = {
       requireLeader: true,
       waitsForLeader: true,

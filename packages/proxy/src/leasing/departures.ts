@@ -1,4 +1,4 @@
-/** Lets writers wait until the owners of keys have released them. */
+/** Lets a writer wait until other proxies have released the keys that it wants to write. */
 
 import type { Timers } from "@kvorum/base";
 
@@ -26,8 +26,8 @@ export class Departures {
   }
 
   /**
-   * Runs `work` with a `wait` function. That function treats a key as released if it was released
-   * at any time since `work` started.
+   * Runs `work` and passes it a `wait` function. `wait` also counts releases that happened after
+   * `work` started but before `wait` was called.
    */
   async during(work: (wait: WaitForDepartures) => Promise<void>): Promise<void> {
     const gone = new Set<string>();

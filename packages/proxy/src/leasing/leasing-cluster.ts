@@ -6,8 +6,8 @@ import type { Init } from "@kvorum/proto";
 import type { KeyRange } from "../grpc/key-range.ts";
 
 /**
- * The Txn method for idempotent transactions, which detect their own effect and may be retried if
- * the response was lost.
+ * The Txn method for idempotent transactions. Such a transaction detects whether it has already
+ * been applied, so it may be retried if the response was lost.
  */
 export const REPEATABLE_TXN = { ...kv.txn, kind: "read" } as const;
 

@@ -156,7 +156,7 @@ export class LeasingKv implements KvService {
 
   async #pass(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array> {
     const response = await this.#options.direct.call(path, request, call);
-    // The header is the same field in every response.
+    // The header has the same field number in every response type.
     this.#see(pb.decodeCompactionResponse(response).header);
     return response;
   }
@@ -249,14 +249,15 @@ export class LeasingKv implements KvService {
         return this.#keys.find(name);
       };
       const response = respondToTxn(requestTxn, find, this.#header);
-      // A transaction without keys queries the cluster's current revision, so forward it.
+      // A transaction without keys only queries the cluster's current revision, so it must be
+      // forwarded.
       if (response !== null && foundCount > 0) {
         this.localResponsesCount++;
         return pb.encodeTxnResponse(response);
       }
     }
-    // Nested transactions count together towards the cluster's operation limit, so avoid nesting if
-    // possible.
+    // Avoid nesting if possible, because the operations of nested transactions all count towards
+    // the cluster's operation limit.
     const isPlain = requestTxn.compare.length === 0;
     const operations = isPlain ? requestTxn.success : [{ ...pb.createRequestOp(), requestTxn }];
     const { names, ranges } = writtenKeys(operations);

@@ -1,8 +1,8 @@
 /**
  * The keys that this proxy owns, with their current state. No other proxy writes a key while its
- * ownership record exists, so the state is known except while a write from this proxy's clients is
- * in flight. After the write, the state is computed locally, or re-read if several writes
- * overlapped.
+ * ownership record exists. The state is therefore known, except while a write from this proxy's
+ * clients is in flight. After the write, the new state is computed locally. If several writes
+ * overlapped, the state is read from the cluster again.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -37,8 +37,8 @@ export interface PendingRead {
   readonly name: string;
   isOutdated: boolean;
   /**
-   * The revision of the last observed change to the key's ownership record. May be older than the
-   * read.
+   * The revision of the last observed change to the key's ownership record. That change may have
+   * happened before the read started.
    */
   recordRevision: number;
   /**
@@ -95,7 +95,7 @@ export class OwnedKeys {
   readonly recordOf = (name: string): number | null =>
     this.#keys.get(name)?.ownership.createRevision ?? null;
 
-  /** Whether a read of the key is in flight, so that the key may soon be owned. */
+  /** Whether a read of the key is in flight, in which case this proxy may soon own the key. */
   isPending(name: string): boolean {
     return this.#reads.has(name);
   }
@@ -119,8 +119,8 @@ export class OwnedKeys {
   }
 
   /**
-   * Whether the key may be acquired. If the cache is full, only an idle key is evicted, because
-   * replacing active keys costs more than it saves.
+   * Whether the key may be acquired. If the cache is full, a key is acquired only if an idle key
+   * can be evicted. Evicting active keys would cost more than it saves.
    */
   mayOwn(name: string): boolean {
     const nowMs = this.#clock.monotonicMs();
@@ -130,7 +130,10 @@ export class OwnedKeys {
     return true;
   }
 
-  /** Prevents acquiring the key for a short time, because another proxy wants or owns it. */
+  /**
+   * Prevents this proxy from acquiring the key for a short time, because another proxy wants or
+   * owns the key.
+   */
   decline(name: string): void {
     const nowMs = this.#clock.monotonicMs();
     this.#declined.delete(name);
@@ -214,7 +217,7 @@ export class OwnedKeys {
     for (const range of keys.ranges) this.#writtenRanges.delete(range);
     for (const { name, owned, state, writesCount } of before) {
       if (this.#keys.get(name) !== owned) continue;
-      // The outcome is unknown, so release the key. The write may still be applied, but not after
+      // The outcome is unknown, so release the key. The write may still be applied, but only before
       // the ownership record is deleted.
       if (done === null) this.giveUp(name);
       // If another write overlapped this one, their order is unknown.

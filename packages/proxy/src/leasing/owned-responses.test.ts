@@ -51,7 +51,10 @@ function requestOf(random: SeededRandom): pb.TxnRequest {
   return pb.decodeTxnRequest(pb.encodeTxnRequest(txn(0)));
 }
 
-/** Serializes a response without its headers, because clients do not use the nested ones. */
+/**
+ * Serializes a response without its headers, because clients do not use the headers of nested
+ * responses.
+ */
 function withoutHeaders(response: Init<pb.TxnResponse>): string {
   const bytes = pb.encodeTxnResponse(response);
   return JSON.stringify(pb.decodeTxnResponse(bytes), (name, value: unknown) =>

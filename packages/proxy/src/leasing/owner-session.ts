@@ -1,7 +1,8 @@
 /**
- * The lease that ownership records are attached to. The cluster measures the TTL from when a
- * renewal arrives. The proxy measures it from before the renewal is sent, and subtracts a margin
- * for clock drift. As a result, no other proxy can own a key while this proxy treats it as owned.
+ * Manages the lease that ownership records are attached to. The cluster measures the TTL from when
+ * a renewal arrives. The proxy measures the TTL from just before it sends the renewal, and
+ * subtracts a margin for clock drift. As a result, no other proxy can own a key while this proxy
+ * considers itself the owner.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -10,7 +11,7 @@ import type { Logger } from "@kvorum/telemetry";
 import { OWNER_LEASE_SECONDS, OWNER_RETRY_MS } from "../limits.ts";
 import type { LeasingCluster } from "./leasing-cluster.ts";
 
-/** The fraction of a lease's TTL that is relied on. */
+/** The proxy treats its lease as valid for only this fraction of the TTL. */
 const TRUSTED_PART = 0.9;
 
 export interface OwnerSessionOptions {
@@ -75,7 +76,9 @@ export class OwnerSession {
     }
   }
 
-  /** Revokes the lease and all records attached to it. run() then obtains a new one. */
+  /**
+   * Revokes the lease, which deletes all records attached to it. run() then obtains a new lease.
+   */
   async restart(): Promise<void> {
     const lease = this.#lease;
     if (lease === null) return;

@@ -2,10 +2,10 @@
  * The key ownership protocol. It matches etcd's, so that Kvorum and Go proxies can serve the same
  * cluster. See docs/spec/proxies.md 2.2.
  *
- * The owner of `key` holds a record at `<prefix>key`, attached to its session lease. A writer first
- * sets the record's value to "REVOKE" without changing the record's lease, and then waits until the
- * owner deletes the record. Each step is a transaction conditional on the records, so it is safe
- * under concurrent changes.
+ * The owner of `key` holds a record at `<prefix>key`, which is attached to the owner's session
+ * lease. A writer first sets the record's value to "REVOKE" without changing the record's lease,
+ * and then waits until the owner deletes the record. Each step is a transaction that compares the
+ * records first, so concurrent changes are safe.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, equalBytes, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
@@ -79,8 +79,8 @@ export class OwnershipRecords {
   }
 
   /**
-   * Builds the transaction that acquires a key. It fails for keys with a lease, which may be
-   * deleted without notice.
+   * Builds the transaction that acquires a key. The transaction fails if the key has a lease,
+   * because such a key may be deleted without notice.
    */
   acquire(key: Uint8Array, lease: bigint): Txn {
     const record = this.#space.add(key);
@@ -108,9 +108,9 @@ export class OwnershipRecords {
   }
 
   /**
-   * Returns the preconditions of a write: no other proxy owns its keys, and this proxy's records
-   * match its local state. A delayed request therefore fails if the key has been released since it
-   * was sent.
+   * Returns the preconditions of a write. They require that no other proxy owns the written keys,
+   * and that this proxy's records match its local state. A delayed request therefore fails if a key
+   * was released after the request was sent.
    */
   guards(keys: WrittenKeys, own: OwnOwnership): Compare[] {
     return [
@@ -176,8 +176,8 @@ export class OwnershipRecords {
    * Builds a transaction that asks the owners of keys to release them, and reports whether any of
    * the keys has an owner.
    *
-   * @param options - `isAgain` repeats the request for owners that were already asked, in case they
-   *   missed it
+   * @param options - if `isAgain` is true, owners that were already asked are asked again, in case
+   *   they missed the first request
    */
   revoke(
     names: readonly string[],
@@ -211,8 +211,8 @@ export class OwnershipRecords {
   }
 
   /**
-   * Builds a transaction that deletes these records of this proxy. It does not delete newer records
-   * for the same keys.
+   * Builds a transaction that deletes the given ownership records of this proxy. Newer records for
+   * the same keys are not deleted.
    */
   release(records: Owners["own"]): Txn {
     return {

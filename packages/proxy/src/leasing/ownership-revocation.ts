@@ -1,5 +1,6 @@
 /**
- * Unblocks writes by asking the owners of their keys to release them, and waiting until they do.
+ * Unblocks a write by asking the owners of the written keys to release them, and waiting for the
+ * releases.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -68,8 +69,8 @@ export class OwnershipRevocation {
   }
 
   /**
-   * Releases only those records of this proxy that do not match its local state. The others can
-   * stay, because this proxy may write the keys that it owns.
+   * Releases this proxy's records that do not match its local state. Matching records are kept,
+   * because this proxy may write the keys that it owns.
    */
   #leaveNames(names: ReadonlySet<string>, own: Owners["own"]): readonly string[] {
     const { keys } = this.#options;

@@ -1,6 +1,7 @@
 /**
  * Watches all changes to the ownership records. The proxy may acquire keys only while this watch is
- * active, because writers wait for an owner to respond to a revocation request.
+ * active. Without the watch, it would miss revocation requests, and writers would keep waiting for
+ * it to release its keys.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -46,7 +47,7 @@ export class RecordListener {
     while (!this.#isClosed) {
       const rejection = await this.#listen();
       this.#isListening = false;
-      // Without an error, the next watch resumes where this one stopped.
+      // If there was no error, the next watch resumes where this watch stopped.
       if (rejection !== null && !this.#isClosed) {
         if (reported !== rejection) log.warn("failed to enable key leasing", { error: rejection });
         reported = rejection;
@@ -66,7 +67,10 @@ export class RecordListener {
     this.#watch?.cancel();
   }
 
-  /** Runs one watch. Resolves with the reason why the cluster cancelled it, or null. */
+  /**
+   * Runs one watch. If the cluster cancels the watch, resolves with the reason. Otherwise resolves
+   * with null.
+   */
   async #listen(): Promise<string | null> {
     const { cluster, area, timers } = this.#options;
     const watch = cluster.watch(area, this.#nextRevision);
@@ -74,7 +78,8 @@ export class RecordListener {
     this.#isAlive = true;
     let timer: TimerHandle;
     const check = (): void => {
-      // A connection can die without any error.
+      // Cancel a watch that has not responded, because a connection can die without reporting an
+      // error.
       if (!this.#isAlive) {
         watch.cancel();
         return;
@@ -101,7 +106,7 @@ export class RecordListener {
 
   #hear({ header, created, events, watchId }: WatchResponse): void {
     if (created) this.#isListening = true;
-    // An older member may report progress before it has sent all events.
+    // A member that runs an older etcd version may report progress before it has sent all events.
     if (watchId < 0n) return;
     const revision = events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0;
     // If a watch starts at a past revision, its creation response arrives before the past events.

@@ -32,7 +32,7 @@ export class GivenUpKeys {
   }
 
   add(name: string, createRevision: number): void {
-    // Of two records for the same key, only the newer one can still exist.
+    // If there are two records for the same key, only the newer record can still exist.
     this.#records.set(name, Math.max(createRevision, this.#records.get(name) ?? 0));
     if (this.#isRunning) return;
     this.#isRunning = true;

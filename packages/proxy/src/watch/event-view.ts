@@ -1,6 +1,6 @@
 /**
  * Adapts the responses of a shared watch to each watcher's options. A response is encoded once per
- * set of options, and each watcher's ID is appended to it.
+ * set of options, and each watcher's ID is appended to the encoded bytes.
  */
 
 import { etcdserverpb as pb } from "@kvorum/proto";
@@ -14,7 +14,7 @@ export interface ViewOptions {
 const WATCH_ID_TAG = 0x10;
 const MAX_VARINT_BYTES = 10;
 
-/** One watch response from the cluster, with keys as clients see them. */
+/** One watch response from the cluster, with the namespace prefix removed from its keys. */
 export class EventView {
   readonly response: pb.WatchResponse;
   readonly #encoded = new Map<string, Uint8Array | null>();

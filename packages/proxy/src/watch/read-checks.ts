@@ -11,8 +11,8 @@ import { type Client, ClientError, type ClientErrorCode, kv, statusText } from "
 import { OWN_CALL_TIMEOUT_MS } from "../limits.ts";
 
 /**
- * The result of a permission check. `refused` carries the reason as members format it. `unknown`
- * means that the check was inconclusive, so the caller needs a dedicated watch.
+ * The result of a permission check. `refused` includes the reason, in the same format that members
+ * use. `unknown` means that the check was inconclusive, so the caller needs a dedicated watch.
  */
 export type Verdict =
   | { readonly kind: "permitted" | "unknown" }
@@ -47,7 +47,7 @@ export class ReadChecks {
     this.#client = client;
   }
 
-  /** Checks the caller's read permission. Rejects only on a bug. */
+  /** Checks the caller's read permission. The promise rejects only if there is a bug. */
   ask(question: ReadQuestion): Promise<Verdict> {
     const round = this.#rounds.get(question.id);
     if (round === undefined) return this.#begin(question);

@@ -1,14 +1,14 @@
 /**
- * One upstream watch, shared by all watchers of the same keys that are at the same position.
+ * One upstream watch, shared by all watchers that watch the same keys and are at the same position.
  *
  * `position` is the revision up to which all events for these keys have been delivered. A watcher
  * that starts at revision S may join if there is no event for the keys between S and the position.
- * The check uses `lastEvent`. Its initial value assumes an event just before the start of the
- * watch, because earlier events are unknown.
+ * The check uses `lastEvent`. Events from before the watch started are unknown, so `lastEvent`
+ * initially assumes that there was an event just before the start.
  *
  * A watch that starts at a past revision serves its watchers separately until it has caught up. The
- * watchers then move to the watch that follows the current revision. Each watcher skips the events
- * it has already seen, so no event is duplicated or lost.
+ * watchers then move to the watch that is already at the current revision. Each watcher skips the
+ * events it has already seen, so no event is duplicated or lost.
  */
 
 import type { Watch, WatchResponse } from "@kvorum/client";
@@ -17,7 +17,7 @@ import { EventView, type ViewOptions } from "./event-view.ts";
 
 export type Header = etcdserverpb.ResponseHeader;
 
-/** A client's watcher, as the shared watch sees it. */
+/** The interface through which a shared watch notifies a client's watcher. */
 export interface SharedWatcher extends ViewOptions {
   /**
    * The first revision that the watcher has not seen. Until the watcher is created, 0 means the
@@ -30,8 +30,8 @@ export interface SharedWatcher extends ViewOptions {
   /**
    * Reports that all events up to the header's revision have been delivered.
    *
-   * @param isSure - false if the report comes from an older member, which may still have such
-   *   events in flight
+   * @param isSure - false if the report comes from a member that runs an older etcd version. Such a
+   *   member may report progress while events are still in flight.
    */
   progress(header: Header, isSure: boolean): void;
   canceled(response: WatchResponse): void;
@@ -90,7 +90,7 @@ export class SharedWatch {
     if (this.#header !== null) this.#announce(watcher, this.#header);
   }
 
-  /** Removes a watcher, and closes the watch if it was the last one. */
+  /** Removes a watcher, and closes the watch if no watchers remain. */
   remove(watcher: SharedWatcher): void {
     this.watchers.delete(watcher);
     if (this.watchers.size === 0) this.close();
@@ -167,7 +167,8 @@ export class SharedWatch {
 
   #announce(watcher: SharedWatcher, header: Header): void {
     if (watcher.nextRevision === 0) watcher.nextRevision = this.#position + 1;
-    // Report the revision up to which events are known, which is never ahead of the watcher.
+    // Report only the revision up to which events are known, so that the header is never ahead of
+    // the watcher.
     const revision = this.startRevision === 0 ? this.#position : header.revision;
     watcher.created({ ...header, revision });
   }

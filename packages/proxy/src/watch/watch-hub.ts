@@ -4,8 +4,8 @@
  * setting has a separate connection, because the cluster's behaviour depends on both.
  *
  * Like the cluster, the hub checks permissions only when a watch is created. `ReadChecks` checks a
- * watcher before it joins an open watch. The watcher is kept even if its permissions are revoked
- * later.
+ * watcher's permissions before the watcher joins an open watch. The watcher stays active even if
+ * its permissions are revoked later.
  */
 
 import { bytesToLatin1, type TimerHandle, type Timers } from "@kvorum/base";
@@ -35,8 +35,8 @@ export interface WatchedKeys {
 
 export interface HubWatcher extends SharedWatcher {
   /**
-   * Whether the client has been notified of the creation, which implies that the permission check
-   * passed.
+   * Whether the client has been notified that the watch was created. If so, the permission check
+   * has passed.
    */
   readonly isCreated: boolean;
 }
@@ -95,7 +95,7 @@ export class WatchHub {
   }
 
   /**
-   * Adds a watcher, which is notified of its creation during this call or later.
+   * Adds a watcher. The watcher's `created` callback runs during this call or later.
    *
    * @returns a function that removes the watcher. The function does nothing once the watcher has
    *   been notified that the watch has closed.
@@ -177,7 +177,8 @@ export class WatchHub {
       checked.count--;
       if (checked.count === 0) {
         this.#checked.delete(callerId);
-        // Deferred, so that the watchers that were just checked join their watches first.
+        // Defer the progress request, so that the watchers that were just checked join their
+        // watches first.
         if (checked.isProgressWanted) this.#timers.soon(() => this.requestProgress(caller));
       }
     }
@@ -238,7 +239,8 @@ export class WatchHub {
   }
 
   /**
-   * Once a watch has caught up, moves its watchers to the watch that follows the current revision.
+   * Once a watch has caught up, moves its watchers to the watch that is already at the current
+   * revision.
    */
   #join(watch: SharedWatch, watches: ReadonlySet<SharedWatch>): void {
     if (watches.size === 1) return;
@@ -248,8 +250,8 @@ export class WatchHub {
   }
 
   /**
-   * Requests progress periodically, because a watch without events does not reveal whether it has
-   * caught up.
+   * Requests progress notifications periodically. Without them, the hub cannot determine whether a
+   * watch that receives no events has caught up.
    */
   #checkCatchUp(): void {
     this.#catchUpTimer ??= this.#timers.after(CATCH_UP_CHECK_MS, () => {

@@ -1,7 +1,7 @@
 /**
- * One client's Watch stream. A slow client uses no extra resources: its watchers leave the shared
- * watches while the output buffer is full, and resume after their last seen revision once it
- * drains.
+ * One client's Watch stream. A slow client uses no extra resources, because its watchers leave the
+ * shared watches while the output buffer is full. Once the buffer drains, each watcher resumes
+ * after the last revision that it has seen.
  */
 
 import { ClientError } from "@kvorum/client";
@@ -21,7 +21,10 @@ export function registerWatch(routes: GrpcRoutes, hub: WatchHub): void {
 const ALL_WATCHES = -1n;
 const INVALID_WATCH = -1n;
 
-/** Reasons for which a member rejects a watch that it would accept with a new token. */
+/**
+ * Watch cancellation reasons that mean the auth token is stale. A member would accept the watch
+ * with a new token.
+ */
 const staleTokenReasons = [errorTable.InvalidAuthToken.text, errorTable.AuthOldRevision.text];
 
 class WatchStream {
@@ -101,8 +104,8 @@ class WatchStream {
   }
 
   /**
-   * Handles a watcher's progress up to the header's revision. `isSure` is false if an older member
-   * reported the progress.
+   * Handles a watcher's progress up to the header's revision. `isSure` is false if the progress was
+   * reported by a member that runs an older etcd version.
    */
   progressed(watcher: ProxyWatcher, header: Header, isSure: boolean): void {
     if (watcher.wantsProgress && isSure) {
@@ -202,8 +205,8 @@ class ProxyWatcher implements HubWatcher {
   /** The encoded watch ID, which is appended to each response. */
   idBytes: Uint8Array;
   /**
-   * Responses buffered until the earlier watchers are created; null once this watcher's creation is
-   * reported.
+   * Responses that are buffered until the earlier watchers on the stream are created. Null once the
+   * client has been notified of this watcher's creation.
    */
   held: Uint8Array[] | null = [];
   readonly prevKv: boolean;

@@ -1,6 +1,7 @@
 /**
- * Computes the next configuration and its members' progress from the current ones. Works on copies,
- * so that a rejected change has no side effects. docs/spec/raft.md 13.1, 13.6, 13.7.
+ * Computes the next configuration and its members' progress from the current membership. The
+ * functions work on copies, so that a rejected change has no side effects. docs/spec/raft.md 13.1,
+ * 13.6, 13.7.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -29,8 +30,8 @@ export interface NewMember {
 }
 
 /**
- * Applies a change as a simple change, or by entering or leaving a joint configuration, as the
- * change specifies.
+ * Applies a conf change. Depending on its kind, the change is applied directly, enters a joint
+ * configuration, or leaves a joint configuration.
  * @throws ConfChangeError
  */
 export function applyChange(from: Membership, change: ConfChangeV2, fresh: NewMember): Membership {
@@ -228,7 +229,8 @@ class Draft {
     }
     if (this.learners.has(id)) return;
     this.voters.delete(id);
-    // A voter of the outgoing half keeps its vote until the joint configuration is left.
+    // A voter in the outgoing configuration keeps its vote until the cluster leaves the joint
+    // configuration.
     if (this.votersOutgoing.has(id)) {
       this.learnersNext.add(id);
     } else {

@@ -104,9 +104,10 @@ export class ClusterInvariants {
         this.#fail("G8", `${message.from} grants ${message.to} a vote that is not durable`);
       }
     } else if (term === message.term && durable.lastIndex() < message.index) {
-      // In a later term, the entries may have been replaced before the response was sent. This is
-      // safe, because the leader that replaced them was elected by a quorum that did not hold them,
-      // and that quorum no longer acknowledges anything in the old term.
+      // If the sender has moved to a later term, the entries may have been replaced before the
+      // response was sent. This is safe. The leader that replaced the entries was elected by a
+      // quorum that did not hold them, and that quorum no longer acknowledges anything in the old
+      // term.
       this.#fail("G8", `${message.from} acknowledges ${message.index}, which is not durable`);
     }
   }
@@ -248,7 +249,7 @@ export function isQuorum(configuration: Configuration, ids: ReadonlySet<bigint>)
   );
 }
 
-/** Returns true if the members that fail `test` cannot form a quorum. */
+/** Returns true if every quorum includes a member that passes `test`. */
 function everyQuorumHas(
   configuration: Configuration,
   all: readonly ObservedMember[],

@@ -326,7 +326,7 @@ export class Cluster {
 
   #apply(member: SimulatedMember, entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // A snapshot may have superseded entries that were emitted before it.
+      // Skip entries that were queued for applying but have since been superseded by a snapshot.
       if (entry.Index <= member.machineIndex) continue;
       this.counts.applied++;
       if (!isConfChangeEntry(entry)) {
@@ -343,7 +343,8 @@ export class Cluster {
   }
 
   /**
-   * Returns the change if it is valid. Otherwise returns a no-op change, the same on all members.
+   * Returns the change if it is valid. Otherwise returns a no-op change, which is identical on all
+   * members.
    */
   #permitted(member: SimulatedMember, change: AnyConfChange): AnyConfChange {
     const { configuration, members } = member.core.tracker;
@@ -370,8 +371,8 @@ export class Cluster {
     this.#invariants.claimed(member, message);
     this.network.push(message);
     if (message.type !== MessageType.MsgSnap) return;
-    // The transport reports the result of every snapshot. The simulation reports success as soon as
-    // it is sent.
+    // A real transport reports the result of every snapshot transfer. The simulation reports
+    // success as soon as the snapshot is sent.
     this.input(member, (node) => node.reportSnapshot(message.to, "finish"));
   }
 }

@@ -88,7 +88,10 @@ class Search {
   readonly #states = new Map<string, MemberState>();
   readonly #messages: Message[] = [];
   readonly #messageNumbers = new Map<string, number>();
-  /** Maps each state, excluding its network, to the maximal networks with which it was seen. */
+  /**
+   * For each state without its network, the message sets with which that state was seen. Sets that
+   * are subsets of another are omitted.
+   */
   readonly #seen = new Map<string, (readonly number[])[]>();
   /** States still to be expanded, indexed by network size. */
   readonly #pending: ClusterState[][] = [];
@@ -185,7 +188,8 @@ class Search {
     for (const number of network) {
       const message = this.#messages[number]!;
       const position = Number(message.to) - 1;
-      // Wait for storage, or a repeatedly delivered message would queue unbounded work.
+      // Let pending storage writes finish first. Otherwise, redelivering a message would queue
+      // unbounded work.
       if (state.members[position]!.member.appendWork.length >= MAX_APPEND_WORK) continue;
       this.#take(state, position, { kind: "deliver", message }, left);
     }
@@ -216,15 +220,15 @@ class Search {
     [, crashes]: ClusterState["left"],
   ): readonly number[] {
     const { checkQuorum, preVote, isAsync } = this.#bounds;
-    // With checkQuorum or preVote, members respond to old terms. A crash may also lose a term that
-    // is not yet stored.
+    // Keep all messages if old terms can still matter. With checkQuorum or preVote, members respond
+    // to messages from old terms. A crash may also lose a term that is not yet stored.
     if (checkQuorum || preVote || (isAsync && crashes > 0)) return network;
     const isLive = (number: number): boolean => {
       const { type, to, term } = this.#messages[number]!;
       const { core } = members[Number(to) - 1]!.member;
       if (term !== core.term) return term > core.term;
-      // Drop responses to a follower. They are meant for a candidate or leader, and a follower
-      // cannot become either within the same term.
+      // Drop responses that are addressed to a follower. Only a candidate or leader uses responses,
+      // and a follower cannot become either within the same term.
       if (isResponseType(type) && core.role === "follower") return false;
       return !(type === MessageType.MsgVoteResp && core.role === "leader");
     };

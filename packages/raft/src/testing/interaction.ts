@@ -703,7 +703,7 @@ export class InteractionScript {
 }
 
 /**
- * Whether the message is exchanged within one node, with itself or with its local threads. Such
+ * Whether the message is from a node to itself, or between a node and its storage threads. Such
  * messages are never lost.
  */
 function isLocalDelivery(message: Message): boolean {

@@ -14,7 +14,7 @@ import {
 import { Cluster, type CrashPoint, type MemberOptions, type SimulatedMember } from "./cluster.ts";
 import { isQuorum } from "./cluster-invariants.ts";
 
-/** Maximum number of in-flight messages. Above it, the oldest are dropped. */
+/** Maximum number of in-flight messages. If there are more, the oldest messages are dropped. */
 const MAX_NETWORK = 150;
 const MAX_MEMBERS = 6;
 /** The number of ticks within which the cluster must converge after faults stop. */
@@ -227,8 +227,8 @@ class RandomRun {
     for (let round = 0; round < CALM_ROUNDS; round++) {
       this.#settle();
       const leader = cluster.leader();
-      // A leader that is not in its own configuration cannot propose, and would lead forever. Stop
-      // it, as etcd does.
+      // A leader that is not in its own configuration cannot propose, and would remain the leader
+      // forever. Stop that member, as etcd does.
       if (leader !== null && leader.core.tracker.self === null) {
         cluster.crash(leader);
         continue;

@@ -1,4 +1,4 @@
-/** Finds script files on disk; only tests import this. */
+/** Finds script files on disk. Only tests import this module. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,8 @@ export interface ScriptFile {
 export const ownFolder = fileURLToPath(new URL("../../testdata", import.meta.url));
 
 /**
- * Returns the directory of the upstream scripts, next to the repository, or null if it is missing.
+ * Returns the directory of the upstream scripts, which is next to the repository. Returns null if
+ * the directory is missing.
  */
 export function upstreamFolder(): string | null {
   const folder = fileURLToPath(new URL("../../../../../shared/raft-testdata", import.meta.url));

@@ -136,7 +136,10 @@ function parseList(header: string, start: number, line: number): { values: strin
   throw new ScriptError(`line ${line}: a list has no end`);
 }
 
-/** Runs directives in order; stops at the first whose output differs. */
+/**
+ * Runs the directives in order, and stops at the first one whose output differs from the expected
+ * output.
+ */
 export function runScript(
   script: { readonly name: string; readonly text: string },
   run: (directive: Directive) => string,

@@ -30,12 +30,15 @@ export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** The ids in ascending order, each once. */
+/** Returns the IDs in ascending order, without duplicates. */
 export function sortedIds(ids: Iterable<bigint>): bigint[] {
   return [...new Set(ids)].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
 }
 
-/** The voters of both halves, ascending, each once. */
+/**
+ * Returns the voters of both halves of a joint configuration in ascending order, without
+ * duplicates.
+ */
 export function allVoters(configuration: Configuration): readonly bigint[] {
   if (!isJoint(configuration)) return configuration.voters;
   return sortedIds([...configuration.voters, ...configuration.votersOutgoing]);
@@ -52,7 +55,10 @@ export function toConfState(configuration: Configuration): ConfState {
   };
 }
 
-/** True if both describe the same configuration, whatever the order of their lists. */
+/**
+ * Returns true if both ConfStates describe the same configuration, ignoring the order of their
+ * lists.
+ */
 export function isEquivalentConfState(a: ConfState, b: ConfState): boolean {
   return (
     sameIds(a.voters, b.voters) &&

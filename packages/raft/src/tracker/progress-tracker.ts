@@ -52,7 +52,9 @@ export class ProgressTracker {
     return this.configuration.voters.includes(id) || this.configuration.votersOutgoing.includes(id);
   }
 
-  /** The highest index that a quorum holds; infinite without voters. */
+  /**
+   * Returns the highest index that is replicated on a quorum, or Infinity if there are no voters.
+   */
   committed(): number {
     return jointCommitted({
       incoming: this.#committedBy(this.#incoming),
@@ -60,7 +62,10 @@ export class ProgressTracker {
     });
   }
 
-  /** The highest read position that a quorum has confirmed; infinite without voters. */
+  /**
+   * Returns the highest read position that a quorum has confirmed, or Infinity if there are no
+   * voters.
+   */
   confirmedReadPosition(): number {
     return jointCommitted({
       incoming: this.#readPositionBy(this.#incoming),

@@ -27,7 +27,8 @@ export class Progress {
   /** Whether the follower has responded since the last quorum check. */
   recentActive: boolean;
   /**
-   * Whether appends are paused until a response arrives (a probe was sent or the window is full).
+   * Whether appends are paused until a response arrives. This happens after a probe is sent, or
+   * when the in-flight window is full.
    */
   isFlowPaused = false;
   /**
@@ -113,8 +114,8 @@ export class Progress {
   }
 
   /**
-   * Records that the follower accepted entries up to `index`. Returns false if that was already
-   * known.
+   * Records that the follower accepted entries up to `index`. Returns false if the match index is
+   * already at or above `index`.
    */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;

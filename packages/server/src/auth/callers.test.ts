@@ -27,8 +27,8 @@ const login = etcdserverpb.encodeAuthenticateRequest({ name: "root", password: "
 
 test("a call waits if its token's entry has not been applied yet", async () => {
   const member = memberWithRoot();
-  // Another member issued the token. This member applies the token's entry only while it waits for
-  // the read index.
+  // Another member issued the token. This member does not apply the token's log entry until it
+  // waits for the read index.
   const metadata = { token: `abc.${member.store.appliedIndex}` };
   let barriers = 0;
   member.afterReadIndex = (callback) => {

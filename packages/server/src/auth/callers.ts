@@ -18,7 +18,10 @@ import type { TokenAuthority } from "./signed-tokens.ts";
 const BEARER = "Bearer ";
 const NOBODY: Caller = { username: "", authRevision: 0 };
 
-/** The member itself, which has every permission, or a user who has already been authenticated. */
+/**
+ * The identity of a local call: either the member itself, which has every permission, or a user who
+ * has already been authenticated.
+ */
 export type Identity =
   | "system"
   | {
@@ -38,7 +41,10 @@ export interface Principal {
 export const SYSTEM_PRINCIPAL: Principal = { user: "system", auth: "internal" };
 const ANONYMOUS: Principal = { user: "", auth: "none" };
 
-/** A verified client certificate identifies its holder even if it grants no permissions. */
+/**
+ * Returns the principal for a verified client certificate. The certificate identifies its holder
+ * even if it grants no permissions.
+ */
 export function certificatePrincipal(commonName: string | null): Principal {
   return commonName ? { user: commonName, auth: "certificate" } : ANONYMOUS;
 }
@@ -52,7 +58,8 @@ export interface CallersOptions {
   /** Monotonic clock. */
   readonly nowMs: () => number;
   /**
-   * The token authority, or null with --auth-token=simple. If it is set, only its tokens are valid.
+   * The token authority, or null with --auth-token=simple. If an authority is set, only tokens that
+   * it issued are valid.
    */
   readonly tokens?: TokenAuthority | null;
   /** --client-cert-auth: treat a certificate's common name as a user name. */
@@ -91,8 +98,8 @@ export class Callers {
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
     const index = tokenIndex(token);
-    // In clusters from 3.5 on, a token contains the index of the entry that precedes the token's
-    // own entry.
+    // In clusters of version 3.5 or later, a token contains the index of the last log entry before
+    // the one that issued the token.
     return index !== null && index >= this.#options.appliedIndex();
   }
 
@@ -120,7 +127,8 @@ export class Callers {
   /**
    * Returns the caller against which the call's log entry is authorized. Auth may be disabled now
    * but enabled by the time the entry is applied, so a certificate's user is recorded even while
-   * auth is disabled. In that situation, a client that uses a token logs in again and retries.
+   * auth is disabled. If auth is enabled in that interval, a client that uses a token logs in again
+   * and retries.
    * @param caller - the result of `of` for the call.
    */
   ofEntry(call: Credentials, caller: Caller | null): Caller | null {
@@ -154,9 +162,9 @@ export class Callers {
   }
 
   /**
-   * Like `of`, for a token forwarded by another member. The token is "" if there is none. A token
-   * that was issued through the log is accepted, regardless of the type of token that clients
-   * receive.
+   * Like `of`, for a token forwarded by another member. `text` is "" if there is no token. Simple
+   * tokens, which are issued through the log, are accepted even if clients receive a different
+   * token type.
    */
   ofPassedToken(text: string): Caller | null {
     if (!this.#auth.isEnabled) return null;

@@ -8,12 +8,12 @@ export const MAX_CONCURRENT_PASSWORDS = 2;
 
 /**
  * Maximum number of queued password operations. Further operations are rejected with
- * TooManyRequests. A full queue takes half a minute at the default cost, which is longer than any
- * client waits.
+ * TooManyRequests. At the default bcrypt cost, a full queue takes half a minute to drain, which is
+ * longer than any client waits.
  */
 export const MAX_WAITING_PASSWORDS = 1000;
 
-/** bcrypt's input limit in bytes. Setting a longer password is rejected. */
+/** bcrypt's input limit in bytes. A request to set a longer password is rejected. */
 export const MAX_PASSWORD_BYTES = 72;
 
 /** Number of letters before the dot in a simple token. */

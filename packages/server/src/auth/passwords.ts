@@ -61,7 +61,7 @@ export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
   };
 }
 
-/** The call that is waiting for a result. Once it closes, its queued work is dropped. */
+/** The call that is waiting for a result. If the call closes, its queued work is dropped. */
 export interface PasswordCall {
   readonly isOpen: boolean;
 }
@@ -73,7 +73,7 @@ export class Passwords {
   /** A keyed hash of each (bcrypt hash, password) pair that is known to match. */
   readonly #remembered = new Set<string>();
   #secret: Buffer | null = null;
-  /** The dummy hash that unknown users are verified against. Created lazily. */
+  /** A dummy hash against which the passwords of unknown users are verified. Created lazily. */
   #decoy: Promise<string> | null = null;
 
   constructor(algorithm: PasswordAlgorithm) {
@@ -81,8 +81,8 @@ export class Passwords {
   }
 
   /**
-   * Resolves with the hash to store, or null if the call closed first. Rejects with RequestError
-   * PasswordTooLong, TooManyRequests.
+   * Resolves with the hash to store, or with null if the call closed first. Rejects with a
+   * RequestError: PasswordTooLong or TooManyRequests.
    */
   hash(password: string, call: PasswordCall): Promise<string | null> {
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
@@ -93,8 +93,8 @@ export class Passwords {
 
   /**
    * Resolves with whether the password matches, or with null if the call closed first. `stored` is
-   * null for an unknown user, for whom verification takes as long as for a known user. Rejects with
-   * RequestError TooManyRequests.
+   * null for an unknown user. Verification takes the same time for known and unknown users. Rejects
+   * with RequestError TooManyRequests.
    */
   verify(password: string, stored: string | null, call: PasswordCall): Promise<boolean | null> {
     return this.#enqueue(call, async () => {

@@ -8,7 +8,7 @@ import { noTokens } from "./signed-tokens.ts";
 
 const promotion = etcdserverpb.encodeMemberPromoteRequest({ ID: 7n });
 
-/** A follower that forwards promotions to itself, acting as the leader too. */
+/** A follower that also plays the leader, so it forwards promotion requests to itself. */
 class Forwarding extends ServedMemberAlone {
   passed: string | null = null;
 

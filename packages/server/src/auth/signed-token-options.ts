@@ -8,7 +8,9 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { parseDurationMs } from "../config/go-values.ts";
 import { type SignedTokenOptions, SignedTokens } from "./signed-tokens.ts";
 
-/** The JWT options cannot be used. The message is etcd's, which does not say why. */
+/**
+ * Thrown if the JWT options are invalid. The error message matches etcd's, which omits the reason.
+ */
 export class TokenOptionsError extends Error {
   override readonly name = "TokenOptionsError";
   readonly reason: string;

@@ -33,7 +33,7 @@ export interface TokenAuthority {
   callerOf(token: string): Caller;
 }
 
-/** For --auth-token="": issues no tokens and accepts none. */
+/** The token authority for --auth-token="". It issues no tokens and rejects all tokens. */
 export const noTokens: TokenAuthority = {
   issue: () => {
     throw new RequestError("AuthFailed");

@@ -53,7 +53,7 @@ export interface BootstrapPorts {
 
 /** The cluster that an extension has chosen for a member without data. */
 export type FoundCluster =
-  /** A new cluster that consists of this member. */
+  /** A new cluster that consists of only this member. */
   | { readonly kind: "new" }
   /** An existing cluster, in which `memberId` identifies one of `members`. */
   | ({ readonly kind: "existing"; readonly memberId: bigint } & PeerMembership);
@@ -92,7 +92,8 @@ export async function adoptCluster(
 ): Promise<Bootstrap | null> {
   if (found.kind === "new") {
     const urls = config.initialAdvertisePeerUrls.map(({ text }) => `${config.name}=${text}`);
-    // The ID is random so that the members of an earlier cluster at these URLs reject this one.
+    // The cluster ID is random so that members of an earlier cluster at these URLs reject messages
+    // from this member.
     const clusterId = randomBytes(8).readBigUInt64BE();
     return { ...newBootstrap({ ...config, initialCluster: urls.join(",") }), clusterId };
   }
@@ -175,9 +176,11 @@ async function foundNew(
 
 /**
  * Whether any peer knows that this member has run before. If so, the member had data, and its
- * acknowledgements and votes must not be lost. etcd uses the first response, and makes this check
- * only for initial members. This function queries every peer, because a peer that lags or was also
- * wiped may not know that the member has run.
+ * acknowledgements and votes must not be lost.
+ *
+ * etcd uses the first response, and makes this check only for initial members. This function
+ * queries every peer, because a peer may not know that the member has run if that peer is lagging
+ * or was also wiped.
  */
 async function hasBeenStarted(
   memberId: bigint,
@@ -195,10 +198,10 @@ async function hasBeenStarted(
 }
 
 /**
- * An in-memory member cannot distinguish its first start from a restart, so it must not derive its
- * IDs from its flags. It uses random IDs, so that the members that joined its previous cluster
- * reject it. This works only for a single initial member, because several could not agree on random
- * IDs.
+ * Returns the bootstrap of an in-memory member, or an error message. Such a member cannot
+ * distinguish its first start from a restart, so it must not derive its IDs from its flags. It uses
+ * random IDs instead, so that members of its previous cluster reject its messages. This works only
+ * for a single initial member, because several members could not agree on random IDs.
  */
 function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
   if (parseInitialCluster(config.initialCluster).size === 1) {
@@ -210,10 +213,10 @@ function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
 /**
  * Returns the reason why an in-memory member must not join under this ID, or null if it may join.
  *
- * `hasBeenStarted` is not enough for a member that loses its data at every restart. The members
- * that know it may be unreachable, and a voter can acknowledge entries before it has published
- * itself. A learner does not count toward any quorum, so the ID is safe if every other voter
- * confirms that the ID belongs to a learner that has not started.
+ * `hasBeenStarted` is not sufficient for a member that loses its data at every restart. The peers
+ * that know about its earlier run may be unreachable, and a voter can acknowledge entries before it
+ * has published its attributes. A learner does not count toward any quorum, so the ID is safe if
+ * every other voter confirms that the ID belongs to a learner that has not started.
  */
 async function inMemoryJoinRefusal(
   own: etcdserverpb.Member,
@@ -231,7 +234,8 @@ async function inMemoryJoinRefusal(
     if (view === null) {
       return `an --in-memory member can join only while all voters are reachable, and ${memberIdText(ID)} is not`;
     }
-    // A voter that lags may not have applied the addition yet, and then knows nothing of this ID.
+    // A lagging voter does not know this ID if it has not yet applied the entry that added the
+    // member.
     const known = view.members.find((member) => member.ID === own.ID);
     if (known === undefined) continue;
     if (known.clientURLs.length > 0) return startedRefusal(own.ID);
@@ -366,8 +370,9 @@ async function matchMembers(
 }
 
 /**
- * Moves the entry whose URLs equal the member's to the front. This avoids resolving other members'
- * host names, which may have no address while those members are down.
+ * Reorders the configured members so that the entry whose URLs equal this member's comes first.
+ * This avoids resolving other members' host names, which may have no address while those members
+ * are down.
  */
 function sameTextFirst(
   listed: InitialCluster,
@@ -406,8 +411,9 @@ function membershipText({ clusterId, members }: PeerMembership): string {
 }
 
 /**
- * Whether this release can join. The cluster version reported by each reachable member must be
- * between 3.0 and the local minor version, or one minor version higher during a downgrade to it.
+ * Whether this version of the server can join the cluster. The cluster version reported by each
+ * reachable member must be between 3.0 and the local minor version. It may be one minor version
+ * higher if the cluster is being downgraded to the local version.
  */
 async function isCompatible(
   config: BootstrapConfig,

@@ -1,6 +1,7 @@
 /**
- * Bootstrap with members found through DNS or a discovery service instead of the settings. The code
- * that runs the server supplies the discovery function, because it needs a client.
+ * Bootstraps a cluster whose members are found through DNS or a discovery service instead of the
+ * settings. The code that runs the server supplies the discovery function, because discovery needs
+ * a client.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -9,7 +10,7 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 
-/** Overrides the settings of the same names. */
+/** The result of discovery. Each field overrides the setting of the same name. */
 export interface DiscoveredCluster {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
@@ -56,7 +57,8 @@ export function isEmptyLog(at: {
     const { entries, hardState } = log.readFrom({ index: 0, term: 0 });
     return entries.length === 0 && hardState === null;
   } catch (error) {
-    // Also thrown if the WAL starts at a snapshot, in which case it is not newly created.
+    // These errors are also thrown if the WAL starts at a snapshot. Such a WAL is not newly
+    // created.
     if (error instanceof CorruptionError || error instanceof StorageError) return false;
     throw error;
   } finally {

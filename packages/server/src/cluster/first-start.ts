@@ -52,7 +52,7 @@ export type FindCluster = (dependencies: FindClusterDependencies) => Promise<Fou
 interface BootstrapSources {
   readonly tls: MemberTls;
   readonly names: CachingResolver;
-  /** If set, it replaces --initial-cluster and discovery. */
+  /** If set, this hook is used instead of --initial-cluster and discovery. */
   readonly findCluster: FindCluster | null;
 }
 
@@ -64,8 +64,8 @@ export async function bootstrapOf(
   { tls, names, findCluster }: BootstrapSources,
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
-    // If the member crashed right after creating the WAL and its settings do not list its peers, it
-    // must find them again.
+    // If the member crashed right after creating the WAL and its settings do not list its peers,
+    // the member must discover the peers again.
     if (findCluster === null && !isDiscoveryRequested(config)) return unfinishedBootstrap(config);
     if (!isEmptyLog(logPlace(config, ports))) return null;
   }

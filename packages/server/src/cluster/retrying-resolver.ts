@@ -16,7 +16,10 @@ const WAIT_LIMIT_MS = 30_000;
 
 export interface ResolverPorts {
   readonly clock: Clock;
-  /** Must keep the process alive, because nothing else does this early in startup. */
+  /**
+   * Waits between retries. The timer must keep the process alive, because there are no other active
+   * handles this early in startup.
+   */
   readonly pause: (durationMs: number) => Promise<void>;
   readonly log: Logger;
 }

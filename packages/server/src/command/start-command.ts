@@ -1,6 +1,6 @@
 /**
  * Decides from argv and the environment whether to start a member or exit with a code, and prints
- * what etcd prints along the way. docs/spec/etcd-command.md 1, 4, 6, 8.2.
+ * the same startup messages as etcd. docs/spec/etcd-command.md 1, 4, 6, 8.2.
  *
  * Messages logged before logging is configured go to stderr as JSON. This module opens only the
  * configuration file and the log outputs.
@@ -113,7 +113,10 @@ interface Collected {
   readonly fromFile: boolean;
   /** If set, startup fails with this message. */
   readonly refusal: string | null;
-  /** The configuration file key whose value was rejected, if the message does not name it. */
+  /**
+   * The configuration file key whose value was rejected. Set only if the error message does not
+   * name the key.
+   */
   readonly refusedKey?: string | undefined;
 }
 
@@ -226,7 +229,10 @@ function letSurplusBeProxy(draft: SettingsDraft): void {
   }
 }
 
-/** Windows cannot fsync directories, which the durability of acknowledged writes depends on. */
+/**
+ * Members do not run on Windows. Windows cannot fsync directories, and acknowledged writes are not
+ * durable without that.
+ */
 const NO_WINDOWS = "members run on Linux and macOS; on Windows run them in WSL";
 
 /** Validates the settings as etcd does, and logs what etcd logs before it opens the listeners. */
@@ -259,7 +265,8 @@ function judge(
   const warn: WarningSink = (message, fields) => log.warn(message, fields);
   const checked: Checked = {
     settings: draft.settings,
-    // With a configuration file, the default is kept.
+    // If the settings come from a configuration file, the default of --advertise-client-urls is
+    // kept.
     advertiseDropped:
       !fromFile && draft.isSet("listen-client-urls") && !draft.isSet("advertise-client-urls"),
   };

@@ -15,7 +15,9 @@ import { bindRefusal, emptyHostRefusal, joinUrls, splitHostPort } from "./server
 
 export type WarningSink = (message: string, fields: { readonly [name: string]: string }) => void;
 
-/** An error that is also logged on a separate line. */
+/**
+ * The error for a missing --advertise-client-urls. This error is also logged on a separate line.
+ */
 export const ADVERTISE_REQUIRED =
   "--advertise-client-urls is required when --listen-client-urls is set explicitly";
 
@@ -54,14 +56,15 @@ function checkInMemory(settings: Settings, warn: WarningSink): string | null {
     "memory-mlock": settings["memory-mlock"],
     "force-new-cluster": settings["force-new-cluster"],
     proxy: settings.proxy !== "off",
-    // Bootstrapping would reject these only after registering with the discovery service.
+    // Reject these flags now. Bootstrap would reject them only after the member has registered with
+    // the discovery service.
     discovery: settings.discovery !== "",
     "discovery-token": settings["discovery-token"] !== "",
   };
   for (const [flag, isSet] of Object.entries(conflicts)) {
     if (isSet) return `--in-memory cannot be combined with --${flag}`;
   }
-  // Not an error, because images and service units set the directory in the environment.
+  // Only warn, because container images and service units set the directory in the environment.
   for (const flag of ["data-dir", "wal-dir"] as const) {
     if (settings[flag] !== "") warn(`--${flag} is ignored because of --in-memory`, {});
   }

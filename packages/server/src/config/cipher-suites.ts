@@ -64,8 +64,8 @@ export interface SuiteChoice {
 
 /**
  * @param names - names accepted by isCipherSuite. An empty list selects Go's defaults.
- * @param available - the suites in this build. Null assumes that all are available, which holds for
- *   Go's defaults.
+ * @param available - the suites in this build. If null, all suites are assumed to be available,
+ *   which is true of Go's default suites.
  */
 export function chooseCipherSuites(
   names: readonly string[],

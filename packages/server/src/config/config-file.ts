@@ -1,8 +1,10 @@
 /**
- * The configuration file (docs/spec/etcd-command.md 4.3). Its keys are the names of current and older
- * flags, in any case, and the sections of config-sections.ts. Unknown keys are logged and ignored.
+ * Reads the configuration file (docs/spec/etcd-command.md 4.3). A key is either the
+ * case-insensitive name of a current or legacy flag, or a section from config-sections.ts. Unknown
+ * keys are logged and ignored.
  *
- * A file replaces flags and variables, so its draft starts from the defaults.
+ * A file is used instead of flags and environment variables, so its settings start from the
+ * defaults.
  */
 
 import { decodeTextFile, editDistance, ValueError } from "@kvorum/base";
@@ -26,9 +28,9 @@ const NO_EFFECT = "configuration file key has no effect";
 const commandLineOnly: ReadonlySet<string> = new Set<FlagName>(["config-file", "version"]);
 
 /**
- * Settings that disable verification. Go etcd reads them only inside their section and ignores them
- * at the top level. A file that has that section may have run under Go etcd with verification
- * enabled, so its top-level key must not disable verification.
+ * Settings that disable verification. Go etcd reads these settings only inside their section and
+ * ignores them at the top level. A file that contains the section may therefore have run under Go
+ * etcd with verification enabled. In such a file, the top-level key must not disable verification.
  */
 const disablesVerification: ReadonlySet<string> = new Set<FlagName>([
   "peer-skip-client-san-verification",
@@ -125,7 +127,7 @@ function entriesOf(object: unknown, key: string, goType: string): readonly Entry
     .map(([name, value]) => ({ key: String(name).toLowerCase(), written: String(name), value }));
 }
 
-/** The current or older flag that a lower-case key names, or null. */
+/** Returns the current or legacy flag that corresponds to a lower-case key, or null. */
 function flagOfKey(key: string): string | null {
   if (isFlagName(key)) return key;
   for (const [name, { means }] of olderFlags) {

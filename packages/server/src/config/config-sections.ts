@@ -3,7 +3,7 @@
 import type { SettingName } from "./flags.ts";
 
 export interface Section {
-  /** The Go type that etcd names if the section is not an object. */
+  /** The Go type that appears in etcd's error message if the section is not an object. */
   readonly goType: string;
   readonly keys: { readonly [key: string]: SettingName | Section };
 }

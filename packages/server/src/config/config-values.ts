@@ -1,6 +1,7 @@
 /**
- * Converts the values of a configuration file to settings. A value may have the type that etcd's
- * file requires (durations in nanoseconds, lists as arrays) or the syntax of the flag.
+ * Converts the values of a configuration file to settings. A value may be written in the flag's
+ * command-line syntax, or with the type that etcd requires in the file, such as nanoseconds for a
+ * duration or an array for a list.
  */
 
 import { quoteText, ValueError } from "@kvorum/base";
@@ -11,7 +12,10 @@ import { type FlagKind, kindParsers } from "./flag-kinds.ts";
 import { kindOfSetting, type SettingName, type Settings } from "./flags.ts";
 import { olderFlags } from "./older-flags.ts";
 
-/** The Go types that etcd's error messages name. Every other kind is a string. */
+/**
+ * The Go type of each flag kind, as it appears in etcd's error messages. Kinds that are not listed
+ * are strings.
+ */
 const goTypes: { readonly [K in FlagKind]?: string } = {
   boolean: "bool",
   uint: "uint",
@@ -42,7 +46,8 @@ export function applyValue(draft: SettingsDraft, name: string, value: unknown, k
   const kind = draft.kindOf(name) ?? kindOfSetting(name as SettingName);
   const setValue = (typed: unknown): void =>
     draft.setValue(name as SettingName, typed as Settings[SettingName]);
-  // Templates write an empty string for an unset value. Like an empty variable, it keeps the default.
+  // Templates write an empty string for an unset value. Keep the default, as for an empty
+  // environment variable.
   if (value === "" && kind !== "text") return;
   if (Array.isArray(value) && (kind === "list" || kind === "set") && !olderFlags.has(name)) {
     // Do not join the elements into a flag value, because an element may contain a comma.
@@ -93,7 +98,7 @@ function invalidValue(value: unknown, kind: FlagKind, key: string, reason: strin
   }
   const goType = goTypes[kind];
   if (goType !== undefined) return typeMismatch(value, key, goType);
-  // etcd names the wrong key here.
+  // etcd's error message names the wrong key in this case. Match that message.
   const shown = key === "advertise-client-urls" ? "advertise-peer-urls" : key;
   return new ConfigFileError(`unexpected error setting up ${shown}: ${reason}`, true);
 }

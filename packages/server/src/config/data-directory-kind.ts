@@ -36,7 +36,8 @@ export function dataDirectoryRefusal(directory: string, logger: Logger): Directo
     if (filename === MEMBER || filename === PROXY) continue;
     logger.warn("found invalid file under data directory", { filename, "data-dir": directory });
   }
-  // Starting from scratch here would serve an empty cluster instead of the restored one.
+  // A restore is incomplete. Bootstrapping now would serve an empty cluster instead of the restored
+  // data.
   if (names.includes(RESTORED_PART) && !names.includes(MEMBER)) {
     return { text: "invalid datadir; a restore has not been completed in it", exitCode: 1 };
   }

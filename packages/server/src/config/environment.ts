@@ -21,7 +21,8 @@ export interface EnvironmentResult {
 }
 
 /**
- * Matches other tools' ETCD_* variables whose values must not be logged, such as a root password.
+ * Matches ETCD_* variables that belong to other tools and may hold secrets, such as a root
+ * password. Their values must not be logged.
  */
 const secretName = /PASSWORD|SECRET|TOKEN|CREDENTIAL/;
 
@@ -31,7 +32,7 @@ export function applyEnvironment(
   environment: Environment,
 ): EnvironmentResult {
   const notices: Notice[] = [];
-  // Usually none are set, and looking up every possible name takes milliseconds.
+  // Usually no ETCD_* variables are set, and looking up every possible name takes milliseconds.
   const given = Object.keys(environment).filter((name) => name.startsWith("ETCD_"));
   if (given.length === 0) return { notices, error: null };
   const flagOf = new Map<string, string>();

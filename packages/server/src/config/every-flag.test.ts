@@ -24,8 +24,8 @@ import { unsupportedRefusal } from "./unsupported.ts";
 const packages = fileURLToPath(new URL("../../..", import.meta.url));
 
 /**
- * Returns the source of the named packages, excluding tests and the `carriers`, which only pass
- * settings along.
+ * Returns the source code of the named packages. Excludes tests and `carriers`, the modules that
+ * only pass settings along.
  */
 function sourceOf(names: readonly string[], carriers: readonly string[]): string {
   const read = (folder: string): string =>
@@ -147,7 +147,8 @@ for (const flag of flagNames) {
       toServerConfig({ ...defaults(), ...beside }),
     );
     assert.notDeepEqual(changed, [], "the flag does not change the configuration");
-    // Some properties are derived from others for convenience, so only one has to be used.
+    // Some properties are derived from others for convenience, so it is enough if one of the
+    // changed properties is used.
     assert.ok(changed.some(isUsed), `nobody uses config.${changed.join(", ")}`);
   });
 

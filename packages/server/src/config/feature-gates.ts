@@ -25,7 +25,8 @@ export const featureGates = {
 export type FeatureGate = keyof typeof featureGates;
 
 /**
- * Gates that do not apply to this implementation, with the reason. Setting one only logs a warning.
+ * Gates that do not apply to this implementation, each with the reason. Setting such a gate only
+ * logs a warning.
  */
 export const gatesWithoutEffect: { readonly [Name in FeatureGate]?: string } = {
   TxnModeWriteWithSharedBuffer: "transactions do not use a shared buffer",
@@ -66,7 +67,10 @@ function switchValue(name: string, word: string): boolean {
   }
 }
 
-/** Resolves each gate from its own switch, then its stage's switch, then its default. */
+/**
+ * Resolves the value of each gate. A switch for the gate itself takes precedence over a switch for
+ * its stage, which takes precedence over the default.
+ */
 export function resolveGates(switches: GateSwitches): FeatureGates {
   const resolved: { [name: string]: boolean } = {};
   for (const [name, gate] of Object.entries(featureGates)) {

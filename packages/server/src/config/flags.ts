@@ -38,7 +38,7 @@ export type FlagValues<Table extends FlagTable> = {
   readonly [N in keyof Table]: KindValues[Table[N]["kind"]];
 };
 
-/** Declares a flag. The result type keeps its kind. */
+/** Declares a flag. The return type preserves the flag's kind. */
 export function flag<K extends FlagKind>(
   group: string,
   kind: K,

@@ -1,6 +1,7 @@
 /**
  * The server's representation of flag values. Durations are fractional milliseconds with nanosecond
- * precision. Integers are numbers and are rounded above 2^53, which affects no setting.
+ * precision. Integers are JavaScript numbers, so values above 2^53 are rounded. No setting is
+ * affected by this rounding.
  */
 
 import { formatDuration, parseDuration, parseInt64, parseUint64 } from "@kvorum/base";

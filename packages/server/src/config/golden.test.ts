@@ -24,7 +24,7 @@ interface GoldenLine {
   readonly result?: string;
 }
 
-/** Lines that do not apply, each with its reason. */
+/** Lines of the recording that cannot be compared, each with the reason. */
 const notComparable: ReadonlyMap<number, string> = new Map([
   [28, "etcd panics; compared by its own test below"],
   [34, "--discovery is served"],
@@ -127,7 +127,8 @@ if (file === null) {
     const name = `etcd 3.7.1 line ${line.n}: ${line.cmd}`;
     if (reason === undefined) test(name, () => compare(line));
     else {
-      // If a listed line starts to match, it must be removed from the list.
+      // Assert that the output still differs, so that a line that starts to match gets removed from
+      // the list.
       test(`${name} (differs: ${reason})`, () =>
         assert.rejects(compare(line), assert.AssertionError));
     }

@@ -17,9 +17,14 @@ export interface LogSettings {
 
 export type LogSettingsResult =
   | { readonly settings: LogSettings; readonly refusal: null; readonly badLevel: null }
-  /** Logged in the `failed to verify flags` line. The exit code is 1. */
+  /**
+   * Invalid settings. `refusal` is logged in the `failed to verify flags` line, and the exit code
+   * is 1.
+   */
   | { readonly settings: null; readonly refusal: string; readonly badLevel: null }
-  /** etcd panics in this case. The message goes to stderr and the exit code is 2. */
+  /**
+   * An invalid log level, on which etcd panics. The message goes to stderr and the exit code is 2.
+   */
   | { readonly settings: null; readonly refusal: null; readonly badLevel: string };
 
 export function readLogSettings(settings: Settings): LogSettingsResult {

@@ -57,7 +57,7 @@ const gates: { readonly [flag: string]: FeatureGate } = {
   "experimental-txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
 };
 
-/** Permanently accepted as booleans and ignored. */
+/** Obsolete flags that are always accepted as booleans and ignored. */
 const ancient: readonly string[] = [
   "cluster-active-size",
   "cluster-remove-delay",
@@ -88,7 +88,7 @@ export const olderFlags: ReadonlyMap<string, OlderFlag> = new Map<string, OlderF
     name,
     { means: "gate", gate },
   ]),
-  // The spelling in the configuration file of 3.5 and 3.6.
+  // etcd 3.5 and 3.6 use this spelling in the configuration file.
   ["experimental-snapshot-catch-up-entries", { means: "flag", flag: "snapshot-catchup-entries" }],
   ["debug", { means: "debug" }],
   ["log-output", { means: "flag", flag: "log-outputs" }],
@@ -108,7 +108,7 @@ export const olderFlags: ReadonlyMap<string, OlderFlag> = new Map<string, OlderF
   ["peers-file", { means: "kept", kind: "text", off: "" }],
 ]);
 
-/** Returns the kind whose syntax a legacy flag's value must follow. */
+/** Returns the flag kind that is used to parse a legacy flag's value. */
 export function olderFlagKind(flag: OlderFlag, kindOf: (name: FlagName) => FlagKind): FlagKind {
   switch (flag.means) {
     case "flag":

@@ -66,15 +66,15 @@ export interface TracingSettings {
   readonly serviceName: string;
   /** Empty if not set. */
   readonly instanceId: string;
-  /** The sampling rate for calls that the caller does not trace. */
+  /** The sampling rate for calls that are not already traced by the caller. */
   readonly samplesPerMillion: number;
 }
 
 export interface ServerConfig {
   readonly name: string;
-  /** Never empty. Defaults to `<name>.etcd`. */
+  /** The data directory. Never empty; defaults to `<name>.etcd`. */
   readonly dataDir: string;
-  /** If empty, the WAL is inside the data directory. */
+  /** The WAL directory. If empty, the WAL is inside the data directory. */
   readonly walDir: string;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
@@ -85,12 +85,14 @@ export interface ServerConfig {
   readonly initialElectionTickAdvance: boolean;
   readonly listenPeerUrls: readonly ServerUrl[];
   readonly listenClientUrls: readonly ServerUrl[];
-  /** If not empty, `listenClientUrls` serve only gRPC. */
+  /**
+   * Listen URLs for HTTP clients. If this list is not empty, `listenClientUrls` serve only gRPC.
+   */
   readonly listenClientHttpUrls: readonly ServerUrl[];
   readonly listenMetricsUrls: readonly ServerUrl[];
-  /** 0 keeps all snapshot files. */
+  /** The number of snapshot files to keep. 0 keeps all of them. */
   readonly maxSnapshots: number;
-  /** 0 keeps all WAL files. */
+  /** The number of WAL files to keep. 0 keeps all of them. */
   readonly maxWals: number;
   /**
    * The flag's raw value, which may be 0 or negative. The enforced limit is effectiveQuotaBytes.
@@ -139,7 +141,7 @@ export interface ServerConfig {
   readonly selfSignedCertValidityYears: number;
   readonly cipherSuites: readonly string[];
   readonly tlsMinVersion: "TLS1.2" | "TLS1.3";
-  /** Null selects the highest supported version. */
+  /** The maximum TLS version. Null selects the highest supported version. */
   readonly tlsMaxVersion: "TLS1.2" | "TLS1.3" | null;
   /** Origins, or `*`. */
   readonly corsOrigins: readonly string[];

@@ -15,7 +15,7 @@ export interface ServerUrl {
   readonly hostname: string;
   /** The port as written. It may be a service name, such as `etcd-client`. */
   readonly port: string;
-  /** Empty except for Unix sockets. */
+  /** The URL path. Empty unless the URL is a Unix socket. */
   readonly path: string;
   /** The whole URL, as etcd prints it. */
   readonly text: string;

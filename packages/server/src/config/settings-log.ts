@@ -118,7 +118,7 @@ function discoveryFields({ discovery }: ServerConfig): Fields {
     "discovery-cert": discovery.certFile,
     "discovery-key": discovery.keyFile,
     "discovery-cacert": discovery.caFile,
-    // The name may be followed by a password.
+    // The value may be `user:password`, so strip the password.
     "discovery-user": discovery.user.replace(/:.*/s, ""),
   };
 }

@@ -13,7 +13,7 @@ import { bootstrapRefusal, parseInitialCluster, type ResolveHost } from "./initi
 import type { ServerConfig } from "./server-config.ts";
 import { isSecureUrl, type ServerUrl } from "./server-url.ts";
 
-/** Why the listeners cannot be set up, or null. */
+/** Returns the reason why the listeners cannot be set up, or null. */
 export function listenersRefusal(config: ServerConfig): string | null {
   const unknownSuite = config.cipherSuites.find((suite) => !isCipherSuite(suite));
   if (unknownSuite !== undefined) return `unexpected TLS cipher suite ${quoteText(unknownSuite)}`;
@@ -106,11 +106,14 @@ export function parseCompactionRetention(
 /** An error that aborts startup before anything is opened. */
 export interface StartRefusal {
   readonly refusal: string;
-  /** The lines that etcd logs before the fatal one. */
+  /** The messages that etcd logs before the fatal error. */
   readonly before: readonly Notice[];
 }
 
-/** Returns the first error, in etcd's order, that prevents startup with these settings, or null. */
+/**
+ * Checks the settings in the same order as etcd. Returns the first error that prevents startup, or
+ * null.
+ */
 export function startRefusal(config: ServerConfig): StartRefusal | null {
   const refusal = listenersRefusal(config) ?? retentionRefusal(config);
   return refusal === null ? tokenRefusal(config.authToken) : { refusal, before: [] };

@@ -1,7 +1,7 @@
 /**
- * The optional etcd features that Kvorum does not support yet. Enabling one fails startup with a
- * message that names the flag, so nothing is silently ignored. Remove an entry in the change that
- * implements its feature.
+ * The optional etcd features that Kvorum does not support yet. If such a feature is enabled,
+ * startup fails with a message that names the flag, so nothing is silently ignored. When you
+ * implement a feature, remove its entry.
  */
 
 import type { Settings } from "./flags.ts";

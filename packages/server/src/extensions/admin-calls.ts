@@ -1,6 +1,7 @@
 /**
- * gRPC methods through which `kvorum` commands reach an extension. Unlike the plain API, they are
- * always available, and work with etcdctl's connection flags. The messages are JSON.
+ * gRPC methods through which `kvorum` commands call an extension. Unlike the plain API, these
+ * methods are always available, and they work with etcdctl's connection flags. The messages are
+ * JSON.
  */
 
 import { bytesToUtf8, GrpcStatus, utf8ToBytes } from "@kvorum/base";

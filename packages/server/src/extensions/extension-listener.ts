@@ -25,7 +25,7 @@ export interface ExtensionListenerOptions {
 }
 
 /**
- * Binds `urls`, and serves requests on them from when `ready` resolves until shutdown.
+ * Binds `urls`. Serving starts when `ready` resolves and continues until shutdown.
  * @throws Error if a URL is unusable.
  */
 export async function listenHttp(

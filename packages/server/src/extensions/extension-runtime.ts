@@ -1,7 +1,7 @@
 /**
  * Loads the enabled extensions and connects them to the server. The server calls `start`, `attach`,
- * `setReady`, `beginShutdown` and `stop`, in that order. Without an interceptor, requests take the
- * same path as they would without this class.
+ * `setReady`, `beginShutdown` and `stop`, in that order. If no interceptor is registered, requests
+ * bypass this class.
  */
 
 import { setMaxListeners } from "node:events";
@@ -73,7 +73,7 @@ export class ExtensionRuntime {
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
-  /** Registrations that wait for the member to open. */
+  /** Registrations that are deferred until the member is open. */
   readonly #onAttach: Registration[] = [];
   readonly #stopping = new AbortController();
   /** The extension that opened each local call. */
@@ -93,7 +93,7 @@ export class ExtensionRuntime {
     setMaxListeners(0, this.#stopping.signal);
   }
 
-  /** @throws Error that names the extension if one cannot start. */
+  /** @throws Error if an extension fails to start. The message names the extension. */
   async start(extensions: readonly Extension[]): Promise<void> {
     for (const extension of extensions) {
       const settings = settingsOf(extension, this.#options.config);

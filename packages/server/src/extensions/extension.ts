@@ -30,7 +30,10 @@ export interface Extension<Flags extends FlagTable = FlagTable> {
   readonly flags: Flags;
   /** Whether the module has `findCluster` or `afterRemoval`, and must therefore be loaded early. */
   readonly hasMembershipHooks?: boolean;
-  /** Returns why the settings are invalid, or null. An error prevents startup. */
+  /**
+   * Returns an error message if the settings are invalid, or null if they are valid. An error
+   * prevents startup.
+   */
   validate?(settings: ExtensionSettings<Flags>): string | null;
   isEnabled(settings: ExtensionSettings<Flags>): boolean;
   /** Imports the implementation. Called only if the extension is enabled. */
@@ -48,7 +51,10 @@ export interface ExtensionModule<Flags extends FlagTable = FlagTable> {
    * before the ports are bound; an exception prevents startup.
    */
   findCluster?(host: FirstStartHost<Flags>): Promise<FoundCluster>;
-  /** Runs in the `etcd` command after the cluster has removed this member and it has stopped. */
+  /**
+   * Called by the `etcd` command after this member has been removed from the cluster and has
+   * stopped.
+   */
   afterRemoval?(settings: ExtensionSettings<Flags>, log: Logger): void;
 }
 
@@ -70,18 +76,19 @@ export interface ExtensionSettings<Flags extends FlagTable = FlagTable> {
 export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   extends ExtensionSettings<Flags> {
   /**
-   * Serves an exact path, or a prefix that ends with a slash, on the client listeners. The route
-   * has no authentication of its own. If the handler throws or rejects, the response is a 500.
+   * Serves HTTP requests on the client listeners. `pattern` is an exact path, or a prefix that ends
+   * with a slash. The server does not authenticate requests to the route. If the handler throws or
+   * rejects, the response status is 500.
    */
   serveHttp(pattern: string, handler: ExtensionHttpHandler, options?: RouteOptions): void;
   /**
    * Binds `urls` and serves every path on them with `handler`, using the TLS settings of the client
-   * port. Await it in `start`, so that an unusable URL prevents startup.
+   * port. Await this method in `start`, so that an unusable URL prevents startup.
    */
   serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
   /**
-   * Serves a unary gRPC method with JSON messages, such as `/kvorum.Backup/Status`. While auth is
-   * on, it requires the root role. Call it in `start`.
+   * Serves a unary gRPC method with JSON messages, such as `/kvorum.Backup/Status`. If auth is
+   * enabled, the caller needs the root role. Must be called in `start`.
    */
   serveAdminCall(path: string, handler: AdminCallHandler): void;
   /**
@@ -99,7 +106,10 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * other members, and entries that are applied again after a crash. Call it in `start`.
    */
   onApplied(listener: AppliedListener): void;
-  /** Keeps WAL segments for a reader of `replica.directories.wal`. Call it in `start`. */
+  /**
+   * Prevents WAL segments from being deleted while the extension still needs to read them from
+   * `replica.directories.wal`. Must be called in `start`.
+   */
   retainLog(retention: LogRetention): void;
   /**
    * Runs a background task once the member serves clients. If the task rejects, it is restarted
@@ -127,8 +137,8 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   openCall(path: string, caller: LocalCaller): LocalStream;
   /**
    * Publishes a JSON section of at most 8 KiB under the extension's name in `GET /kvorum/status`.
-   * Anyone who can use the peer port can read it, so it must not contain keys, values, user names
-   * or credentials. `read` runs for each request and must be cheap.
+   * Anyone with access to the peer port can read the section, so it must not contain keys, values,
+   * user names or credentials. `read` runs for each request and must be cheap.
    */
   publishStatus(read: () => object): void;
   /** Fetches the status of every member, including this one, within 2 s. Available once `ready` has resolved. */
@@ -146,7 +156,10 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   readonly metrics: MetricsRegistry;
   readonly log: Logger;
   readonly clock: Clock;
-  /** An exception in a callback is logged and counted instead of stopping the member. */
+  /**
+   * Timers for the extension. An exception in a timer callback is logged and counted, and does not
+   * stop the member.
+   */
   readonly timers: Timers;
   /** Resolves host names through the member's DNS cache. */
   readonly lookup: LookupFunction;

@@ -24,7 +24,7 @@ export function interceptRoutes(
   routes: GrpcRoutes,
   intercept: (call: CallContext) => Interception | null,
 ): GrpcRoutes {
-  /** Returns the call to pass to the handler, or null if it was rejected. */
+  /** Returns the call to pass to the handler, or null if an interceptor rejected the call. */
   const admit = <Call extends UnaryCall | StreamCall>(
     call: Call,
     request: Uint8Array | null,
@@ -67,7 +67,10 @@ export interface AppliedEntry {
   readonly times: EntryTimes | undefined;
 }
 
-/** Wraps the waiter of a proposal so that the observers of `call`, if any, learn its outcome. */
+/**
+ * Wraps the waiter of a proposal so that any observers of `call` are notified of the proposal's
+ * outcome.
+ */
 export function observeProposal(
   call: CallContext,
   waiter: Waiter,
@@ -209,7 +212,7 @@ class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
   respondPart(part: Uint8Array): boolean {
     const wasOpen = this.isOpen;
     const canContinue = this.call.respondPart(part);
-    // The last part closes the call.
+    // Sending the last part of the response closes the call.
     if (wasOpen && !this.isOpen) this.report(GrpcStatus.OK);
     return canContinue;
   }

@@ -8,10 +8,7 @@ import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler } from "../http/route-table.ts";
 import { Interception, type InterceptorChain } from "./interceptor-chain.ts";
 
-/**
- * @param principalOf - given an exchange that was passed to `handler`, returns the sender that
- *   `handler` verified.
- */
+/** @param principalOf - returns the sender that `handler` authenticated for an exchange. */
 export function interceptHandler(
   chain: InterceptorChain,
   api: string,

@@ -46,7 +46,10 @@ export class InterceptorChain {
   }
 }
 
-/** A linked list, because most requests have one observer and an array would cost more. */
+/**
+ * A node in a linked list of observers. Most requests have one observer, so a list is cheaper than
+ * an array.
+ */
 interface Link {
   readonly observer: RequestObserver;
   readonly onError: OnError;
@@ -63,8 +66,8 @@ const started: Event<number, null> = (observer, status) => observer.responseStar
 const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.finished?.(outcome);
 
 /**
- * The result of the interceptors for one request. Forwards events to their observers in reverse
- * order.
+ * The result of running the interceptors on one request. Forwards the request's events to the
+ * observers, in reverse interceptor order.
  */
 export class Interception {
   rejection: RequestOutcome | null = null;
@@ -99,7 +102,7 @@ export class Interception {
     this.#notify(started, httpStatus, null);
   }
 
-  /** Only the first call has an effect. */
+  /** Reports the request's outcome to the observers. Only the first call has an effect. */
   finished(outcome: RequestOutcome): void {
     if (this.#isFinished) return;
     this.#isFinished = true;

@@ -5,15 +5,18 @@ import type { EntryPhases } from "@kvorum/member";
 import type { Principal } from "../auth/callers.ts";
 
 /**
- * Called synchronously for each request. May return an observer, which receives the request's
- * events until it finishes.
+ * Called synchronously for each request. May return an observer, which receives events until the
+ * request finishes.
  */
 export type Interceptor = (request: InterceptedRequest) => RequestObserver | undefined;
 
 export interface InterceptedRequest {
   /** `grpc`, `gateway`, `v2`, or the name of the extension that made the call. */
   readonly api: string;
-  /** The gRPC method, such as `/etcdserverpb.KV/Put`. For v2, such as `PUT /v2/keys/a`. */
+  /**
+   * The gRPC method, such as `/etcdserverpb.KV/Put`. For a v2 request, the HTTP method and path,
+   * such as `PUT /v2/keys/a`.
+   */
   readonly method: string;
   /**
    * For a v2 request, the path and query as sent. For any other request, an empty string. The query
@@ -28,23 +31,27 @@ export interface InterceptedRequest {
   header(name: string): string | undefined;
   /**
    * Returns the verified sender, or null if the sender is not known yet. The sender is unknown
-   * while this member has not applied the entry of the request's token. For a v2 request, it is
-   * unknown until the request has a response.
+   * until this member has applied the log entry that issued the request's token. For a v2 request,
+   * the sender is unknown until there is a response.
    */
   principal(): Principal | null;
   /**
-   * Fails the request with a gRPC status before it has any effect. v2 clients receive the matching
-   * HTTP status.
+   * Fails the request with a gRPC status before the request has any effect. v2 clients receive the
+   * matching HTTP status.
    *
-   * If this is called in the interceptor, later interceptors are skipped. For a gRPC call, it may
-   * also be called in `received`, which closes the call before the handler sees the message.
+   * If an interceptor calls this method, later interceptors are skipped. For a gRPC call, an
+   * observer may also call it in `received`. The call is then closed before the handler sees the
+   * message.
    */
   reject(status: number, message: string): void;
 }
 
 /** Receives the events of one request. Byte arrays are valid only during the callback. */
 export interface RequestObserver {
-  /** Receives each request message in protobuf encoding. For v2, each chunk of the body. */
+  /**
+   * Receives each request message in protobuf encoding. For a v2 request, receives each chunk of
+   * the body.
+   */
   received?(message: Uint8Array): void;
   /**
    * Receives each response message, which is `head` followed by `body`. In a unary response, `head`
@@ -52,7 +59,10 @@ export interface RequestObserver {
    * are not reported.
    */
   sent?(head: Uint8Array, body: Uint8Array): void;
-  /** Called for each Raft entry that a v3 request proposed, when it is applied or has failed. */
+  /**
+   * Called for each Raft entry that a v3 request proposed, when the entry is applied or the
+   * proposal fails.
+   */
   proposalSettled?(proposal: SettledProposal): void;
   /** Called when a streamed v2 response, such as a watch, sends its status. */
   responseStarted?(httpStatus: number): void;
@@ -68,7 +78,10 @@ export interface SettledProposal {
    * added with `needsPhases`.
    */
   readonly phases: EntryPhases | null;
-  /** The Raft index of the applied entry, or 0 if it was rejected earlier or timed out. */
+  /**
+   * The Raft index of the applied entry, or 0 if the proposal was rejected before it was applied or
+   * if it timed out.
+   */
   readonly index: number;
   /** The revision in the response, or 0 if there is none. */
   readonly revision: number;

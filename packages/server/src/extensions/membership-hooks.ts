@@ -1,4 +1,7 @@
-/** Runs the hooks of extensions that act while no member is open: before its first start and after its removal. */
+/**
+ * Runs the extension hooks that are called while the member is not open: before its first start,
+ * and after its removal from the cluster.
+ */
 
 import type { Logger } from "@kvorum/telemetry";
 import type { FindCluster } from "../cluster/first-start.ts";

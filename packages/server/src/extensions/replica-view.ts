@@ -12,12 +12,18 @@ import { readIndexWithRetry } from "../services/unary.ts";
 import { Accounts } from "../v2/accounts.ts";
 
 export interface LocalCaller {
-  /** Without an identity, the call is authenticated by the `token` in its metadata. */
+  /**
+   * The identity that the call runs as. If omitted, the call is authenticated by the `token` in its
+   * metadata.
+   */
   readonly identity?: Identity | undefined;
   /** The address of the client that the extension is acting for, if any. */
   readonly address?: string | undefined;
   readonly metadata?: readonly (readonly [name: string, value: string])[] | undefined;
-  /** A larger unary response fails the call instead of being buffered. */
+  /**
+   * Maximum size of a unary response. If the response exceeds this size, the call fails and the
+   * response is not buffered.
+   */
   readonly maxResponseBytes?: number | undefined;
   /**
    * Called before each message of a stream is queued. Returning false fails the call and drops its
@@ -124,14 +130,17 @@ export class ReplicaView {
   get authRevision(): number {
     return this.#member.store.auth.revision;
   }
-  /** Time since the last contact with a leader, overestimated by up to two heartbeat intervals. */
+  /**
+   * Time since the last contact with a leader. The value may be too high by up to two heartbeat
+   * intervals.
+   */
   get leaderSilenceMs(): number {
     return this.#member.replica.leadership.leaderSilenceMs;
   }
 
   /**
-   * Runs `read` on the keys. It can fail only on corrupt data, and such a failure stops the member,
-   * as it does for any other read.
+   * Runs `read` on the key store. `read` can fail only if the data is corrupt. Like any other
+   * failed read, such a failure stops the member.
    */
   #browse<Result>(read: (keys: KeyBrowser) => Result): Result {
     try {
@@ -169,7 +178,8 @@ export class ReplicaView {
 
   /**
    * Exports a consistent snapshot of the last applied state: a bbolt file and the v2 store. The
-   * caller must read it sequentially and close it. Aborting the signal also closes it.
+   * caller must read the snapshot sequentially and close it. Aborting `signal` also closes the
+   * snapshot.
    */
   exportSnapshot(signal: AbortSignal): Promise<StreamedDatabase> {
     return this.#member.replica.maintenance.exportDatabase(signal);
@@ -189,7 +199,8 @@ export class ReplicaView {
     const storedHash = (): string =>
       bytesToUtf8(this.#member.store.auth.user(user)?.password ?? new Uint8Array(0));
     if (this.#passwords.isRemembered(password, storedHash())) return null;
-    // The user may have just been added or changed on another member. Without quorum, use the local state.
+    // The user may have just been added or changed through another member, so wait for a read
+    // index. If there is no quorum, use the local state.
     if (this.#member.hasLeader) await this.readIndex();
     const hash = storedHash();
     try {

@@ -21,7 +21,7 @@ export interface PublishedStatus {
   /** Time since the last contact with a leader. */
   readonly leaderSilenceMs: number;
   /**
-   * Whether the member is serving clients. This is false during startup and shutdown, when no
+   * Whether the member is serving clients. During startup and shutdown, this is false and no
    * sections are published.
    */
   readonly isServing: boolean;
@@ -33,8 +33,8 @@ export interface PublishedStatus {
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
   /**
-   * The sections, keyed by extension name. Validate a section before use, because another release
-   * may have written it.
+   * The sections, keyed by extension name. Validate a section before use, because it may come from
+   * a member that runs a different Kvorum version.
    */
   readonly sections: Readonly<Record<string, unknown>>;
 }
@@ -102,7 +102,10 @@ export class StatusExchange {
     };
   }
 
-  /** Queries all members concurrently. A member that fails is reported as unreachable. */
+  /**
+   * Queries the status of all members concurrently. If a query fails, that member is reported as
+   * unreachable.
+   */
   cluster(local: GrpcMember, requests: Pick<PeerRequests, "status">): Promise<MemberReport[]> {
     return Promise.all(
       local
@@ -115,7 +118,10 @@ export class StatusExchange {
     );
   }
 
-  /** Each section passes through JSON, so that local and remote readers see the same value. */
+  /**
+   * Reads the sections. Each one is serialized to JSON and parsed again, so that local and remote
+   * readers see the same value.
+   */
   #readSections(): Record<string, unknown> {
     const sections: Record<string, unknown> = {};
     for (const [name, { read, onError }] of this.#sections) {

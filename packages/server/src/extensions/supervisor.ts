@@ -113,7 +113,7 @@ export class Supervisor {
     }
   }
 
-  /** Resolves early when shutdown starts. */
+  /** Sleeps for `delayMs`, or until shutdown starts. */
   #sleep(delayMs: number): Promise<void> {
     const { stopping, timers } = this.#options;
     return new Promise((resolve) => {

@@ -30,16 +30,17 @@ export function decodeBase64(text: Uint8Array): Uint8Array | null {
 }
 
 /**
- * Node's decoder skips invalid characters, so its result is accepted only if it re-encodes to the
- * input. That holds for canonical standard base64, which clients normally send. Decoding in chunks
- * that fit the CPU cache is three times as fast for a megabyte.
+ * Decodes base64 with Node's native decoder. That decoder skips invalid characters, so the result
+ * is accepted only if re-encoding it reproduces the input. This is the case for canonical standard
+ * base64, which clients normally send. The input is decoded in chunks that fit the CPU cache, which
+ * is three times as fast for one megabyte.
  */
 function decodeNatively(text: Uint8Array): Uint8Array | null {
   const source = Buffer.from(text.buffer, text.byteOffset, text.length);
   const bytes = Buffer.allocUnsafeSlow((text.length / 4) * 3);
   let length = 0;
   for (let start = 0; start < text.length; start += PIECE_CHARS) {
-    // Padding in the middle of the input shows up as a chunk that decoded to too few bytes.
+    // If an earlier chunk decoded to too few bytes, there was padding in the middle of the input.
     if (length * 4 !== start * 3) return null;
     const chunk = source.toString("latin1", start, start + PIECE_CHARS);
     const end = length + bytes.write(chunk, length, "base64");

@@ -7,7 +7,7 @@
 
 import type { HttpExchange } from "../http/exchange.ts";
 
-/** A header that is not valid as metadata. The error message is sent in the response. */
+/** Thrown if a header is not valid as gRPC metadata. The error message is sent in the response. */
 export class MetadataError extends Error {
   override readonly name = "MetadataError";
 }

@@ -61,7 +61,7 @@ export interface CallObserver {
 type Phase =
   /** No complete request message yet. */
   | "reading"
-  /** The handler has run. For a bidirectional call, it is still running. */
+  /** The handler has been called. In a bidirectional call, the handler is still running. */
   | "running"
   | "over";
 
@@ -87,7 +87,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   /** True while reading the body is deferred to the next event-loop iteration. */
   #isTurnAwaited = false;
   #isDelivering = false;
-  /** True if the last send() reported backpressure. */
+  /** True if the last send() returned false because of backpressure. */
   #isHandlerWaiting = false;
   readonly #output: TextOutput;
   #deadline: TimerHandle | null = null;
@@ -155,7 +155,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
     });
   }
 
-  /** Yields to the event loop during a long body, which may already be fully buffered. */
+  /**
+   * Yields to the event loop periodically while a long body is read. The body may already be fully
+   * buffered.
+   */
   #paceBody(chunkBytes: number): void {
     this.#turnBytes += chunkBytes;
     if (this.#turnBytes < BODY_TURN_BYTES) return;
@@ -176,7 +179,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
 
   /**
    * Resumes reading the body. This is needed even after the call has finished, because the next
-   * request on the connection follows the body.
+   * request on the connection cannot be read until this body has been consumed.
    */
   #resumeBody(): void {
     if (!this.#isReadingPaused && !this.#isTurnAwaited) this.#options.exchange.resumeBody();
@@ -219,8 +222,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     if (!this.#isReadingPaused) return;
     this.#isReadingPaused = false;
     this.#resumeBody();
-    // Deliver messages buffered before the pause, but do not re-enter a handler that is still
-    // processing one.
+    // Deliver the messages that were buffered before the pause, unless the handler is still
+    // processing a message.
     if (!this.#isDelivering) this.#read();
   }
 
@@ -325,7 +328,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 
   /**
-   * Reads the single message of a call without a request stream. The rest of the body is ignored.
+   * Reads the request message of a call that is not client-streaming. The rest of the body is
+   * ignored.
    */
   #readRequest(): void {
     if (this.#request === null) {
@@ -333,8 +337,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
       if (value !== null) this.#request = this.#toMessage(value);
     }
     const mayRun = this.#isBodyComplete || this.#options.exchange.isConversation;
-    // An empty body is treated as an empty message. On a WebSocket, it only means that the client
-    // has not sent anything yet.
+    // An empty body is treated as an empty message. On a WebSocket, however, an empty body only
+    // means that the client has not sent anything yet.
     if (this.#isBodyComplete) this.#request ??= this.#toMessage(EMPTY_OBJECT);
     if (this.#request === null || !mayRun || this.#phase !== "reading") return;
     this.#stopWatchingBody();
@@ -391,7 +395,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
       this.#breakOff(GrpcStatus.ResourceExhausted, message);
     } else if (error instanceof JsonSyntaxError || error instanceof JsonMappingError) {
       if (this.#phase === "running" && this.#isBidi) {
-        // Once a stream has started, a malformed value is treated as the end of its requests.
+        // Once a stream has started, a malformed value is treated as the end of the request stream.
         this.#isBodyComplete = true;
         this.#request = EMPTY_BYTES;
         this.#halfClose();
@@ -441,7 +445,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #respondFailure(status: number, message: string): void {
     const { exchange } = this.#options;
     if (this.#hasBegun && this.#isUnary) {
-      // A truncated message must not look complete.
+      // Abort the connection, so that the client does not mistake a truncated message for a
+      // complete one.
       exchange.destroy();
       return;
     }
@@ -559,7 +564,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 }
 
-/** A message over the size limit, with grpc-go's error message. */
+/** Thrown if a message exceeds the size limit. Uses grpc-go's error message. */
 class MessageTooLargeError extends Error {
   override readonly name = "MessageTooLargeError";
 
@@ -568,7 +573,7 @@ class MessageTooLargeError extends Error {
   }
 }
 
-/** Longer messages are converted to JSON in chunks. */
+/** Messages larger than this are converted to JSON in chunks. */
 const LARGE_MESSAGE_BYTES = 256 * 1024;
 /** Yield to the event loop after this many stream messages or body bytes. */
 const MESSAGES_PER_TURN = 64;

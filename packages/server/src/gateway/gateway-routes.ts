@@ -58,7 +58,8 @@ const paths: readonly (readonly [path: string, method: string])[] = [
 
 /**
  * Unary methods that are canceled when the client half-closes the connection, as in etcd. Canceling
- * a read loses nothing, and a lock waiter must not keep its queue position.
+ * a read is harmless, and a lock waiter that may have disconnected must not keep its queue
+ * position.
  */
 export const droppedWithClient: ReadonlySet<string> = new Set([
   "/etcdserverpb.KV/Range",

@@ -664,7 +664,7 @@ test("a client that reads slowly but steadily is not disconnected", async () => 
   );
   let receivedBytes = 0;
   const { socket } = connection;
-  // Read only part of the write, leaving more than the kernel can buffer.
+  // Read only part of the response, so that the remainder is more than the kernel can buffer.
   while (receivedBytes < 4 << 20) receivedBytes += (await once(socket, "data"))[0].length;
   socket.pause();
   harness.timers.fire(60_000);

@@ -102,8 +102,8 @@ export class Gateway {
 const MAX_TIMER_MS = 0x7fff_ffff;
 
 /**
- * Detects a form request that overrides the HTTP method. etcd honors the override, and no route
- * matches the resulting method.
+ * Detects a form request that overrides the HTTP method. etcd honors the override, and then finds
+ * no route for the new method.
  */
 function overridesMethod(exchange: HttpExchange): boolean {
   return (

@@ -1,7 +1,7 @@
 /**
  * Replays the recorded gateway requests of etcd 3.7.1 against handlers that return the recorded
  * results. This tests only the gateway: routing, the JSON mapping in both directions, statuses and
- * content types. Errors that the gateway must detect itself are not scripted.
+ * content types. The handlers do not return errors that the gateway must detect itself.
  */
 
 import assert from "node:assert/strict";

@@ -8,7 +8,7 @@
 
 import { JsonScanner } from "./json-scanner.ts";
 
-/** A value longer than the limit. */
+/** Thrown if a JSON value exceeds the size limit. */
 export class JsonTooLargeError extends Error {
   override readonly name = "JsonTooLargeError";
   readonly sizeBytes: number;
@@ -28,7 +28,7 @@ export class JsonBody {
   /** Fully scanned chunks of the current value. */
   #parts: Uint8Array[] = [];
   #partsBytes = 0;
-  /** The most recent chunk. Bytes from `#offset` on have not been scanned. */
+  /** The most recent chunk. The bytes starting at `#offset` have not been scanned yet. */
   #piece: Uint8Array | null = null;
   #offset = 0;
   #isEnded = false;
@@ -43,7 +43,9 @@ export class JsonBody {
     return this.#partsBytes + this.#parts.length * CHUNK_OVERHEAD_BYTES + waitingBytes;
   }
 
-  /** Adds a chunk. Its bytes are retained until the value they belong to has been returned. */
+  /**
+   * Adds a chunk. The chunk is retained until the JSON value that it belongs to has been returned.
+   */
   push(chunk: Uint8Array): void {
     this.#piece =
       this.#piece === null ? chunk : Buffer.concat([this.#piece.subarray(this.#offset), chunk]);
@@ -63,8 +65,8 @@ export class JsonBody {
   }
 
   /**
-   * Returns the next value, or null if none is complete.
-   * @throws JsonSyntaxError, JsonTooLargeError; the body cannot be used after either
+   * Returns the next value, or null if no complete value is buffered.
+   * @throws JsonSyntaxError or JsonTooLargeError. The body cannot be used after either error.
    */
   next(): Uint8Array | null {
     const chunk = this.#piece;

@@ -30,14 +30,17 @@ export function* jsonChunks(
 
 export class JsonParts {
   readonly #descriptor: MessageDescriptor;
-  /** The bytes received so far of an incomplete field. */
+  /** The bytes of an incomplete field that have been received so far. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
   /** The total length of the incomplete field, if known. */
   #awaitedBytes = 0;
   /** A long nested message that is still incomplete, such as a range in a transaction. */
   #inner: { readonly json: JsonParts; awaitedBytes: number } | null = null;
-  /** Encoded fields not written yet, other than repeated message or bytes fields. */
+  /**
+   * Encoded fields that have not been written yet. Excludes repeated fields of type message or
+   * bytes.
+   */
   readonly #single: Uint8Array[] = [];
   /** Declaration index of the next field to write. */
   #next = 0;
@@ -50,8 +53,9 @@ export class JsonParts {
   }
 
   /**
-   * Yields the JSON for `part` in chunks. The caller must consume all of these chunks before any
-   * chunk of the next part, and must not modify `part` until then.
+   * Yields the JSON for `part` in chunks. The caller must consume all of these chunks before
+   * consuming the chunks of the next part. It must not modify `part` until all of them have been
+   * consumed.
    */
   *add(part: Uint8Array): Generator<string, void> {
     const bytes = this.#withRest(yield* this.#addToInner(part));
@@ -84,8 +88,8 @@ export class JsonParts {
   }
 
   /**
-   * If the incomplete field at `start` is a long message, starts encoding it and returns its
-   * content offset. Otherwise returns null.
+   * If the incomplete field at `start` is a long nested message, starts encoding that message and
+   * returns the offset of its content. Otherwise returns null.
    */
   #beginInner(bytes: Uint8Array, start: number): number | null {
     const head = headAt(bytes, start);
@@ -113,8 +117,8 @@ export class JsonParts {
   }
 
   /**
-   * Prepends the leftover bytes of earlier parts. Returns null while a long field is still
-   * incomplete.
+   * Returns `part` with the leftover bytes of earlier parts prepended. Returns null if a long field
+   * is still incomplete.
    */
   #withRest(part: Uint8Array): Uint8Array | null {
     if (this.#restBytes === 0) return part;

@@ -13,13 +13,13 @@ export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
 
-/** Deeper nesting is rejected, as in Go's decoder. */
+/** Maximum nesting depth, as in Go's decoder. Input that is nested more deeply is rejected. */
 const MAX_DEPTH = 10_000;
 
 const OBJECT = 1;
 const ARRAY = 2;
 
-/** Scanner states, named after what the next byte belongs to. */
+/** Scanner states. Each is named after the JSON element that the scanner expects next. */
 const State = {
   value: 0,
   valueOrEnd: 1,
@@ -96,9 +96,9 @@ export class JsonScanner {
   }
 
   /**
-   * Signals the end of input. Returns true if that completes a value (a bare number), or false if
-   * no value was in progress.
-   * @throws JsonSyntaxError in the middle of a value
+   * Signals the end of input. Returns true if this completes a value, which happens for a top-level
+   * number. Returns false if no value was in progress.
+   * @throws JsonSyntaxError if the input ends in the middle of a value
    */
   finish(): boolean {
     if (!this.isInside) return false;

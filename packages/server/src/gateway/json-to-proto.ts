@@ -15,7 +15,7 @@ import { type FieldDescriptor, MAX_MESSAGE_DEPTH, type MessageDescriptor } from 
 import { decodeBase64 } from "./base64.ts";
 import { ProtoBuilder } from "./proto-builder.ts";
 
-/** Valid JSON that does not match the expected message type. */
+/** Thrown if the input is valid JSON but does not match the expected message type. */
 export class JsonMappingError extends Error {
   override readonly name = "JsonMappingError";
 }
@@ -24,7 +24,10 @@ export class JsonMappingError extends Error {
 const MAX_SHOWN_BYTES = 256;
 /** Upper bound on the length of a field name. Longer keys are skipped without being decoded. */
 const MAX_NAME_BYTES = 64;
-/** Up to this length, a loop finds the end of a string as fast as native code. */
+/**
+ * For strings up to this length, a JavaScript loop finds the closing quote as fast as a native
+ * search.
+ */
 const SHORT_STRING_BYTES = 64;
 
 interface FieldPlan {
@@ -35,7 +38,10 @@ interface FieldPlan {
 interface MessagePlan {
   /** The message's fields, indexed by both proto name and JSON name. */
   readonly fields: ReadonlyMap<string, FieldPlan>;
-  /** 1 for each byte that starts a field name, so that most unknown keys need not be decoded. */
+  /**
+   * Lookup table that holds 1 for each byte value that starts a field name. It allows most unknown
+   * keys to be skipped without decoding.
+   */
   readonly firstBytes: Uint8Array;
   readonly fieldsCount: number;
 }

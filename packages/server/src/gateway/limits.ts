@@ -6,14 +6,15 @@ import { assert } from "@kvorum/base";
 
 export interface GatewayLimits {
   /**
-   * Maximum protobuf size of a request (the flag plus 512 KiB). Larger requests fail with
+   * Maximum protobuf size of a request: --max-request-bytes plus 512 KiB. Larger requests fail with
    * ResourceExhausted and grpc-go's error message.
    */
   readonly maxReceiveMessageBytes: number;
   /**
    * Maximum JSON size of a request, including whitespace and unknown fields. Larger requests fail
-   * with ResourceExhausted. A message can expand eightfold (base64 with every character as a \u
-   * escape), so this limit rejects nothing that `maxReceiveMessageBytes` allows.
+   * with ResourceExhausted. The limit is high enough for any message that `maxReceiveMessageBytes`
+   * allows. In the worst case, a message expands eightfold as base64 with every character written
+   * as a \u escape.
    */
   readonly maxJsonValueBytes: number;
   /**
@@ -22,8 +23,8 @@ export interface GatewayLimits {
    */
   readonly maxIncompleteBytes: number;
   /**
-   * Maximum unsent output per stream. Above it, `send` returns false and the handler waits for a
-   * drain.
+   * Maximum unsent output per stream. If it is exceeded, `send` returns false and the handler waits
+   * for the output to drain.
    */
   readonly maxQueuedOutputBytes: number;
   /** A client that reads nothing for this long while output is pending is disconnected. */

@@ -13,7 +13,7 @@ export class ProtoBuilder {
     return this.#length;
   }
 
-  /** A view of what was written; valid until the next write. */
+  /** A view of the bytes written so far. The view is valid only until the next write. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }

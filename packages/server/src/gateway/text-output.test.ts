@@ -4,7 +4,10 @@ import { Scheduler } from "@kvorum/base";
 import { ManualLoop } from "@kvorum/base/testing";
 import { TextOutput } from "./text-output.ts";
 
-/** Logs writes and event-loop iterations. Writing a long chunk takes a whole time slice. */
+/**
+ * Creates a TextOutput whose writes and event-loop iterations are logged. Writing a long chunk
+ * takes a whole time slice.
+ */
 function opened() {
   const log: string[] = [];
   const state = { hasCapacity: true };

@@ -13,15 +13,15 @@ export interface TextOutputOptions {
   /** Called on backpressure. The owner must call `drained` once the client has caught up. */
   readonly onFull: () => void;
   /**
-   * Called when all queued text has been written and there is no backpressure, if `write`
-   * previously returned false.
+   * Called after `write` has returned false, once all queued text has been written and there is no
+   * backpressure.
    */
   readonly onIdle: () => void;
 }
 
 export class TextOutput {
   readonly #options: TextOutputOptions;
-  /** Texts that are not completely written yet. */
+  /** Queued output that has not been completely written yet. */
   readonly #waiting: Iterator<string, unknown>[] = [];
   #isFull = false;
   #isInWrite = false;
@@ -33,8 +33,8 @@ export class TextOutput {
   }
 
   /**
-   * Writes a short text, or the chunks of a long one. Returns false if the caller should wait for
-   * `onIdle`; text that is written before then is queued.
+   * Writes a short string, or the chunks of a long one. Returns false if the caller should wait for
+   * `onIdle`. If the caller writes more before `onIdle` is called, that output is queued.
    */
   write(text: string | Iterable<string>): boolean {
     const mayWrite = this.#waiting.length === 0 && !this.#isFull;

@@ -3,9 +3,9 @@
  * line of the response is sent as a text frame. docs/spec/http.md 10.
  *
  * Because browsers cannot set headers, credentials come from the `Bearer, <token>` subprotocol or
- * the `token` cookie. The Authorization header is ignored. Unary and server-streaming calls run on
- * the first value, as in etcd 3.4; later releases never respond to them. When the call finishes,
- * the connection is closed with a close frame.
+ * the `token` cookie. The Authorization header is ignored. Unary and server-streaming calls start
+ * when the first JSON value arrives, as in etcd 3.4. Later etcd releases never respond to such
+ * calls. When the call finishes, the connection is closed with a close frame.
  */
 
 import type { IncomingMessage } from "node:http";

@@ -1,7 +1,7 @@
 /**
  * Steps applied to every request on a client listener before routing: the legacy path prefix, the
  * host whitelist, rejection of client certificates at the gateway, CORS and OPTIONS.
- * docs/spec/http.md 2. They do not apply to metrics and peer listeners.
+ * docs/spec/http.md 2. These steps do not apply to metrics and peer listeners.
  */
 
 import type { HttpExchange } from "./exchange.ts";

@@ -32,7 +32,10 @@ export class BodyReading {
     let isOver = false;
     const watchStall = () => this.#timers.after(BODY_STALL_MS, () => exchange.destroy());
     let stall = watchStall();
-    /** Releases and returns the chunks. Returns null if the read has already finished. */
+    /**
+     * Finishes the read, releases its share of the memory limit and returns the chunks. Returns
+     * null if the read has already finished.
+     */
     const finish = (): Uint8Array[] | null => {
       if (isOver) return null;
       isOver = true;

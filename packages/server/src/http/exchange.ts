@@ -7,7 +7,7 @@
  */
 
 export interface BodyReader {
-  /** Receives a chunk of the body, which may be retained. */
+  /** Receives a chunk of the body. The reader may retain the chunk. */
   onChunk(chunk: Uint8Array): void;
   /** The body is complete. */
   onEnd(): void;
@@ -39,7 +39,7 @@ export interface HttpExchange {
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void;
   /** Starts a streamed response by sending the status and headers. */
   begin(status: number): void;
-  /** Whether the status has been sent, so that the response can no longer become an error. */
+  /** Whether the status has been sent. After that, it is too late to send an error response. */
   readonly hasBegun: boolean;
   /**
    * Writes part of a streamed response. Returns false if the buffered output exceeds the limit.
@@ -48,7 +48,10 @@ export interface HttpExchange {
   write(data: string | Uint8Array): boolean;
   onDrain(callback: () => void): void;
   readonly bufferedBytes: number;
-  /** Bytes of output sent. Increases as the client reads, even during one long write. */
+  /**
+   * Number of output bytes sent so far. The count increases as the client reads, even during a
+   * single long write.
+   */
   readonly takenBytes: number;
   end(): void;
   /** Aborts the connection or stream, so that the client sees an incomplete response. */
@@ -60,11 +63,14 @@ export interface HttpExchange {
   respondsAfterHalfClose: boolean;
   /**
    * Registers a callback that runs once if the client disconnects before the response is complete.
-   * It runs immediately if that has already happened.
+   * If the client has already disconnected, the callback runs immediately.
    */
   onGone(callback: () => void): void;
 
-  /** Starts delivering the body. Call at most once. If never called, the body is discarded. */
+  /**
+   * Starts delivering the request body to `reader`. Must be called at most once. If this method is
+   * never called, the body is discarded.
+   */
   readBody(reader: BodyReader): void;
   pauseBody(): void;
   resumeBody(): void;

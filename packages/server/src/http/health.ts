@@ -67,8 +67,8 @@ export class HealthEndpoints {
   }
 
   /**
-   * Returns true if `path` is a health endpoint, in which case the response has been sent or is
-   * pending.
+   * Handles the request and returns true if `path` is a health endpoint. The response may be sent
+   * asynchronously.
    */
   handle(exchange: HttpExchange, path: string, query: string): boolean {
     if (path === "/health") {

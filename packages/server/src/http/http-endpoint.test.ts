@@ -87,7 +87,7 @@ test("a half-closed client gets a response only if respondsAfterHalfClose is set
   soon.exchange.respond(200, "hello");
   assert.match(await soon.answer, /hello$/);
   const late = await ask(true);
-  // This happens when a request turns out to be a watch.
+  // A handler resets the flag like this when it finds that the request is a watch.
   await setImmediate();
   late.exchange.respondsAfterHalfClose = false;
   assert.equal(await late.answer, "");
@@ -95,7 +95,9 @@ test("a half-closed client gets a response only if respondsAfterHalfClose is set
 
 test("a closing endpoint waits for pending responses, but not for stalled clients", async (t) => {
   const { endpoint, next, open } = await start(t);
-  /** Sends a PUT whose body is incomplete unless `body` has nine bytes. */
+  /**
+   * Sends a PUT that declares a nine-byte body. If `body` is shorter, the request stays incomplete.
+   */
   const put = async (body: string) => {
     const requested = next();
     const socket = open();

@@ -3,8 +3,8 @@
  * passes them in. docs/spec/http.md 1, 10 and 11.
  *
  * WebSocket requests go to the upgrade handler. Any other upgrade, such as h2c, is ignored and the
- * request is served over HTTP/1.1. An exception in a handler yields a 500 response if that is still
- * possible, and never crashes the process.
+ * request is served over HTTP/1.1. An exception in a handler never crashes the process. It produces
+ * a 500 response unless the response has already started.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -25,15 +25,18 @@ import {
 import { NodeExchange } from "./node-exchange.ts";
 import { plainError } from "./plain-response.ts";
 
-/** Takes over a WebSocket handshake, or returns false to have it served as a plain request. */
+/**
+ * Takes over a WebSocket handshake. Returns false if the request should be served as plain HTTP
+ * instead.
+ */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
 export interface HttpEndpointOptions {
   readonly handler: HttpHandler;
   readonly upgrade: UpgradeHandler | null;
   /**
-   * Receives each raw Node request first, and returns true if it handles it. Intended for binary
-   * bodies.
+   * Receives each raw Node request before the regular handler does. Returns true if it has handled
+   * the request. Intended for binary bodies.
    */
   readonly direct?: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** Called if a handler throws, which is a bug that should be logged. */
@@ -63,7 +66,8 @@ export class HttpEndpoint {
     this.server = createServer({
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT_MS,
-      // A watch's body may stay open as long as the watch. The gateway handles stalled bodies.
+      // The request body of a watch may stay open for the lifetime of the watch. The gateway
+      // handles stalled bodies.
       requestTimeout: 0,
       keepAliveTimeout: options.idleTimeoutMs ?? IDLE_TIMEOUT_MS,
       noDelay: true,
@@ -106,8 +110,9 @@ export class HttpEndpoint {
   }
 
   /**
-   * Makes every further response the last on its connection, with `Connection: close`. Without that
-   * header, a client may send its next request before it notices the close.
+   * Adds `Connection: close` to all further responses, so that each connection closes after its
+   * next response. Without that header, a client may send another request before it notices the
+   * close.
    */
   endConnections(): void {
     this.#isClosing = true;
@@ -156,8 +161,8 @@ export class HttpEndpoint {
   }
 
   /**
-   * Returns the bytes transferred in both directions for each connection that has no complete
-   * request awaiting a response.
+   * Returns the total bytes read and written on each connection. Omits connections on which a
+   * complete request is waiting for its response.
    */
   #unacknowledgedTraffic(): ReadonlyMap<Duplex, number> {
     const traffic = new Map<Duplex, number>();
@@ -192,8 +197,8 @@ export class HttpEndpoint {
    */
   #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
     if (socket.writableEnded && socket.bytesRead < MAX_REFUSED_BYTES) return;
-    // A body can turn out to be malformed mid-request. An error can be sent only if the response
-    // has not started.
+    // A body can turn out to be malformed while the request is being handled. An error response can
+    // be sent only if no other response has started.
     if (!socket.writable || this.#answers.get(socket)?.headersSent === true) {
       socket.destroy();
       return;

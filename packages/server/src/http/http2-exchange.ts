@@ -49,7 +49,8 @@ export class Http2Exchange implements HttpExchange {
   }
 
   get tlsCommonName(): string | null {
-    // HTTP handlers need only the name, so an empty common name is treated like no certificate.
+    // HTTP handlers need only the common name, so a certificate with an empty one is treated as
+    // absent.
     return this.#call.peer.tlsCommonName || null;
   }
 

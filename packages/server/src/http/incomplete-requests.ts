@@ -15,7 +15,7 @@ type Shares = Map<IncompleteRequest, number>;
 
 export class IncompleteRequests {
   readonly #maxBytes: number;
-  /** Bytes of each request, by client. */
+  /** The bytes that each request holds, grouped by client. */
   readonly #clients = new Map<string, Shares>();
   #heldBytes = 0;
 

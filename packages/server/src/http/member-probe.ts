@@ -7,7 +7,7 @@ export interface MemberProbe {
   readonly serverVersion: string;
   /** The agreed cluster version, such as `3.7.0`, or null if not yet decided. */
   clusterVersion(): string | null;
-  /** Version of the stored data, such as `3.7.0`; null when it has none. */
+  /** The storage version, such as `3.7.0`, or null if the stored data has no version. */
   storageVersion(): string | null;
   /** Returns the kinds of the alarms that are active on any member. */
   alarms(): readonly AlarmKind[];

@@ -123,7 +123,8 @@ export class NodeExchange implements HttpExchange {
 
   write(data: string | Uint8Array): boolean {
     if (this.#isOver) return true;
-    // Given a string, Node would scan it twice: once for its length and once to write it.
+    // Convert a string to a Buffer first. Otherwise Node would scan it twice: once for its length
+    // and once to write it.
     this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
     return this.#response.writableLength <= this.#maxQueuedBytes;
   }
@@ -161,10 +162,10 @@ export class NodeExchange implements HttpExchange {
   }
 
   /**
-   * Closes the connection if the response is sent before a long body has arrived. An immediate
-   * close would make the OS reset the connection, and the client could lose the response. Instead,
-   * we half-close and discard further input up to a limit. Beyond that limit, reading pauses
-   * briefly to give the client time to read the response.
+   * Closes the connection if the response is sent before a long request body has fully arrived. An
+   * immediate close would make the OS reset the connection, and the client could lose the response.
+   * Instead, the server half-closes the connection and discards further input, up to a limit. At
+   * that limit, the server briefly stops reading to give the client time to read the response.
    */
   #closeAfterUnreadBody(): void {
     const request = this.#request;

@@ -26,7 +26,7 @@ export interface HttpRoute extends RouteOptions {
 
 export class RouteTable {
   readonly #routes = new Map<string, HttpRoute>();
-  /** Longest first, so that the most specific prefix wins. */
+  /** The registered prefixes, longest first, so that the most specific one matches. */
   readonly #prefixes: string[] = [];
 
   /** @param pattern - an exact path, or a prefix if it ends with a slash. */

@@ -1,12 +1,13 @@
 /**
- * A TCP or Unix socket listener that multiplexes protocols on one port: plaintext, TLS or both, and
- * HTTP/2 (gRPC) and HTTP/1.x (gateway, health, metrics). The protocol is detected from the
- * connection's first bytes, or under TLS from ALPN if the client uses it. Other connections are
- * dropped without a response. docs/spec/http.md 1; docs/spec/peer-protocol.md 11.
+ * A TCP or Unix socket listener that multiplexes protocols on one port. It accepts plaintext, TLS
+ * or both, and serves HTTP/2 (gRPC) and HTTP/1.x (gateway, health, metrics). The protocol is
+ * detected from the connection's first bytes, or from ALPN if a TLS client uses it. Connections
+ * that use any other protocol are dropped without a response. docs/spec/http.md 1;
+ * docs/spec/peer-protocol.md 11.
  *
- * Every socket gets an error handler when it is accepted. A connection that sends nothing
- * recognizable within the sniff timeout is closed. Connections that arrive before the member is
- * ready are held unread (`held-connections.ts`).
+ * Every socket gets an error handler when it is accepted. A connection is closed if its protocol
+ * cannot be detected within the sniff timeout. Connections that arrive before the member is ready
+ * are held unread (`held-connections.ts`).
  */
 
 import type { Server as HttpServer } from "node:http";
@@ -25,8 +26,8 @@ import { removeStaleSocket } from "./stale-socket.ts";
 const SNIFF_TIMEOUT_MS = 10_000;
 
 /**
- * Idle time before TCP keepalive probes start, in milliseconds, as in etcd. Without them, a client
- * that vanished without closing its connection would keep its watchers.
+ * Idle time before TCP keepalive probes start, in milliseconds, as in etcd. Without probes, the
+ * server would keep the watchers of a client that disappeared without closing its connection.
  */
 const KEEP_ALIVE_MS = 30_000;
 
@@ -47,9 +48,11 @@ export interface ListenAddress {
 
 export interface ClientListenerOptions {
   readonly address: ListenAddress;
-  /** Connections above this limit are closed when accepted. */
+  /**
+   * Maximum number of connections. Additional connections are closed as soon as they are accepted.
+   */
   readonly maxConnections: number;
-  /** The TLS configuration, or null (the default) to serve no TLS. */
+  /** The TLS configuration. If null (the default), TLS is disabled. */
   readonly tls?: ServerSide | null;
   /** Whether to serve plaintext connections. Defaults to true only if `tls` is not set. */
   readonly servesPlain?: boolean;
@@ -168,14 +171,18 @@ export class ClientListener {
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Stops accepting. Connections already handed off are left to their protocol servers. */
+  /**
+   * Stops accepting connections. Connections that were already passed to a protocol server stay
+   * open.
+   */
   close(): Promise<void> {
     for (const socket of this.#undecided) socket.destroy();
     this.#held.drop(this);
     this.#terminator?.close();
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
-      // Node's callback waits for all connections to close, but the protocol servers own them now.
+      // Resolve now. Node's close callback would wait for all connections to close, but the
+      // protocol servers own those connections.
       resolve();
     });
   }
@@ -235,8 +242,8 @@ export class ClientListener {
       timer.cancel();
       socket.off("data", onData);
       socket.pause();
-      // Put the bytes back immediately. If its buffer is empty, a socket ends as soon as the client
-      // half-closes, even if nothing is reading from it.
+      // Put the bytes back immediately. A socket with an empty read buffer ends as soon as the
+      // client half-closes, even if nothing is reading from the socket.
       socket.unshift(seen);
       this.#firstRequests.run(() => {
         done();
@@ -257,5 +264,5 @@ export class ClientListener {
 }
 
 function ignoreError(): void {
-  // The close event that follows is sufficient.
+  // The error is handled by the close event that follows.
 }

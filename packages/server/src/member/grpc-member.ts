@@ -1,7 +1,8 @@
 /**
  * The member as seen by its gRPC services. Wraps the replica from `@kvorum/member` and adds caller
  * identification, response headers and request metrics. Applications written for the first release
- * embed this class as `Member`, so it exposes the replica's parts under their old names.
+ * embed this class as `Member`, so it also exposes the replica's components under the names used in
+ * that release.
  */
 
 import type { UnaryCall } from "@kvorum/http2";

@@ -12,7 +12,7 @@ const alarmKinds: { readonly [alarm: number]: AlarmKind } = {
 
 export function memberProbe(member: GrpcMember): MemberProbe {
   const { store } = member;
-  // Any key will do; it need not exist.
+  // The probe can read any key, even one that does not exist.
   const request = {
     ...etcdserverpb.createRangeRequest(),
     key: new Uint8Array([0]),

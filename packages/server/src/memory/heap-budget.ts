@@ -7,8 +7,8 @@
  *
  * Heap usage includes garbage, so the budget uses an estimate of the live size instead. The
  * estimate is the usage after the last requested garbage collection, plus the cost of everything
- * admitted since. Collections are requested only near a threshold. Once clients have released
- * state, a collection also allows requests to be admitted again.
+ * admitted since then. Collections are requested only when usage is near a threshold. After clients
+ * have released state, the next collection lowers the estimate, and requests are admitted again.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -24,7 +24,10 @@ const THRESHOLDS = { watcher: 0.6, data: 0.7, stream: 0.8 } as const;
  * a garbage collection has run.
  */
 const CRITICAL_SHARE = 0.9;
-/** Collections start this far below a threshold, so that garbage alone causes no rejections. */
+/**
+ * How far below a threshold garbage collections start, as a fraction of the heap limit. The margin
+ * prevents requests from being rejected only because of garbage.
+ */
 const COLLECTION_MARGIN = 0.05;
 /**
  * Number of bytes that may be admitted between two heap measurements while usage is far below all
@@ -89,7 +92,10 @@ export class HeapBudget {
     this.#liveBytes = options.heap.usedBytes();
   }
 
-  /** Whether the heap has capacity for `costBytes` more state of this kind. Records the cost if so. */
+  /**
+   * Returns whether the heap has capacity for another `costBytes` of state of kind `use`. If it
+   * does, the cost is charged to the budget.
+   */
   admits(use: HeapUse, costBytes: number): boolean {
     if (costBytes < this.#unmeasuredBytes) this.#unmeasuredBytes -= costBytes;
     else if (!this.#fits(use, costBytes)) {

@@ -34,8 +34,9 @@ export function rejectionReporter(options: {
 }
 
 /**
- * Returns a callback for `onV2Loading` that warns once about a v2 store that may not fit. If V8 then
- * aborts the process, the last log line names the cause. Loading continues, since it may succeed.
+ * Returns a callback for `onV2Loading` that warns once if the v2 store may not fit in the heap. If
+ * V8 then aborts the process, the last log line names the cause. Loading continues after the
+ * warning, because it may still succeed.
  */
 export function oversizedV2Warning(
   heap: Heap,

@@ -28,7 +28,7 @@ export function v8FlagValue(options: readonly string[], name: string): number | 
 /**
  * Returns the size limit of the old generation, which holds all long-lived state. V8 reports only
  * the combined limit of both generations, so the size of the young generation is subtracted. If no
- * flag sets that size, a conservative estimate is used.
+ * flag sets the size of the young generation, a conservative estimate is used.
  */
 export function oldGenerationBytes(heapSizeLimit: number, options: readonly string[]): number {
   const oldMib = v8FlagValue(options, "max-old-space-size");

@@ -32,7 +32,7 @@ export class GrpcMethodMetrics {
   /** The service name, from which the grpc_service label is rendered. */
   readonly service: string;
   readonly method: string;
-  /** Whether the series are exported from startup rather than from the first call. */
+  /** Whether the series are exported at startup. Otherwise they appear after the first call. */
   readonly preset: boolean;
   started = 0;
   messagesReceived = 0;
@@ -100,8 +100,8 @@ export class GrpcMetrics {
   }
 
   /**
-   * Records the duration of a call that is counted elsewhere. Does nothing unless
-   * --metrics=extensive is set.
+   * Records only the duration of a call, without incrementing the call counters. Does nothing
+   * unless --metrics=extensive is set.
    */
   observe(path: string, durationMs: number): void {
     this.#methods.get(path)?.handlingSeconds?.observe(durationMs / 1000);

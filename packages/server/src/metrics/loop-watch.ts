@@ -36,7 +36,8 @@ export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
     const dueMs = clock.monotonicMs() + INTERVAL_MS;
     timer = timers.after(INTERVAL_MS, () => {
       const lateMs = clock.monotonicMs() - dueMs;
-      // A garbage collection is reported at the end of the event-loop iteration.
+      // Wait until the end of this event-loop iteration, when the runtime reports garbage
+      // collections.
       timer = timers.soon(() => {
         const waitedNowMs = processorWaitMs(files);
         const unknownMs = lateMs - (holds.notedMs - notedMs);

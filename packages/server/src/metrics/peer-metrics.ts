@@ -44,7 +44,10 @@ export function peerMetrics(metrics: ServerMetrics, localId: bigint): PeerObserv
   };
 }
 
-/** Returns a cached lookup of a member's instrument, which avoids formatting its ID each time. */
+/**
+ * Returns a function that looks up the instrument for a member ID. Results are cached, so that each
+ * ID is formatted only once.
+ */
 function ofMember<T>(family: Labelled<T>): (id: bigint) => T {
   const instruments = new Map<bigint, T>();
   return (id) => {

@@ -1,8 +1,9 @@
 /**
- * Process metrics from the OS and the runtime, read at scrape time. docs/spec/metrics.md 10. Go's
- * runtime families are not emulated. A few Node.js families replace them.
+ * Process metrics from the OS and the runtime, read at scrape time. docs/spec/metrics.md 10. The
+ * metric families of the Go runtime are not emulated. A few Node.js families are exported instead.
  *
- * The source files are Linux-specific. If a file is missing or unreadable, its metrics are omitted.
+ * The OS metrics come from Linux-specific files. If a file is missing or unreadable, its metrics
+ * are omitted.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -59,7 +60,8 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   const bootSeconds = Number(
     /^btime (\d+)/m.exec(attempt(() => files.read("/proc/stat"), ""))?.[1] ?? Number.NaN,
   );
-  // `stat` counts resident memory in pages, whose size varies between hosts.
+  // Use `status` for resident memory, because `stat` reports it in pages and the page size varies
+  // between hosts.
   const status = attempt(() => files.read("/proc/self/status"), "");
   const limits = attempt(() => files.read(LIMITS_PATH), "");
   const network = attempt(() => readNetwork(files.read("/proc/self/net/dev")), [NaN, NaN] as const);

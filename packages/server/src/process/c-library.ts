@@ -10,7 +10,7 @@ import { type Koffi, loadKoffi } from "@kvorum/telemetry";
 
 type Call = (...values: readonly unknown[]) => number;
 
-/** A C library call failed, or the platform's C library is not supported. */
+/** Thrown if a C library call fails or the platform's C library is not supported. */
 export class SystemCallError extends Error {
   override readonly name = "SystemCallError";
 }
@@ -88,8 +88,8 @@ const SCHED_OTHER = 0;
 
 /**
  * Shortens the scheduler time slice of this thread and of threads that it starts later. Returns
- * false if the slice is already short enough, the kernel lacks the setting (it reports 0), or the
- * thread uses another scheduling policy.
+ * false if the slice is already short enough, if the thread uses another scheduling policy, or if
+ * the kernel does not support the setting and reports 0.
  * @throws SystemCallError
  */
 export function shortenTimeSlice(sliceNs: number): boolean {
@@ -143,7 +143,7 @@ const SO_REUSEPORT = 15;
 
 /**
  * Binds a socket with SO_REUSEPORT, so that other sockets of the same user can bind the same
- * address. The caller listens on the returned descriptor and closes it.
+ * address. The caller is responsible for listening on the returned descriptor and for closing it.
  * @throws SystemCallError
  */
 export function bindSharedPort({ host, port }: { host: string; port: number }): number {

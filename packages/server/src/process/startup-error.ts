@@ -3,7 +3,7 @@
 /** The exit code of a Go program that panics. */
 export const PANIC_EXIT_CODE = 2;
 
-/** Startup was rejected. The reason has already been logged. */
+/** Thrown if the server refuses to start. The reason has already been logged. */
 export class StartRefused extends Error {
   override readonly name = "StartRefused";
   readonly exitCode: number;

@@ -19,11 +19,11 @@ const service = "/etcdserverpb.Auth";
 
 export interface AuthServiceOptions {
   readonly passwords: Passwords;
-  /** Generates the unguessable letters before the dot of a new token. */
+  /** Generates the random letters that precede the dot in a new token. They must be unguessable. */
   readonly tokenPrefix: () => string;
   /**
-   * The token authority, which is absent with --auth-token=simple. If it is set, Authenticate
-   * returns a token that it issues instead of the token from the log.
+   * The token authority. Absent with --auth-token=simple. If it is set, Authenticate returns a
+   * token issued by the authority instead of the token from the log.
    */
   readonly tokens?: TokenAuthority | null;
 }
@@ -90,15 +90,16 @@ export function registerAuth(
 
   /**
    * Hashes a new password and proposes the change. The entry normally contains only the hash. If
-   * etcd 3.4 members must read the entry, it also contains the plaintext password, because they do
-   * not understand the hash field.
+   * etcd 3.4 members must read the entry, it also contains the plaintext password, because those
+   * members do not understand the hash field.
    */
   const proposePassword = (
     password: string,
     call: UnaryCall,
     propose: (fields: { password: string; hashedPassword: string }) => void,
   ): void => {
-    // Authorize first, to avoid hashing for a request that apply would reject.
+    // Authorize first, so that no password is hashed for a request that would be rejected at apply
+    // time.
     member.callers.admin(call);
     settle(member, call, passwords.hash(password, call), (hash) =>
       propose({
@@ -169,7 +170,8 @@ export function registerAuth(
 
 /**
  * Limits the length of a new user or role name, which becomes a database key. Kvorum's store
- * accepts longer keys than etcd's, but such a key would make it impossible to write a snapshot.
+ * accepts longer keys than etcd's, but a key above etcd's limit would make it impossible to write a
+ * snapshot.
  */
 function checkName({ name }: { readonly name: string }): void {
   if (Buffer.byteLength(name) > MAX_BBOLT_KEY_BYTES) throw new RequestError("RequestTooLarge");

@@ -208,7 +208,7 @@ class World {
     }
   }
 
-  /** Restores the keys and leases to the state that every cell expects. */
+  /** Restores the keys and leases to the state that every cell of the matrix expects. */
   repair(): void {
     const { member } = this;
     const { lessor, auth } = member.store;
@@ -569,8 +569,8 @@ function refusalOf(path: string, need: Need, record: CallRecord): string | null 
     return [...rejections].find((text) => cancelReason.endsWith(text)) ?? null;
   }
   if (rejections.has(record.errorText)) return record.errorText;
-  // Requests only name existing users, so if root is required, "user name not found" refers to the
-  // caller.
+  // Requests refer only to existing users. So if the root role is required, "user name not found"
+  // must refer to the caller.
   const isOfCaller = need.kind !== "keys" && record.errorText === "etcdserver: user name not found";
   return isOfCaller ? record.errorText : null;
 }

@@ -14,7 +14,10 @@ export interface RespondingMember {
   readonly timing: RequestTiming;
   /** The current monotonic time. */
   readonly nowMs: number;
-  /** Calls back once the deletions of a compaction are committed. */
+  /**
+   * Calls `done` once the compaction at `revision` has deleted the old revisions and committed
+   * those deletions to the backend.
+   */
   whenCompacted(revision: number, done: () => void): void;
 }
 
@@ -37,8 +40,8 @@ export class CallWaiter implements Waiter {
 
   settled(outcome: ApplyOutcome): void {
     const { error, compaction } = outcome;
-    // As in etcd, a request for an already compacted revision also waits until the earlier
-    // compaction's deletions are committed.
+    // As in etcd, a physical compaction request waits even if its revision was already compacted.
+    // It then waits until the earlier compaction has committed its deletions to the backend.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
       this.#member.whenCompacted(compaction.revision, () => this.#respond(outcome));
     } else this.#respond(outcome);

@@ -1,7 +1,7 @@
 /**
  * Counts calls by the client's reported version for etcd_server_client_requests_total, and rejects
- * versions that are not valid UTF-8. Clients send the same version with every call, so the last
- * counter is cached.
+ * versions that are not valid UTF-8. Clients send the same version with every call, so the most
+ * recently used counter is cached.
  */
 
 import { type ErrorCode, RequestError } from "@kvorum/proto";

@@ -1,7 +1,7 @@
 /**
  * The Cluster service: lists and changes the membership. Each change is checked against the quorum
- * before it is proposed and is decided at apply time. The response contains the full member list
- * after the change. docs/spec/api.md 6.
+ * before it is proposed, and its outcome is determined at apply time. The response contains the
+ * full member list after the change. docs/spec/api.md 6.
  */
 
 import { createHash } from "node:crypto";
@@ -37,7 +37,10 @@ export function registerCluster(
   const header = (): Uint8Array => member.headers.field(0, member.appliedTerm);
   const list = (): etcdserverpb.Member[] => [...member.members()];
 
-  /** Responds once the change is applied. Waits without a timeout, until the caller cancels. */
+  /**
+   * Proposes a change and responds once it is applied. There is no timeout, but the caller can
+   * cancel the wait.
+   */
   const propose = (change: Change, call: UnaryCall, respond: () => Uint8Array): void => {
     const giveUp = member.proposeChange(change, (error) => {
       if (error === null) call.respondJoined(header(), respond());

@@ -66,7 +66,8 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
           });
           break;
         case CANCEL: {
-          // Since 3.6, canceling reports success regardless of the outcome.
+          // As in etcd 3.6 and later, a request to cancel the downgrade reports success even if it
+          // fails.
           const settled = (error: RequestError | null): void => {
             if (error !== null) {
               member.logger.error("failed to cancel downgrade", { error: error.message });

@@ -1,7 +1,8 @@
 /**
- * The grpc.health.v1 service. The server as a whole (service name "") is SERVING as soon as the
- * port responds, except during defragmentation if the StopGRPCServiceOnDefrag feature gate is
- * enabled. No other service name is known. docs/spec/api.md 1 notes.
+ * The grpc.health.v1 service. The empty service name stands for the whole server, and is the only
+ * known name. The status is SERVING as soon as the port responds. If the StopGRPCServiceOnDefrag
+ * feature gate is enabled, the status is NOT_SERVING during defragmentation. docs/spec/api.md 1
+ * notes.
  *
  * The messages are tiny, so they are encoded and decoded by hand:
  * - HealthCheckRequest {1 service string}
@@ -69,7 +70,8 @@ export function registerHealth(
     call.respond(health.status);
   });
 
-  // One map entry, with the empty key omitted and the status as its value.
+  // The response is one map entry. Its key is the empty string and is omitted, and its value is the
+  // status.
   unary(routes, member, `${service}/List`, decodeService, (_name, call) =>
     call.respond(Uint8Array.of(0x0a, 0x04, 0x12, 0x02, ...health.status)),
   );

@@ -30,7 +30,9 @@ export interface Services {
   readonly watchStreams: WatchStreamsGauge;
   /** Closes all long-lived streams, including any that are opened later. */
   endStreams(): void;
-  /** Stops the services' timers. Open calls are left to their connections. */
+  /**
+   * Stops the services' timers. Does not close open calls, which are closed with their connections.
+   */
   stop(): void;
 }
 

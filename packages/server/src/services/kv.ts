@@ -1,7 +1,7 @@
 /**
  * The KV service: validation before consensus, proposals, and reads that wait for the read index.
- * docs/spec/api.md 3. Rules that all members must agree on are enforced in the store's apply. This
- * module holds the decisions that the receiving member makes alone.
+ * docs/spec/api.md 3. Rules that all members must agree on are enforced by the store at apply time.
+ * This module contains only the checks that the receiving member makes locally.
  */
 
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
@@ -133,7 +133,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   );
 
   /**
-   * @param bytes - the encoded request. Both it and `request` are valid only until this function
+   * @param bytes - the encoded request. `bytes` and `request` are valid only until this function
    *   returns.
    */
   const respondToTxn = (

@@ -1,8 +1,9 @@
 /**
- * Serves one LeaseKeepAlive stream, sending one response per request, in order. On the leader, a
- * renewal is synchronous. It is asynchronous on other members, and for an unknown or expiring
- * lease. Requests that arrive during an asynchronous renewal are queued, because pausing reads only
- * stops flow-control window updates. docs/spec/api.md 5.
+ * Serves one LeaseKeepAlive stream, sending one response per request, in order. A renewal is
+ * synchronous on the leader. It is asynchronous on other members, or if the lease is unknown or
+ * expiring. Requests that arrive during an asynchronous renewal are queued. Pausing reads does not
+ * prevent them from arriving, because it only stops flow-control window updates. docs/spec/api.md
+ * 5.
  */
 
 import type { StreamCall } from "@kvorum/http2";

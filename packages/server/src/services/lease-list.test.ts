@@ -1,4 +1,7 @@
-/** Tests the time-sliced LeaseLeases response for many leases, including changes between slices. */
+/**
+ * Tests that the LeaseLeases response for many leases is built in time slices, including when the
+ * state changes between slices.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -41,7 +41,8 @@ export function registerLease(
     yield* visitPackedKeys(keys, store.readSizes.sliceKeys, (key) =>
       store.auth.checkRange(caller, { key, rangeEnd: EMPTY_BYTES }),
     );
-    // The permissions that were checked for the earlier keys may have been revoked since then.
+    // The permissions that were checked for the earlier keys may have been revoked while this job
+    // yielded.
     if (store.auth.revision !== revision) throw new RequestError("AuthOldRevision");
   }
 
@@ -87,8 +88,8 @@ export function registerLease(
     (request, call) => {
       const caller = member.callers.known(call);
       const { ID, keys } = request;
-      // The keys of a large lease are checked only once, in a time-sliced job just before they are
-      // sent.
+      // If the lease has many keys, skip this check. Those keys are checked only once, in a
+      // time-sliced job just before they are sent.
       if (caller !== null && keys && store.lessor.keysCount(ID) <= store.readSizes.smallKeys) {
         store.auth.checkLeaseKeys(caller, ID, "read");
       }
@@ -138,7 +139,7 @@ export function registerLease(
       const fail = (error: unknown): void => failCall(member, call, error);
       const respond = (message: LongMessage): void =>
         respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
-      // List a small number of leases synchronously rather than queue behind other jobs.
+      // If there are few leases, list them synchronously instead of waiting behind other jobs.
       if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
         respond(finishSteps(list()));
       } else call.onCancel(runRepeatable(options.runSliced, list, respond, fail));
@@ -148,7 +149,10 @@ export function registerLease(
 
 type LongMessage = Parameters<typeof respondInChunks>[1];
 
-/** Builds the LeaseLeases response from the state at the generator's first step. */
+/**
+ * Builds the LeaseLeases response incrementally. The response reflects the state at the time of the
+ * generator's first step.
+ */
 function* listLeases(member: ServedMember, caller: Caller | null): Generator<void, LongMessage> {
   const { store, headers } = member;
   const { revision } = store.auth;
@@ -161,7 +165,8 @@ function* listLeases(member: ServedMember, caller: Caller | null): Generator<voi
     if (caller !== null) for (const id of part) store.auth.checkLeaseKeys(caller, id, "read");
     parts.push(etcdserverpb.encodeLeaseLeasesResponse({ leases: part.map((ID) => ({ ID })) }));
   }
-  // The permissions that were checked for the earlier leases may have been revoked since then.
+  // The permissions that were checked for the earlier leases may have been revoked while this job
+  // yielded.
   if (caller !== null && store.auth.revision !== revision) {
     throw new RequestError("AuthOldRevision");
   }
@@ -169,9 +174,9 @@ function* listLeases(member: ServedMember, caller: Caller | null): Generator<voi
 }
 
 /**
- * Appends an ID field to the client's request bytes. In protobuf the last occurrence of a field
- * wins. The request is not re-encoded, because a TTL above 2^53 cannot be represented exactly and
- * apply must reject it.
+ * Appends an ID field to the client's request bytes. In protobuf, the last occurrence of a field
+ * wins. The request is not decoded and re-encoded, because that would round a TTL above 2^53, which
+ * must be rejected at apply time.
  */
 function withLeaseId(request: Uint8Array, ID: bigint): Uint8Array {
   const field = etcdserverpb.encodeLeaseGrantRequest({ ID });

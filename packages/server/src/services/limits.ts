@@ -9,7 +9,8 @@ export const INNER_RETRY_PAUSE_MS = 100;
 
 /**
  * Maximum number of attempts to remove a waiter from a lock's queue while there is no leader. Each
- * attempt waits for a leader. If all fail, the waiter's key is deleted when its lease expires.
+ * attempt waits for a leader. If all attempts fail, the waiter's key is deleted when its lease
+ * expires.
  */
 export const WITHDRAW_ATTEMPTS = 5;
 

@@ -8,11 +8,11 @@ import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/h
 import { GrpcStatus } from "@kvorum/proto";
 import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
 
-/** A local call finished with a status other than OK. */
+/** Thrown if a local call finishes with a status other than OK. */
 export class LocalCallError extends Error {
   override readonly name = "LocalCallError";
   readonly status: number;
-  /** The handler succeeded, but its response exceeded the caller's `maxResponseBytes`. */
+  /** True if the handler succeeded but its response exceeded the caller's `maxResponseBytes`. */
   readonly isResponseTooLarge: boolean;
 
   constructor(status: number, message: string, { isResponseTooLarge = false } = {}) {
@@ -45,7 +45,7 @@ export interface LocalCallOrigin {
 const noop = (): void => {};
 
 export class LocalCall implements LocalStream, UnaryCall, StreamCall {
-  /** The caller enforces its own timeout by canceling the call. */
+  /** Local calls have no deadline. The caller enforces its timeout by canceling the call. */
   readonly deadlineMs = null;
   isOpen = true;
   bufferedBytes = 0;
@@ -231,7 +231,7 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     this.#error = error;
     this.#responses.length = 0;
     this.#close();
-    // Deferred, because handlers do not expect a cancellation while they are responding.
+    // Defer the callback, because handlers do not expect a cancellation while they are responding.
     queueMicrotask(() => this.#onCancel("canceled"));
   }
 

@@ -1,9 +1,9 @@
 /**
  * Calls that one service makes to another on behalf of a client. These inner calls use the client's
- * identity and the regular handlers, and are canceled when the client's call is. They skip the
- * gates, metrics and interceptors, which the outer call has already passed. Cleanup calls use the
- * system identity, because the client's token may have expired or its permissions may have been
- * revoked.
+ * identity and the regular handlers, and are canceled when the client's call is canceled. They skip
+ * the admission checks (gates), metrics and interceptors, which the outer call has already passed.
+ * Cleanup calls use the system identity, because the client's token may have expired or its
+ * permissions may have been revoked.
  */
 
 import { assert, type Timers } from "@kvorum/base";
@@ -19,7 +19,7 @@ const IDENTITY = ["token", "authorization", "grpcgateway-accept"] as const;
 
 export interface InnerCallsOptions {
   readonly timers: Timers;
-  /** Whether reads wait for the next leader instead of failing when there is none. */
+  /** If true, a read that finds no leader waits for the next leader instead of failing. */
   readonly isPatient: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
@@ -36,12 +36,12 @@ export class InnerCalls implements RecipeCalls {
   /** Called when the outer call is canceled. */
   onEnd: () => void = () => {};
 
-  /** Registers the outer call's only cancel callback. */
+  /** Registers a cancel callback on the outer call, which supports only one such callback. */
   constructor(routes: GrpcRoutes, outer: CallContext, options: InnerCallsOptions) {
     this.#routes = routes;
     this.outer = outer;
     this.#options = options;
-    // The metadata of the outer call is unavailable once it has finished.
+    // Copy the metadata now, because it is unavailable once the outer call has finished.
     for (const name of IDENTITY) {
       const value = outer.metadata(name);
       if (value !== undefined) this.#identity.set(name, value);
@@ -111,7 +111,10 @@ export class InnerCalls implements RecipeCalls {
     return this.#undo(`${KV}/Txn`, pb.encodeTxnRequest(request));
   }
 
-  /** Revokes a lease even if the outer call was canceled. If that fails, the lease expires. */
+  /**
+   * Revokes a lease even if the outer call was canceled. If the revocation fails, the lease is left
+   * to expire.
+   */
   revoke(leaseId: bigint): Promise<void> {
     const request = pb.encodeLeaseRevokeRequest({ ID: leaseId });
     return this.#undo("/etcdserverpb.Lease/LeaseRevoke", request);
@@ -139,14 +142,17 @@ export class InnerCalls implements RecipeCalls {
     return new InnerCall(route, this.outer, { peer, metadata: (name) => this.#identity.get(name) });
   }
 
-  /** @param open - null for a system call, which is not canceled with the outer call */
+  /**
+   * @param open - the set of calls to cancel with the outer call. Null for a system call, which is
+   *   not canceled.
+   */
   async #run<Response>(
     path: string,
     request: Uint8Array,
     decode: (bytes: Uint8Array) => Response,
     open: Set<InnerCall> | null,
   ): Promise<Response> {
-    // An identity is assigned to a peer object, so a system call needs a new one.
+    // Identities are assigned per peer object, so a system call needs its own copy of the peer.
     const call = this.#createCall(path, open === null ? { ...this.outer.peer } : this.outer.peer);
     if (open === null) this.#options.trust(call.peer);
     else open.add(call);
@@ -174,7 +180,10 @@ function isRetryable(error: unknown): boolean {
   );
 }
 
-/** A local call that has already passed the gates as part of its outer call. */
+/**
+ * A local call that skips the admission checks (gates), because its outer call has already passed
+ * them.
+ */
 export class InnerCall extends LocalCall {
   readonly outer: CallContext;
 

@@ -203,7 +203,8 @@ test("Observe sends each new leader and each proclaimed value", async () => {
   const seen = () =>
     observer.messages.map((m) => text(v3electionpb.decodeLeaderResponse(m).kv!.value));
   const leader = wonLeader(await site.campaign(1n, "a"));
-  // This member never runs catch-up, so the observer's watch must exist before the next write.
+  // This member never syncs watchers from history, so the observer's watch must exist before the
+  // next write.
   await turns();
   await site.campaign(2n, "b");
   await turns();

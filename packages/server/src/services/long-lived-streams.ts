@@ -1,7 +1,8 @@
 /**
  * Tracks long-lived streams, such as watches and keep-alives, which normally stay open until the
- * client closes them. On shutdown the server closes these streams, so that it only has to wait for
- * pending responses. The status code makes clients fail over to another member.
+ * client closes them. On shutdown, the server closes these streams so that it only has to wait for
+ * pending responses. The streams are closed with a status code that makes clients fail over to
+ * another member.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -10,7 +11,7 @@ import { RequestError } from "@kvorum/proto";
 
 /** How often closed streams are removed. */
 export const SWEEP_INTERVAL_MS = 5000;
-/** Adding a stream does not trigger an early sweep if fewer than this many streams are tracked. */
+/** Minimum number of tracked streams at which adding a stream can trigger an early sweep. */
 const MIN_SWEPT = 64;
 
 export class LongLivedStreams {

@@ -56,7 +56,7 @@ export function streamRange(
 
 /**
  * Sends each part of a RangeResponse as a message of the stream. A part consists of whole fields.
- * The first part is the header, which the stream sends with its last message.
+ * The first part is the header, which is held back and sent with the last message.
  */
 function asChunkedCall(call: StreamCall): ChunkedCall {
   let header: Uint8Array | null = null;

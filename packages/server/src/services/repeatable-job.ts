@@ -1,4 +1,4 @@
-/** Time-sliced work for a response that must survive a replacement of the store. */
+/** Runs a time-sliced job that builds a response, and restarts the job if the store is replaced. */
 
 import { RequestError } from "@kvorum/proto";
 import type { RunSliced } from "./maintenance.ts";

@@ -1,6 +1,6 @@
 /**
- * Formats a request as one log line in protobuf text format. Keys are shown, but values only by
- * size. The input may be truncated if only a prefix of the request was kept.
+ * Formats a request as one log line in protobuf text format. Keys are shown, but values are
+ * replaced by their size. The input may be truncated if only a prefix of the request was kept.
  */
 
 import { quoteBytes } from "@kvorum/base";

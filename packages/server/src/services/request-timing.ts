@@ -1,6 +1,6 @@
 /**
- * Records request latency inside the server, including consensus, in etcd's histogram by request
- * type. Labelled children are cached by the request's field number.
+ * Records server-side request latency, including the time for consensus, in etcd's per-request-type
+ * histogram. The histogram for each label set is cached by the request's field number.
  */
 
 import { operationNames } from "@kvorum/store";

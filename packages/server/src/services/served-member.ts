@@ -26,8 +26,8 @@ export interface ServedMember {
   /** Identifies and authorizes callers. */
   readonly callers: Callers;
   /**
-   * The heap budget. Every request that adds long-lived state to the heap must be admitted by it
-   * first.
+   * The heap budget. Every request that adds long-lived state to the heap must pass this admission
+   * check first.
    */
   readonly heap: Pick<HeapBudget, "admits" | "limitBytes">;
   /** The current monotonic time. */
@@ -37,12 +37,12 @@ export interface ServedMember {
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
   /**
-   * False after a process pause. Another member may have become leader, so leader-only responses
-   * need a read index first.
+   * False after a process pause. Another member may have become the leader during the pause, so
+   * responses that only the leader may send must first wait for a read index.
    */
   readonly isTicking: boolean;
 
-  /** Stops the member after an unexpected error, meaning one that is not a request error. */
+  /** Stops the member after an unexpected error, which is any error other than a request error. */
   fail(error: unknown): void;
 
   /** Term of the last applied entry. */
@@ -57,8 +57,8 @@ export interface ServedMember {
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void;
 
   /**
-   * Proposes an internal request and calls back once. If the request has to wait for a leader, it
-   * is proposed only if the caller still needs it by then.
+   * Proposes an internal request and calls `settled` once. If the request has to wait for a leader,
+   * it is proposed only if the caller still needs it when a leader is available.
    */
   propose(
     field: number,
@@ -81,8 +81,8 @@ export interface ServedMember {
   afterReadIndex(callback: (error: RequestError | null) => void): void;
 
   /**
-   * Whether the quota allows a write of this cost. If not, raises the NOSPACE alarm through the
-   * log.
+   * Returns whether the quota allows a write of `costBytes`. If it does not, raises the NOSPACE
+   * alarm through the Raft log.
    */
   admitWrite(costBytes: number): boolean;
 
@@ -120,7 +120,7 @@ export interface ServedMember {
   transferLeadership(target: bigint, done: () => void): () => void;
   /**
    * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
-   * the file cannot be written, or with the signal's reason if it is aborted.
+   * the file cannot be written. If `signal` is aborted, rejects with the signal's reason.
    */
   exportDatabase(signal: AbortSignal): Promise<StreamedDatabase>;
   /** Unix time. */

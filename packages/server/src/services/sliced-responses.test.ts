@@ -1,4 +1,6 @@
-/** Tests time-sliced responses, including changes between slices. */
+/**
+ * Tests responses that are built in time slices, including when the state changes between slices.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,7 +1,7 @@
 /**
- * Logs slow requests (--warning-unary-request-duration), and all requests at debug level, with the
- * method, remote address, duration and request content. The message, field names and counts match
- * etcd's. A value of -1 means not counted.
+ * Logs requests that take longer than --warning-unary-request-duration. At debug level, logs all
+ * requests. Each line has the method, remote address, duration and request content. The message,
+ * field names and counts match etcd's. A count of -1 means that the value was not measured.
  */
 
 import { type Clock, formatDuration } from "@kvorum/base";
@@ -61,7 +61,10 @@ export function logSlowCall(
   });
 }
 
-/** Returns the number of operations that a transaction ran, 1 for a put, and 0 otherwise. */
+/**
+ * Returns the number of operations that were run if the call is a transaction, 1 if it is a put,
+ * and 0 otherwise.
+ */
 function changesCount({ path, request, response }: SlowCall): number {
   if (path !== "/etcdserverpb.KV/Txn") return path === "/etcdserverpb.KV/Put" ? 1 : 0;
   const hasSucceeded = response !== null && firstField(response, 2) === 1;
@@ -108,7 +111,7 @@ function walk(bytes: Uint8Array, visit: (number: number, reader: Reader) => bool
       reader.skip(tag);
     }
   } catch (error) {
-    // Only the start of a long request is kept.
+    // A decoding error is expected here, because only the start of a long request is kept.
     if (!(error instanceof DecodeError)) throw error;
   }
 }

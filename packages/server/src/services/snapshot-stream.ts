@@ -18,8 +18,8 @@ const REMAINING_BYTES = 0x10;
 const BLOB = 0x1a;
 
 /**
- * Concurrent snapshots per member. Each holds about 2 MB of buffers and one of LMDB's reader slots,
- * and the member stops if a read finds no free slot.
+ * Maximum number of concurrent snapshots per member. Each snapshot holds about 2 MB of buffers and
+ * one of LMDB's reader slots. The member stops if a read finds no free slot.
  */
 export const MAX_CONCURRENT_SNAPSHOTS = 64;
 
@@ -40,7 +40,8 @@ export function snapshotSender(member: ServedMember): (call: StreamCall) => void
 
 function failSnapshot(member: ServedMember, call: StreamCall, error: unknown): void {
   if (error instanceof StorageError && isExportFile(error.path)) {
-    // Only the temporary file failed, for example on a full disk. The member keeps serving.
+    // Writing the temporary file failed, for example because the disk is full. The member can keep
+    // serving.
     member.logger.error("failed to write a snapshot for a client", { error: error.message });
     call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);
   } else failStream(member, call, error);
@@ -70,8 +71,8 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       "storage-version": version,
     };
     member.logger.info("sending database snapshot to client", fields);
-    // One buffer holds each blob and the fields after it. Allocating a message for each blob would
-    // trigger a full garbage collection every few dozen megabytes.
+    // Reuse one buffer for each blob and the fields that follow it. Allocating a message for each
+    // blob would trigger a full garbage collection every few dozen megabytes.
     const tail = etcdserverpb.encodeSnapshotResponse({ version });
     const buffer = concatBytes([new Uint8Array(BLOB_BYTES), tail]);
     for (let offset = 0; offset < sizeBytes && call.isOpen; ) {
@@ -80,7 +81,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       digest.update(database.read(offset, length, body));
       offset += length;
       const hasCapacity = call.sendJoined(fieldsBeforeBlob(sizeBytes - offset, length), body);
-      // A call that closed during the send never drains.
+      // If the call closed during the send, it will never signal a drain.
       if (!call.isOpen) return;
       if (!hasCapacity) await drained();
       else if (offset % SLICE_BYTES === 0) {

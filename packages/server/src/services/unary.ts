@@ -21,7 +21,10 @@ export interface Gate {
 
 export const unaryGate: Gate = { type: "unary", learner: false };
 export const learnerGate: Gate = { type: "unary", learner: true };
-/** A learner has a database and can raise NOSPACE, so automatic maintenance must work on it. */
+/**
+ * The gate for maintenance calls. A learner has a database and can raise NOSPACE, so automatic
+ * maintenance must also work on learners.
+ */
 export const maintenanceGate: Gate = { type: "unary", learner: "system" };
 export const streamGate: Gate = { type: "stream", learner: false };
 export const learnerStreamGate: Gate = { type: "stream", learner: true };
@@ -53,7 +56,7 @@ export function gateError(
 
 /**
  * Calls back after a read index, retrying with the next leader if the leader changes. Intended for
- * calls that have had no effect yet and that Go clients do not retry.
+ * calls that Go clients do not retry themselves. The call must not have had any effect yet.
  */
 export function readIndexWithRetry(
   member: Pick<ServedMember, "afterReadIndex">,
@@ -118,8 +121,9 @@ export function onceKnownStream(
 }
 
 /**
- * Fails a call with the status for `error`. Anything other than a request error indicates a bug or
- * corrupt data and stops the member, whether it was thrown in a handler, a callback or a promise.
+ * Fails a call with the status for `error`. Any error other than a request error indicates a bug or
+ * corrupt data, and stops the member. This applies to errors from handlers, callbacks and promises
+ * alike.
  */
 export function failCall(
   member: Pick<ServedMember, "fail">,

@@ -41,8 +41,8 @@ const FRAGMENT_OVERHEAD_BYTES = 512 * 1024;
 const HEAD_BYTES_MAX = 64;
 const NO_WATCH_ID = -1n;
 /**
- * Maximum number of requests that are queued until the caller's token is known. The client's
- * flow-control window allows only a few hundred.
+ * Maximum number of requests that are queued while this member waits to apply the entry that issued
+ * the caller's token. The client's flow-control window allows only a few hundred.
  */
 const MAX_EARLY_REQUESTS = 20_000;
 /** The key to use if a request's key is empty. */
@@ -100,7 +100,10 @@ class WatchStream {
   #nextId = 0n;
   #isBlocked = false;
   #isClosed = false;
-  /** Requests queued until the caller's token is known, or null if none are waiting. */
+  /**
+   * Requests that are queued until this member has applied the entry that issued the caller's
+   * token. Null if no requests are waiting.
+   */
   #early: Uint8Array[] | null = null;
   #progressTimer: TimerHandle | null = null;
 
@@ -120,7 +123,7 @@ class WatchStream {
       call.resumeReading();
       member.wakeCatchUp();
     });
-    // A half-close changes nothing: events flow until the call is cancelled.
+    // Ignore a half-close. Events are sent until the call is canceled.
     call.onHalfClose(() => {});
   }
 
@@ -320,12 +323,12 @@ class WatchStream {
 /** Represents one watch ID on a stream, and receives the events of the corresponding watcher. */
 class StreamWatcher implements WatchSink {
   /**
-   * The hub's watcher, or null once the hub has dropped it after a compaction. The watch ID stays
-   * in use until the client cancels it.
+   * The hub's watcher, or null if the hub dropped it because of a compaction. The watch ID stays in
+   * use until the client cancels the watch.
    */
   watcher: Watcher | null = null;
   readonly wantsProgress: boolean;
-  /** Whether no event was delivered since the last progress tick. */
+  /** True if no event has been delivered since the last progress tick. */
   isIdle = true;
   readonly #stream: WatchStream;
   readonly #id: bigint;

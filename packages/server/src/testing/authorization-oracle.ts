@@ -28,7 +28,9 @@ export interface KnownUser {
   readonly permissions: readonly Permission[];
 }
 
-/** The caller: anonymous, holding an invalid token, or a named user. */
+/**
+ * The identity of a caller: an anonymous client, a client with an invalid token, or a named user.
+ */
 export type Identity = { readonly nobody: true } | { readonly badToken: true } | { name: string };
 
 /** The authorization that a request requires. */

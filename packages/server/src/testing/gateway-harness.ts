@@ -211,7 +211,7 @@ export class Harness {
     return this.request(this.ports.client, "GET", target, { headers });
   }
 
-  /** Sends bytes and reads until the server closes. */
+  /** Sends raw bytes and reads the response until the server closes the connection. */
   raw(port: number, bytes: Uint8Array): Promise<HarnessResponse> {
     return new Promise((resolve, reject) => {
       const socket = net.connect(port, "127.0.0.1");

@@ -59,7 +59,7 @@ export class ServedMemberAlone implements ServedMember {
   readonly isReconfigurationStrict = false;
   readonly quotaBackendBytes = 2 ** 31;
   readonly heap: ServedMember["heap"] = { admits: () => true, limitBytes: 2 ** 32 };
-  /** Logged error messages, each followed by its error. */
+  /** The logged errors. Each item is the log message followed by the error. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
     serve: (request, caller) =>

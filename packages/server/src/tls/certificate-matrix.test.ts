@@ -1,6 +1,6 @@
 /**
- * Checks that the listeners and the peer dialer accept and reject the same certificate matrix cases
- * as Go.
+ * Runs the certificate matrix against the listeners and the peer dialer. They must accept and
+ * reject the same cases as Go.
  */
 
 import assert from "node:assert/strict";

@@ -27,11 +27,11 @@ export class IdentityRefused extends Error {
  */
 export interface NameResolver {
   /**
-   * Returns the names of an address in the hosts file. DNS is queried only if none of these names
-   * matches the certificate.
+   * Returns the names that the hosts file lists for an address. DNS is queried only if none of
+   * these names matches the certificate.
    */
   listed(address: string): readonly string[];
-  /** The names of an address in DNS. */
+  /** Returns the names of an address from a reverse DNS lookup. */
   reverse(address: string, signal: AbortSignal): Promise<readonly string[]>;
   /** The IPv4 and IPv6 addresses of a name. */
   addresses(name: string, signal: AbortSignal): Promise<readonly string[]>;

@@ -1,8 +1,8 @@
 /**
  * Queues TLS handshakes, or the first requests of plaintext connections, and starts them in arrival
- * order as the scheduler's budget allows. The queue never rejects anything, because the limits on
- * connections and unfinished handshakes already bound its length. See docs/spec/reliability.md,
- * section 8.
+ * order as the scheduler's budget allows. The queue needs no size limit, because the number of
+ * connections and unfinished handshakes is already limited. See docs/spec/reliability.md, section
+ * 8.
  */
 
 import { nextTick } from "node:process";
@@ -12,8 +12,8 @@ export class ConnectionStarts {
   readonly #queue: WorkQueue<() => void>;
 
   /**
-   * @param minCostMs - the minimum time to charge for starting a connection. It also covers the I/O
-   *   that follows.
+   * @param minCostMs - the minimum time that starting a connection deducts from the scheduler's
+   *   budget. This time also covers the I/O that follows.
    */
   constructor(loop: EventLoop, minCostMs: number) {
     const { clock } = loop;

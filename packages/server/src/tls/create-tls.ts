@@ -47,7 +47,7 @@ export interface MemberTls {
 /** The TLS settings cannot be used. */
 export class TlsRefused extends Error {
   override readonly name = "TlsRefused";
-  /** The fatal log message that etcd exits with. */
+  /** The fatal message that etcd logs before it exits. */
   readonly logMessage: "failed to set up TLS" | "listener failed";
 
   constructor(logMessage: TlsRefused["logMessage"], cause: unknown) {

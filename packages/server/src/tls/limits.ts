@@ -13,8 +13,9 @@ export const MAX_UNFINISHED_HANDSHAKES = 2048;
  */
 export const MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS = 1024;
 /**
- * A handshake is not treated as slow while it waits for this server, or for this long after the
- * server's response. A thousand legitimate clients may connect from one busy host concurrently.
+ * A handshake is not treated as slow while it waits for this server, or until this many
+ * milliseconds after the server has responded. The grace period is needed because one busy host may
+ * open a thousand legitimate connections concurrently.
  */
 export const HANDSHAKE_GRACE_MS = 3000;
 /** The minimum time charged to the scheduler's budget for starting a handshake, in milliseconds. */

@@ -30,7 +30,10 @@ export interface PeerDialingOptions {
 /** The domain whose SRV records list the peers (--discovery-srv). */
 export interface PeerDomain {
   readonly name: string;
-  /** The peers are already recorded in the log, so a certificate for the URL's host suffices. */
+  /**
+   * Whether a peer's certificate only needs to match the host in its URL. This is the case once the
+   * peers are recorded in the log.
+   */
   readonly isHostEnough: boolean;
 }
 
@@ -59,8 +62,9 @@ export function peerDialing(options: PeerDialingOptions): () => TlsSettings {
 }
 
 /**
- * Peers found through DNS and certified by public CAs must prove that they belong to the domain:
- * an attacker who can forge SRV records could get a certificate for any other host.
+ * Checks the names in a peer's certificate. If a peer was found through DNS and certified by a
+ * public CA, it must prove that it belongs to the discovery domain. An attacker who can forge SRV
+ * records could obtain a certificate for a host outside that domain.
  */
 function checkPeer(leaf: Certificate, host: string, { files, domain }: PeerDialingOptions): void {
   if (domain === null || files.trustedCaFile !== "") checkHost(leaf, host);

@@ -5,10 +5,13 @@
 
 import { DerError, DerValue, Tag } from "@kvorum/net";
 
-/** About a millisecond of work. */
+/** The number of entries to parse between yield points, which takes about a millisecond. */
 const ENTRIES_PER_STEP = 500;
 const BASE64_CHARACTERS_PER_STEP = 256 * 1024;
-/** A growing set rehashes all its entries without yielding, so each set is kept small. */
+/**
+ * The maximum size of each set. It is small because a Set rehashes all its entries without yielding
+ * when it grows.
+ */
 const SERIALS_PER_SET = 8192;
 
 /** The accepted PEM labels. OpenSSL writes the first, and some other tools write the second. */

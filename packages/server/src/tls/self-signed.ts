@@ -32,7 +32,8 @@ const DAYS_PER_YEAR = 365;
 const SERIAL_BYTES = 16;
 
 /**
- * Returns the certificate and key files in the directory, generating them unless both exist.
+ * Returns the certificate and key files in the directory. If either file is missing, generates
+ * both.
  * @throws system errors
  */
 export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfSignedFiles> {
@@ -47,7 +48,7 @@ export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfS
   });
   const { certificate, key } = await selfSignedPair(options);
   writeFileSync(files.certFile, certificate);
-  // Clients running as other users may need to read the certificate, which the umask would prevent.
+  // Override the umask, because clients that run as other users may need to read the certificate.
   chmodSync(files.certFile, 0o644);
   logger.info("created cert file", { path: files.certFile });
   writeFileSync(files.keyFile, key, { mode: 0o600 });

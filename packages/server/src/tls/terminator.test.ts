@@ -230,7 +230,8 @@ test("a replaced certificate is used by the next handshake", async (t) => {
   const second = await visit(site.port);
   assert.match(second.response, ok);
   assert.notEqual(second.certificateSerial, first.certificateSerial);
-  // While only the key has been replaced, handshakes fail but the listener keeps running.
+  // If the key has been replaced but the certificate has not, handshakes fail. The listener keeps
+  // running.
   const third = await authority.issue({ commonName: "third" });
   writeFileSync(pair.keyFile, third.key);
   assert.doesNotMatch((await visit(site.port)).response, ok);
@@ -322,7 +323,7 @@ test("slow handshakes from one address are evicted in favor of new ones", async 
     for (const socket of slow) socket.destroy();
   });
   await until(() => site.side.handshakes.size === slow.length);
-  // Within the grace period, a burst of handshakes evicts nothing.
+  // A burst of handshakes causes no evictions during the grace period.
   assert.match((await visit(site.port)).response, ok);
   assert.equal(site.lines.length, 0);
   site.time.advance(HANDSHAKE_GRACE_MS);
@@ -366,7 +367,7 @@ test("close() aborts handshakes in progress", async (t) => {
 test("a peer that does not trust this member's certificate is logged", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile }, name: "peer" });
-  // A peer that accepts the certificate is not logged.
+  // Nothing is logged if the peer accepts the certificate.
   assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
   const other = await Authority.create("other");
   const ports: unknown[] = [];

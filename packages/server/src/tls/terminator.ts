@@ -67,8 +67,8 @@ export class TlsTerminator {
   }
 
   /**
-   * Takes over a connected socket. The caller must first put any bytes that it has read back into
-   * the socket's buffer.
+   * Takes over a connected socket. If the caller has read any bytes, it must first put them back
+   * into the socket's buffer.
    */
   accept(raw: Socket): void {
     const { side } = this.#options;
@@ -98,7 +98,8 @@ export class TlsTerminator {
         if (this.#finish(raw) !== null) this.#log(handshake, "", handshake.reason ?? "EOF", null);
       });
     });
-    // Wait for the ClientHello, so that the expensive response is computed when the scheduler allows it.
+    // Queue the handshake only after the ClientHello has arrived, so that the scheduler controls
+    // when the expensive response is computed.
     if (raw.readableLength > 0) this.#queue(handshake);
     else raw.once("readable", () => this.#queue(handshake));
   }
@@ -111,7 +112,7 @@ export class TlsTerminator {
       raw.destroy();
       return;
     }
-    // Time in the queue does not count against the client.
+    // Time spent in the queue does not count toward the client's handshake timeout.
     side.handshakes.delete(raw);
     handshake.timer.cancel();
     side.starts.run(() => {
@@ -206,8 +207,8 @@ export class TlsTerminator {
     socket.on("error", ignoreError);
     const handshake = this.#finish(rawSocketOf(socket));
     if (handshake === null) {
-      // The handshake timed out or is unknown. The connection must not be served without its
-      // checks.
+      // The handshake timed out or is unknown. Close the connection, because it has not been
+      // checked.
       socket.destroy();
       return;
     }
@@ -244,9 +245,9 @@ export class TlsTerminator {
   }
 
   /**
-   * Logs if a peer appears to have rejected this member's certificate. Such a peer may disconnect
-   * without an alert after the handshake has finished on this side, whereas a peer that accepts the
-   * certificate always sends a request.
+   * Logs a message if a peer appears to have rejected this member's certificate. Such a peer may
+   * disconnect without an alert after the handshake has finished on this side. A peer that accepts
+   * the certificate always sends a request.
    */
   #watchForRejection(socket: TLSSocket, handshake: Handshake): void {
     // Members do not use ALPN.
@@ -273,7 +274,9 @@ export class TlsTerminator {
     return true;
   }
 
-  /** @throws IdentityRefused if no lookup could make the address match */
+  /**
+   * @throws IdentityRefused if the certificate does not match the address, regardless of any lookup
+   */
   #fitsWithoutLookup(leaf: Certificate, { remoteAddress }: Handshake): boolean {
     return (
       this.#options.side.identity.skipsAddress ||

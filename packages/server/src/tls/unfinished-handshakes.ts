@@ -52,7 +52,10 @@ export class UnfinishedHandshakes {
     if (same.size === 0) this.#byAddress.delete(handshake.address);
   }
 
-  /** Returns the socket to evict before another handshake from `address` starts, or null. */
+  /**
+   * Returns the socket to evict before another handshake from `address` starts, or null if no
+   * socket should be evicted.
+   */
   slowestOver(address: string, nowMs: number): Socket | null {
     const same = address === "" ? undefined : this.#byAddress.get(address);
     let oldest: Handshake | undefined;

@@ -21,7 +21,7 @@ const NEEDS_V3_ROOT =
   "v3 authentication is enabled, so the v2 API requires the credentials of a v3 user with the " +
   "root role; start etcd with --enable-v2=true to allow anonymous access";
 
-/** The access to keys that a request needs. */
+/** The key access that a request requires. */
 export interface KeyWish {
   /** The path below `/v2/keys`, as sent. */
   readonly key: ByteText;
@@ -47,7 +47,10 @@ export interface AccessOptions {
   readonly isV2Explicit?: boolean;
 }
 
-/** Each check calls back at most once. It does not call back if the client disconnects first. */
+/**
+ * Authorizes v2 requests. Each check invokes its callback at most once. The callback is not invoked
+ * if the client disconnects first.
+ */
 export class Access {
   readonly #options: AccessOptions;
   readonly #verified = new WeakMap<HttpExchange, string>();
@@ -170,7 +173,7 @@ export class Access {
     this.#verify(exchange, sent, stored, (isRight) => done(isRight && rootPassword() === stored));
   }
 
-  /** @param hash - a bcrypt hash. If it is empty, every password is rejected. */
+  /** @param hash - a bcrypt hash. An empty hash matches no password. */
   #verify(
     exchange: HttpExchange,
     { name, password }: { name: string; password: string },
@@ -199,7 +202,10 @@ export class Access {
   }
 }
 
-/** The certificate of a forwarded request identifies the proxy, not the client. */
+/**
+ * Returns whether a proxy forwarded the request. If so, the certificate identifies the proxy and
+ * not the client.
+ */
 function isProxied(exchange: HttpExchange): boolean {
   return exchange.header("x-forwarded-for") !== undefined;
 }

@@ -1,7 +1,7 @@
 /**
- * Changes to v2 users and roles. Each change is a single log entry. It reads the current state
- * after a read index and then uses compare-and-swap, so that concurrent changes do not overwrite
- * each other. See docs/spec/v2-api.md 10.
+ * Changes to v2 users and roles. Each change waits for a read index, reads the current state, and
+ * then proposes a single log entry. The entry uses compare-and-swap, so that concurrent changes do
+ * not overwrite each other. See docs/spec/v2-api.md 10.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -261,8 +261,8 @@ function refuseRoot(name: string): void {
 }
 
 /**
- * Returns whether the outcome is a failure of the given kind. For a failure of another kind, throws
- * unless it is compareFailed or keyNotFound.
+ * Returns whether the outcome is a failure of the given kind. Throws if it is a failure of any
+ * other kind except compareFailed and keyNotFound.
  */
 function isFailure(outcome: KeyspaceOutcome, kind: KeyspaceError["kind"]): boolean {
   if (!(outcome instanceof KeyspaceError)) return false;

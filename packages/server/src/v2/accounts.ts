@@ -54,7 +54,10 @@ export class Accounts {
     return [...new Set([...stored, ROOT])].sort();
   }
 
-  /** Returns null if the user does not exist or the name would resolve to another record. */
+  /**
+   * Returns the user with the given name. Returns null if there is no such user, or if the name,
+   * used as a path segment, would refer to a different record.
+   */
   user(name: string): User | null {
     if (!isAccountName(name)) return null;
     const record = this.#record(userPath(name));
@@ -98,8 +101,8 @@ export const USERS_PATH = `${ACCOUNTS_ROOT}/users`;
 export const ROLES_PATH = `${ACCOUNTS_ROOT}/roles`;
 
 /**
- * Validates a name. Names become path segments, and come from requests, certificates and stored
- * records.
+ * Returns whether a user or role name is safe to use as a path segment. Names come from requests,
+ * certificates and stored records.
  */
 function isAccountName(name: string): boolean {
   return !name.includes("/") && !["", ".", ".."].includes(name);

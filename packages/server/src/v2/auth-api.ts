@@ -193,7 +193,7 @@ export class AuthApi {
     );
   }
 
-  /** Calls `run` if the sender has the root role, and turns its errors into responses. */
+  /** Calls `run` if the sender has the root role. Errors from `run` are sent as responses. */
   #asRoot(exchange: HttpExchange, run: () => Promise<void>): void {
     this.#options.access.checkRoot(exchange, (isRoot) => {
       if (!isRoot) {

@@ -1,6 +1,6 @@
 /**
- * `/new?size=N` creates a discovery token, through which the members of a new cluster find each
- * other, and returns the URL for their --discovery flag. The token is a v2 directory that expires
+ * `/new?size=N` creates a discovery token, which the members of a new cluster use to find each
+ * other. The response is the URL to pass to --discovery. The token is a v2 directory that expires
  * automatically. See docs/spec/v2-api.md 11.
  */
 

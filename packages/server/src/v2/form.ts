@@ -66,8 +66,8 @@ export class Form {
 }
 
 /**
- * Percent-decodes the text and turns `+` into a space. It makes a single pass, since a value may be
- * a megabyte.
+ * Percent-decodes the text and turns `+` into a space. Both are done in a single pass, because a
+ * value may be a megabyte long.
  *
  * @throws FormError.
  */
@@ -95,7 +95,7 @@ function* unescapeForm(text: ByteText): Generator<void, ByteText> {
   return bytes.toString("latin1", 0, length);
 }
 
-/** Bytes decoded between yield points, which takes well under a millisecond. */
+/** The number of bytes to decode between yield points. One step takes well under a millisecond. */
 const STEP_BYTES = 32 * 1024;
 const PERCENT = 0x25;
 const PLUS = 0x2b;

@@ -67,7 +67,7 @@ export function readKeyRequest(options: {
     }
     if (ttl === null) throw new KeyRequestError("refreshTtlRequired", "No TTL value set");
   }
-  // Clean the key first, so that `..` cannot escape the user keys.
+  // Normalize the key first, so that `..` cannot escape the root directory of the user keys.
   const path = cleanPath(USER_ROOT + cleanPath(options.key));
   if (path.split("/").length > MAX_KEY_PARTS) {
     throw new KeyRequestError("invalidField", `a key has at most ${MAX_KEY_PARTS} parts`);

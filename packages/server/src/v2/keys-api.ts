@@ -1,6 +1,7 @@
 /**
- * `/v2/keys`: reads, writes and watches. Reads are served from this member's state, via the leader
- * if `quorum=true`. Writes go through the Raft log. See docs/spec/v2-api.md 2 to 8.
+ * `/v2/keys`: reads, writes and watches. Reads are served from this member's state. With
+ * `quorum=true`, a read also involves the leader. Writes go through the Raft log. See
+ * docs/spec/v2-api.md 2 to 8.
  */
 
 import { bytesToLatin1, type Scheduler, type Timers, WorkQueue } from "@kvorum/base";
@@ -44,7 +45,7 @@ export class KeysApi {
   readonly #options: KeysApiOptions;
   /** Open watches, tracked so that they can be closed at shutdown. */
   readonly #watches = new Set<WatchResponse>();
-  /** The rendering of the last delivered event, cached for all its watchers. */
+  /** The last delivered event and its rendered text, cached for all watchers of that event. */
   #delivered: { readonly event: KeyspaceEvent; readonly texts: readonly string[] } | null = null;
 
   readonly #deliveries: WorkQueue<Delivery>;

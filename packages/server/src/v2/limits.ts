@@ -6,7 +6,10 @@ export const MAX_FORM_PAIRS = 10_000;
 export const SHORT_FORM_CHARS = 64 * 1024;
 /** The connection is closed if the client stops reading a long listing for this amount of time. */
 export const OUTPUT_STALL_MS = 60_000;
-/** The maximum number of events queued for a slow watcher. At the limit its stream is closed. */
+/**
+ * The maximum number of events queued for a slow watcher. A watcher that reaches the limit has its
+ * stream closed.
+ */
 export const MAX_WAITING_EVENTS = 100;
 /** The maximum number of path segments. Go members cannot read snapshots with much deeper trees. */
 export const MAX_KEY_PARTS = 1000;

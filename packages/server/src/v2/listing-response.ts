@@ -18,8 +18,8 @@ export interface ListingResponseOptions {
   /** The HTTP status. Defaults to 200. */
   readonly status?: number;
   /**
-   * Returns a generator that renders the response and passes each chunk to `write`, or null if the
-   * response is short.
+   * Returns a generator that renders the response and passes each chunk to `write`. Returns null if
+   * the response is too short to need incremental rendering.
    */
   readonly render: (write: (chunk: string) => void) => Generator<void, void> | null;
   /** Returns the response headers. Called once, at the moment the listing's state is captured. */
@@ -31,7 +31,10 @@ export interface ListingResponseOptions {
   readonly admits?: (sizeBytes: number) => boolean;
 }
 
-/** Sends the response if it is long. Returns false without responding if it is short. */
+/**
+ * Sends a response that is long enough to need incremental rendering. Otherwise sends nothing and
+ * returns false.
+ */
 export function respondWithListing(
   exchange: HttpExchange,
   options: ListingResponseOptions,
@@ -74,7 +77,7 @@ function send(
   { status, timers }: { readonly status: number; readonly timers: Timers },
 ): void {
   const stall = new OutputStall({ exchange, timers, limitMs: OUTPUT_STALL_MS });
-  // Reverse so that pop() releases each chunk once it is sent.
+  // Reverse the chunks, so that pop() takes them in order and each one is released once it is sent.
   chunks.reverse();
   const sendMore = (): void => {
     for (let chunk = chunks.pop(); chunk !== undefined; chunk = chunks.pop()) {

@@ -100,7 +100,7 @@ export class MembersApi {
       nodeId: id,
       context: encodeConfChangeContext({ member: added, isPromote: false }),
     };
-    // A URL conflict is reported in preference to an unhealthy cluster.
+    // If the URLs conflict and the cluster is also unhealthy, report the URL conflict.
     const isTaken = member.store.members.list.some((other) =>
       other.peerUrls.some((url) => peerUrls.includes(url)),
     );

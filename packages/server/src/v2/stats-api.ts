@@ -14,7 +14,9 @@ export interface StatsApiOptions {
   readonly appends: AppendStatistics;
 }
 
-/** The minimum latency reported for a follower that has not responded yet, as in etcd. */
+/**
+ * The value reported as a follower's minimum latency until the follower first responds, as in etcd.
+ */
 const NO_MINIMUM = 2 ** 63;
 
 export class StatsApi {

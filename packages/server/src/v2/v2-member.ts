@@ -28,7 +28,10 @@ export interface V2Member
   readonly requestTimeoutMs: number;
   /** Runs long jobs incrementally. */
   readonly jobs: { readonly run: RunSliced };
-  /** Proposes a v2 request and calls back once. It checks no limits; see WriteAdmission. */
+  /**
+   * Proposes a v2 request and calls `settled` once. This method does not check limits; see
+   * WriteAdmission.
+   */
   proposeKeyspace(
     request: KeyspaceRequest,
     settled: (

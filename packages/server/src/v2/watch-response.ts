@@ -31,7 +31,10 @@ export class WatchResponse implements KeyspaceWatch {
   readonly isStream: boolean;
   readonly #exchange: HttpExchange;
   readonly #options: WatchResponseOptions;
-  /** Counts of events not yet written, and of events written while the client was not reading. */
+  /**
+   * `#queuedCount` is the number of unwritten events. `#waitingCount` is the number of events that
+   * were written while the client was not reading.
+   */
   #queuedCount = 0;
   #waitingCount = 0;
   #cancel: (() => void) | null = null;
@@ -62,8 +65,8 @@ export class WatchResponse implements KeyspaceWatch {
   }
 
   /**
-   * Queues an event. Replayed events arrive all together, so the queue limit applies only to live
-   * events.
+   * Queues an event. The queue limit applies only to live events, because events replayed from the
+   * history arrive in a single burst.
    */
   deliver(event: KeyspaceEvent): void {
     if (this.#cancel !== null && this.#queuedCount >= MAX_WAITING_EVENTS) {

@@ -18,9 +18,7 @@ type Member = Pick<
 
 export class WriteAdmission {
   readonly #member: Member;
-  /**
-   * The number of bytes by which admitted writes that are still in flight will grow the v2 store.
-   */
+  /** The expected growth of the v2 store from in-flight writes, in bytes. */
   #pendingBytes = 0;
 
   constructor(member: Member) {
@@ -35,7 +33,8 @@ export class WriteAdmission {
       return;
     }
     const { path = "", value = "" } = request;
-    // POST creates a child of the path. Its generated name is short enough to ignore.
+    // POST creates a child of the path. The child's generated name is short, so its size is
+    // ignored.
     const target = request.method === "POST" ? `${path}/\0` : path;
     const growthBytes = Math.max(0, member.store.keyspace.growthOf(target, value));
     const error = this.#check(request, growthBytes);

@@ -5,8 +5,8 @@
 import type { ApplyOutcome, CommittedEntry, Store } from "@kvorum/store";
 
 /**
- * @param options.before - captures the state that the checker needs from before the entry is
- *   applied
+ * @param options.before - called before each entry is applied, to capture the state that the
+ *   checker needs
  */
 export function followEntries<Before>(
   store: Store,

@@ -70,8 +70,8 @@ export class AppliedLog {
   }
 
   /**
-   * Returns all revisions after the last gap. A gap occurs only if every member received a
-   * snapshot.
+   * Returns all recorded revisions after the last gap. A gap occurs only if every member skipped
+   * those revisions by installing a snapshot.
    */
   committed(): CommittedLog | null {
     const numbers = [...this.#revisions.keys()].sort((a, b) => a - b);

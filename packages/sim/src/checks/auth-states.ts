@@ -51,7 +51,7 @@ export class AuthStates {
   }
 
   /**
-   * Compares the store's auth state with the recorded one, then checks each entry that the store
+   * Compares the store's auth state with the recorded state, then checks each entry that the store
    * applies.
    */
   follow(member: string, store: Store): void {
@@ -109,7 +109,8 @@ export class AuthStates {
     if (expected === errorTable.PermissionDenied.text) this.counts.denied++;
     if (expected === errorTable.AuthOldRevision.text) this.counts.outdated++;
     if (error === expected || (error !== null && earlier.has(error))) return;
-    // The keys attached to a lease are unknown here and may require more permissions.
+    // The request may need more permissions for the keys attached to a lease, but this checker does
+    // not know those keys.
     if (expected === null && (!isWhole || error === null || !ofAuth.has(error))) return;
     this.#violation(
       `auth: ${call.method} of "${username}" as of auth revision ${authRevision} was applied on ${member} at revision ${revision} with "${error}", due was "${expected}"`,

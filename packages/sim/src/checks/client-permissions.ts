@@ -1,8 +1,8 @@
 /**
  * Checks the results that clients received against their users' permissions. An operation may
- * succeed only if it was permitted at some point during the call, and may be denied only if it
- * lacked permission at some point. A read that may be stale is checked against every auth state up
- * to the end of the read. This is an end-to-end check that ignores how members handle roles and
+ * succeed only if it was permitted at some point during the call. It may be denied only if it
+ * lacked permission at some point. A possibly stale read is checked against every auth state up to
+ * the end of the read. This is an end-to-end check that ignores how members handle roles and
  * tokens.
  */
 

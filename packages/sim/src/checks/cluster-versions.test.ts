@@ -47,7 +47,8 @@ test("ClusterVersions allows the version to decrease only to a downgrade target"
   const { violations, set, apply } = running(["3.7.1"]);
   set("3.7.0");
   apply({ downgradeInfoSet: { enabled: true, ver: "3.6.0" } });
-  // The downgrade is canceled between the leader's decision and the resulting entry.
+  // The downgrade is canceled after the leader decides to lower the version, but before that entry
+  // is applied.
   apply({ downgradeInfoSet: { enabled: false } });
   set("3.6.0");
   set("3.7.0");

@@ -1,7 +1,8 @@
 /**
- * Checks the cluster version in a mixed-release cluster. The check runs the first time that each
- * version entry is applied. The version must never exceed the release of a running member, and may
- * decrease only to the target of an enabled downgrade. See docs/spec/apply.md 7.
+ * Checks the cluster version in a cluster whose members run different versions. The check runs the
+ * first time that each version entry is applied. The cluster version must never exceed the version
+ * of any running member. It may decrease only to the target of an enabled downgrade. See
+ * docs/spec/apply.md 7.
  */
 
 import type { Store } from "@kvorum/store";
@@ -14,8 +15,9 @@ export class ClusterVersions {
   /** Index of the last entry that was checked. */
   #judgedIndex = 0;
   /**
-   * Target of the most recently enabled downgrade. It stays valid until the version changes,
-   * because a cancellation can be applied between the leader's decision and the resulting entry.
+   * Target of the most recently enabled downgrade. It stays valid until the cluster version
+   * changes, because the downgrade can be canceled after the leader has decided to lower the
+   * version but before that entry is applied.
    */
   #target: string | null = null;
   changes = 0;
@@ -42,7 +44,10 @@ export class ClusterVersions {
     });
   }
 
-  /** Checks that no member serves a cluster whose version is above the member's release. */
+  /**
+   * Checks that no member serves clients while the cluster version is higher than the version that
+   * the member runs.
+   */
   checkServing(): void {
     for (const { name, life, member } of this.#cluster.members) {
       const version = member?.store.members.clusterVersion ?? null;

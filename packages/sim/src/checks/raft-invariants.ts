@@ -34,8 +34,8 @@ interface LogRecord {
 interface CommitRecord {
   readonly term: number;
   /**
-   * The term in which the entry was committed. It is taken from the first member that is seen to
-   * have committed the entry, whose term equals the committing leader's term.
+   * The term in which the entry was committed. This is the term of the first member that is seen to
+   * commit the entry, which equals the term of the leader that committed it.
    */
   readonly committedIn: number;
 }
@@ -78,14 +78,14 @@ export class RaftInvariants {
     seen.isLeader = isLeader;
   }
 
-  /** The highest index that any member has seen committed. */
+  /** The highest commit index observed on any member. */
   get committedIndex(): number {
     return this.#committed.size === 0 ? 0 : Math.max(...this.#committed.keys());
   }
 
   /**
-   * Records the vote or acknowledgment in an outgoing message, which must survive a restart of the
-   * sender (G8).
+   * Records the vote or acknowledgment in an outgoing message. The sender must still honor it after
+   * a restart (G8).
    */
   sent(message: Message): void {
     if (message.reject) return;
@@ -151,8 +151,8 @@ export class RaftInvariants {
     }
     this.#leaders.set(core.term, core.id);
     for (const [index, { term, committedIn }] of this.#committed) {
-      // A leader whose election completed late, in an older term, need not have the entries that
-      // were committed in a later term.
+      // A leader may win an election for an older term late. Such a leader need not have the
+      // entries that were committed in a later term.
       if (committedIn >= core.term || index < core.log.firstIndex() - 1) continue;
       if (core.log.term(index) !== term) {
         fail("G4", `${hex(core.id)} leads in term ${core.term} without committed entry ${index}`);

@@ -1,8 +1,8 @@
 /**
  * Simulates client calls to a member without sockets. Route handlers receive the same call objects
- * as with HTTP/2, requests and responses cross the simulated network as bytes, and a call is lost
- * when its process dies. Stream flow control is a limit on the bytes that the client has not yet
- * consumed.
+ * as with HTTP/2. Requests and responses cross the simulated network as bytes, and a call is lost
+ * if the server process dies. Stream flow control limits the number of bytes that the client has
+ * not yet consumed.
  */
 
 import { concatBytes, type TimerHandle } from "@kvorum/base";
@@ -33,7 +33,10 @@ export interface UnaryReceiver {
 
 export interface StreamReceiver {
   message(message: Uint8Array): void;
-  /** Called when the server closes the stream or the connection is lost (`status` is null). */
+  /**
+   * Called when the server closes the stream or the connection is lost. If the connection is lost,
+   * `status` is null.
+   */
   ended(end: { readonly status: number | null; readonly message: string }): void;
 }
 
@@ -85,8 +88,8 @@ export class ClientConnection {
   }
 
   /**
-   * Starts a unary call. Returns a function that cancels it, after which the receiver is not
-   * called.
+   * Starts a unary call and returns a function that cancels it. The receiver is not called after
+   * cancellation.
    */
   unary(
     path: string,
@@ -240,8 +243,8 @@ abstract class ServerCall {
   }
 
   /**
-   * Closes the call. Returns false if it is already closed or the process is dead, in which case no
-   * response is sent.
+   * Closes the call. Returns false if the call is already closed or the process is dead. No
+   * response is sent in those cases.
    */
   protected close(): boolean {
     if (!this.isOpen || !this.process.isAlive) return false;
@@ -295,7 +298,10 @@ class ServerUnary extends ServerCall implements UnaryCall {
     this.#awaitedBytes = messageBytes;
   }
 
-  /** Buffers a part of the response. The client receives all parts together after the last one. */
+  /**
+   * Buffers a part of the response. Once the last part is buffered, the client receives all parts
+   * together.
+   */
   respondPart(part: Uint8Array): boolean {
     if (!this.isOpen) return false;
     this.#parts.push(part.slice());

@@ -1,6 +1,6 @@
 /**
  * The watches of one client, which share a single stream to one member. If the stream breaks, each
- * watch resumes on another member at the revision after the last one it received.
+ * watch resumes on another member, starting after the last revision that the watch received.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -149,8 +149,8 @@ export class ClientWatches {
       for (const watch of this.#watches) {
         if (!watch.isOnStream) continue;
         recorder.watchResponse(watch.record!, response, scheduler.nowMs);
-        // A progress notification does not apply to watches that the member created after it sent
-        // the notification.
+        // A progress notification applies only to watches that the member had already created when
+        // it sent the notification.
         if (watch.isCreated) this.#mark(watch, response);
       }
       return;

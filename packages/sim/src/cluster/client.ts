@@ -1,7 +1,7 @@
 /**
- * A client of the simulated cluster. It sends its workload's requests one at a time to a random
- * member, times out, switches members and resumes its watches. All of its requests and responses go
- * to the history recorder.
+ * A client of the simulated cluster. It sends its workload's requests to a random member, one at a
+ * time. It also handles timeouts, switches members and resumes its watches. The history recorder
+ * receives all of its requests and responses.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -23,7 +23,10 @@ import { codecs, encodeCall, RANGE_STREAM_PATH } from "./rpc.ts";
 /** Delay before retrying when no member is available. */
 const RETRY_MS = 40;
 
-/** Methods that may be retried unchanged after an unknown outcome, and so may execute twice. */
+/**
+ * Methods that the client may retry unchanged after an unknown outcome. Such a request may execute
+ * twice.
+ */
 const repeatable: ReadonlySet<string> = new Set(["Put", "DeleteRange"]);
 
 export interface ClientOptions {
@@ -39,7 +42,7 @@ export interface ClientOptions {
   readonly mayUse: (member: SimulatedMember) => boolean;
   /** Null if the client does not authenticate. */
   readonly credentials: Credentials | null;
-  /** Credentials for the client's watches, which the permission checker ignores. */
+  /** Credentials for the client's watches. The permission checker ignores watches. */
   readonly watchCredentials: Credentials | null;
 }
 
@@ -141,8 +144,8 @@ export class SimulatedClient {
   }
 
   /**
-   * @param isRetry - the previous attempt was rejected because of its token, and the client has
-   *   logged in again.
+   * @param isRetry - whether this call retries an attempt whose token was rejected. The client has
+   *   logged in again since then.
    */
   #call(
     call: Parameters<HistoryRecorder["callAny"]>[0],

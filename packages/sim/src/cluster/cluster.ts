@@ -1,6 +1,7 @@
 /**
  * A cluster of simulated members: their hosts, their successive incarnations, and the faults that
- * can be injected into them. Incorrect behavior is collected in `violations` for the run to handle.
+ * can be injected into them. Any incorrect behavior is recorded in `violations`, which the caller
+ * must check.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -41,8 +42,8 @@ export interface ClusterOptions {
   readonly clientWire: WireOptions;
   readonly progressNotifyIntervalMs: number;
   /**
-   * Use signed tokens instead of simple tokens, which are replicated through the log. Defaults to
-   * false.
+   * Whether to use signed tokens. Defaults to false, which selects simple tokens. Simple tokens are
+   * replicated through the log.
    */
   readonly hasSignedTokens?: boolean;
   readonly clockOf: () => ClockSettings;
@@ -60,11 +61,11 @@ export class SimulatedMember {
   readonly content: StoredContent;
   readonly bootstrap: Bootstrap;
   readonly clock: ClockSettings;
-  /** The release that the next incarnation runs. */
+  /** The server version that the member runs after its next start. */
   release: string = SERVER_VERSION;
   /**
-   * Set if the member's release is older than the cluster version, in which case startup must fail.
-   * The callback runs when startup fails.
+   * A callback that runs when startup fails. It is set only if startup is expected to fail because
+   * the member's version is older than the cluster version.
    */
   refused: (() => void) | null = null;
   life: MemberIncarnation | null = null;
@@ -181,7 +182,7 @@ export class SimulatedCluster {
     return this.members.find((member) => member.name === name) ?? null;
   }
 
-  /** Returns the running leader with the highest term. */
+  /** Returns the leader with the highest term among the running members. */
   leader(): SimulatedMember | null {
     let leader: SimulatedMember | null = null;
     let term = -1;
@@ -297,7 +298,9 @@ export class SimulatedCluster {
     member.life?.process.dieAfter(steps, () => this.crash(member, "exit", "out of memory"));
   }
 
-  /** Removes the member permanently, as if its host were replaced or its disk wiped. */
+  /**
+   * Removes the member permanently, as if its host had been replaced or its disk had been wiped.
+   */
   retire(member: SimulatedMember): void {
     member.isRemoved = true;
     if (member.life !== null) this.crash(member, "exit", "retired");
@@ -320,7 +323,10 @@ export class SimulatedCluster {
     return network.isCut(a.name, b.name) || network.isCut(b.name, a.name);
   }
 
-  /** Notifies the member of its removal, as a peer that has applied the removal would. */
+  /**
+   * Notifies the member that it has been removed. This simulates a peer that has applied the
+   * removal.
+   */
   refuse(member: SimulatedMember): void {
     this.#options.network.refuse(member.host, member.id);
   }
@@ -349,7 +355,9 @@ export class SimulatedCluster {
     member.connections.clear();
   }
 
-  /** Reports an error that an outside observer got when reading the member's store. */
+  /**
+   * Reports an error that occurred while code outside the member was reading the member's store.
+   */
   reportDamage(member: SimulatedMember, error: unknown): void {
     if (member.life !== null) this.#failed(member, member.life, error);
   }

@@ -1,7 +1,7 @@
 /**
  * The credentials of a simulated client: a user, a password and the latest token. Like etcd's
- * clients, it logs in again after a call is rejected because of its token. There is no token while
- * auth is disabled.
+ * clients, a simulated client logs in again if its token is rejected. There is no token while auth
+ * is disabled.
  */
 
 import { type ErrorCode, errorTable, etcdserverpb } from "@kvorum/proto";

@@ -1,4 +1,4 @@
-/** Fast failover with whole members on simulated time. */
+/** Tests fast failover with complete members in simulated time. */
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";

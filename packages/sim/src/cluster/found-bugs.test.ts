@@ -74,7 +74,8 @@ test("Member does not revoke a lease that a new leader renewed while the member 
     await call("Lease/LeaseGrant", etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 6 }));
     const old = cluster.leader()!;
     cluster.pause(old);
-    // The new leader restarts the lease's TTL, while the old leader still counts from the grant.
+    // The new leader resets the lease's TTL. The old leader still measures the TTL from the time of
+    // the grant.
     await scheduler.run(scheduler.nowMs + 6200);
     assert.notEqual(cluster.leader(), old);
     cluster.resume(old);
@@ -178,8 +179,8 @@ test("Member rejects a database snapshot from the leader that was corrupted befo
 test("Member leaks no timer if it stops while applying its own removal", async () => {
   const undo = setWalDefaults(65_536);
   try {
-    // Vary the delay to cover the period from when the request is sent to the leader until well
-    // after the follower has applied it.
+    // Vary the delay to cover the whole period from sending the request to the leader until well
+    // after the follower has applied the request.
     for (let delayMs = 0; delayMs < 10; delayMs += 0.5) {
       const { cluster, scheduler } = makeCluster(3, { strictReconfigCheck: false });
       for (const member of cluster.members) cluster.start(member);
@@ -340,7 +341,7 @@ test("a member with a stalled backend stops accepting entries at the limit, then
     Object.defineProperty(backend, "pendingBytes", {
       get: () => (isBehind ? Number.POSITIVE_INFINITY : (bytes.get!.call(backend) as number)),
     });
-    // Exceed Raft's in-flight window, for several election timeouts.
+    // Keep Raft's in-flight window full for several election timeouts.
     assert.equal(await put(1000), 1000);
     assert.equal(store.revision, revision);
     assert.deepEqual([cluster.leader(), leader.member!.replica.status.term], [leader, term]);
@@ -716,7 +717,8 @@ test("Adding members concurrently does not break quorum", async () => {
         },
       );
     };
-    // Each addition is safe by itself. The started members are a majority of five, but not of six.
+    // Either addition alone would be safe. The started members form a majority of five members, but
+    // not of six.
     for (const member of [leader, leader, ...cluster.members]) {
       const request = { peerURLs: [cluster.addHost().url], isLearner: false };
       call(member, "Cluster/MemberAdd", etcdserverpb.encodeMemberAddRequest(request));

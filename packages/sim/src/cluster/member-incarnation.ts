@@ -46,7 +46,7 @@ export interface IncarnationOptions {
   readonly hasSignedTokens: boolean;
   /** Receives each line of the member's log. */
   readonly log: ((line: string) => void) | null;
-  /** Called on a fatal member error, after which production would exit the process. */
+  /** Called on a fatal member error. In production, the process would exit after such an error. */
   readonly failed: (error: unknown) => void;
   readonly removed: () => void;
   readonly opened: (life: MemberIncarnation) => void;

@@ -25,7 +25,7 @@ export interface PlantedBug {
   readonly name: string;
   /** Injects the bug and returns a function that removes it. */
   readonly plant: () => () => void;
-  /** Adjusts a plan to include the faults and clients that expose the bug. */
+  /** Adds to a plan the faults and clients that expose the bug. */
   readonly shape: (plan: Plan) => Plan;
   /**
    * The seed at which the search starts, chosen because it currently exposes the bug. Defaults to
@@ -238,7 +238,8 @@ export const plantedBugs: readonly PlantedBug[] = [
       clientsCount: 8,
       settings: {
         ...plan.settings,
-        // A partitioned leader is slow to step down, while the others soon elect a new one.
+        // With these settings, a partitioned leader is slow to step down, while the other members
+        // quickly elect a new leader.
         heartbeatIntervalMs: 20,
         electionTimeoutMs: 400,
         preVote: false,

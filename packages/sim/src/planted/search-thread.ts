@@ -13,7 +13,10 @@ export const MAX_SEEDS = 60;
 
 export interface Finding {
   readonly name: string;
-  /** The violation that exposed the bug and its seed, or null if the bug was not found. */
+  /**
+   * The violation that exposed the bug, including the seed of the run. Null if the bug was not
+   * found.
+   */
   readonly violation: string | null;
 }
 

@@ -30,7 +30,7 @@ export class Administrator {
   /** Hosts that have been, or may have been, added to the cluster. */
   readonly #prepared: Host[] = [];
   readonly counts = { added: 0, promoted: 0, removed: 0, refused: 0 };
-  /** Members whose removal was requested and may still be applied. */
+  /** Members with a pending removal request that the cluster may still apply. */
   readonly #removing = new Set<bigint>();
   /** Returns whether the cluster can tolerate the removal of a healthy member. */
   mayRemove: () => boolean = () => true;
@@ -135,7 +135,7 @@ export class Administrator {
     return this.#removing.size > 0;
   }
 
-  /** The member list of the running member with the highest applied index. */
+  /** The cluster membership as seen by the running member with the highest applied index. */
   get known(): readonly {
     readonly id: bigint;
     readonly isLearner: boolean;
@@ -159,8 +159,8 @@ export class Administrator {
   }
 
   /**
-   * Periodically starts members on prepared hosts that the cluster has added, and cleans up removed
-   * members.
+   * Periodically starts a member on each prepared host that has been added to the cluster. Also
+   * cleans up removed members.
    */
   #look(): void {
     this.#scheduler.after(LOOK_MS, () => {

@@ -1,7 +1,7 @@
 /**
  * The operator that manages auth. It creates a user for each client, enables and disables auth, and
  * changes roles, permissions, passwords and users while the clients run. It uses the same services
- * as any client, sends one request at a time, and retries each until it gets a response.
+ * as any client. It sends one request at a time, and retries each request until a response arrives.
  */
 
 import { latin1ToBytes, type SeededRandom } from "@kvorum/base";
@@ -20,8 +20,8 @@ const { READ, WRITE, READWRITE } = authpb.PermissionType;
 
 export interface AuthPlan {
   /**
-   * Use signed tokens, which contain the user name, instead of simple tokens, which are replicated
-   * through the log.
+   * Whether to use signed tokens instead of simple tokens. A signed token contains the user name,
+   * whereas a simple token is replicated through the log.
    */
   readonly hasSignedTokens: boolean;
   /**
@@ -143,7 +143,7 @@ export class AuthOperator {
 
   /** Injects a fault of kind `auth`. */
   strike(random: SeededRandom): void {
-    // Do not queue more requests while earlier ones get no response.
+    // Stop queuing requests if many earlier requests are still waiting for a response.
     if (this.#queue.length > 20) return;
     const users = [...this.#passwords.keys()];
     const name = random.pick(users);

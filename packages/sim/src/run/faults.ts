@@ -47,7 +47,9 @@ export class Faults {
     for (const fault of plan.faults) scheduler.at(fault.atMs, () => this.#strike(fault));
   }
 
-  /** Ends the fault phase. No new fault is injected, and no active fault takes further steps. */
+  /**
+   * Ends the fault phase. No new faults are injected, and active faults skip their remaining steps.
+   */
   end(): void {
     this.#hasEnded = true;
     this.#storms.end();
@@ -157,7 +159,10 @@ export class Faults {
     });
   }
 
-  /** The cut links refuse connections, like a restarting proxy, so live peers appear to be down. */
+  /**
+   * Makes the cut links refuse connections, as a restarting proxy would. Running peers then appear
+   * to be down.
+   */
   #refuseConnections(cuts: readonly (readonly [string, string])[]): void {
     const { network } = this.#options;
     const hosts = new Map(network.hosts.map((host) => [host.name, host]));
@@ -196,7 +201,8 @@ export class Faults {
     const victim = this.#victim(random);
     if (victim === null) return;
     const { disk } = victim;
-    // Usually pick a crash point that has been reached before, and crash after a few more passes.
+    // Usually pick a crash point that has been reached before. The member crashes after reaching
+    // that point a few more times.
     const known = [...disk.pointsPassed.keys()].sort();
     const pointToHit = known.length > 0 && random.chance(3, 4) ? random.pick(known) : null;
     let passesLeft = pointToHit === null ? random.below(120) : random.below(6);

@@ -1,10 +1,10 @@
 /**
  * Derives a plan from a seed: the cluster's shape and settings, the behavior of its network, disks
- * and clocks, and the list of faults. Everything is drawn before the run starts, so that a fault
- * stays the same when the shrinker removes others.
+ * and clocks, and the list of faults. All random choices are made before the run starts, so that
+ * removing one fault during shrinking does not change the other faults.
  *
- * As in swarm testing, each fault class is disabled in a third of the seeds, so that the other
- * classes are also tested without it. See docs/spec/reliability.md 4.
+ * As in swarm testing, each fault class is disabled in a third of the seeds. This tests the
+ * remaining classes in its absence. See docs/spec/reliability.md 4.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -40,13 +40,16 @@ export interface Plan {
   readonly streamWindowBytes: number;
   readonly progressNotifyIntervalMs: number;
   readonly faults: readonly PlannedFault[];
-  /** Releases of the initial members, assigned round-robin. */
+  /** The server versions that the initial members run, assigned round-robin. */
   readonly releases: readonly string[];
   /** Null if auth is never enabled. */
   readonly auth: AuthPlan | null;
 }
 
-/** The fractions of a plan that a run uses, where 1 is the whole plan. The shrinker halves them. */
+/**
+ * The fractions of a plan that a run uses. A value of 1 means the whole plan. The shrinker halves
+ * these fractions.
+ */
 export interface PlanShares {
   readonly duration?: number;
   readonly clients?: number;

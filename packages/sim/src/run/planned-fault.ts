@@ -13,7 +13,10 @@ export const faultClasses = [
   "maintenance",
 ] as const;
 
-/** `version` and `auth` faults are planned separately, along with the releases and the users. */
+/**
+ * The class of a fault. `version` faults are planned with the members' versions, and `auth` faults
+ * with the users, separately from the other classes.
+ */
 export type FaultClass = (typeof faultClasses)[number] | "version" | "auth";
 
 export interface PlannedFault {

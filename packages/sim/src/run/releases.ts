@@ -1,8 +1,8 @@
 /**
  * The operator that performs rolling upgrades and downgrades, following etcd's guides. Members are
- * upgraded in any order. A member is downgraded only after a downgrade was enabled, the member has
- * lowered its storage version, and it has stopped gracefully. Occasionally the operator starts a
- * member on a release that is too old, which must fail.
+ * upgraded in any order. A member is downgraded only after a downgrade has been enabled, and the
+ * member has lowered its storage version and stopped gracefully. Occasionally the operator starts a
+ * member with a version that is too old, and that member must fail to start.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -21,13 +21,16 @@ export const OLD_RELEASE = "3.6.5";
 const OLD_VERSION = "3.6.0";
 /** Interval between checks for the next step. */
 const LOOK_MS = 100;
-/** Maximum time to wait for a restarted member to serve again before moving on to the next. */
+/**
+ * Maximum time to wait for a restarted member to serve clients again. After this time, the operator
+ * moves on to the next member.
+ */
 const WAIT_LIMIT_MS = 2000;
 const { ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
 /**
- * Draws the releases of the initial members (assigned round-robin) and the times of the `version`
- * faults.
+ * Randomly chooses the versions that the initial members run, and the times of the `version`
+ * faults. The versions are assigned round-robin.
  */
 export function planReleases(
   random: SeededRandom,
@@ -56,7 +59,8 @@ export class Releases {
   readonly counts = { upgraded: 0, downgraded: 0, mistakes: 0 };
   #direction: "up" | "down" | "none" = "none";
   /**
-   * Whether the cluster confirmed the downgrade and the operator has not tried to cancel it since.
+   * Whether the cluster has confirmed that a downgrade is enabled. Cleared when the operator tries
+   * to cancel the downgrade.
    */
   #isDowngradeEnabled = false;
   #isAsking = false;
@@ -268,7 +272,7 @@ export class Releases {
   // Mistakes ---------------------------------------------------------------------------------
 
   /**
-   * Restarts a member on a release below the cluster version, without enabling a downgrade. The
+   * Restarts a member with a version below the cluster version, without enabling a downgrade. The
    * member must fail to start.
    */
   #mistake(random: SeededRandom): void {

@@ -1,8 +1,8 @@
 /**
  * Replaces a member whose disk is lost or corrupt, as an etcd operator would: remove the member,
- * wipe its disk, add a member for the same host, and start it so that it joins the cluster. A
- * member added as a learner is promoted once it has caught up. The replacement has a new ID and
- * never votes under the old one. Each step is retried until it succeeds.
+ * wipe its disk, add a new member for the same host, and start the new member. A member added as a
+ * learner is promoted once it has caught up. The replacement has a new ID and never votes with the
+ * old ID. Each step is retried until it succeeds.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -55,8 +55,8 @@ export class Replacements {
 
   /**
    * Returns whether the cluster can tolerate losing `member` in addition to the members that are
-   * already unhealthy. The remaining voters must be a running majority that agrees on the
-   * membership, and no removal may be in progress.
+   * already unhealthy. The remaining voters must be running, form a majority, and agree on the
+   * membership. No removal may be in progress.
    */
   canSpare(member: SimulatedMember): boolean {
     const { known, hasOpenRemovals } = this.#administrator;

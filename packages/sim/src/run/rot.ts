@@ -1,11 +1,10 @@
 /**
- * Corrupts data that a member wrote earlier, with bit rot (a bit, byte, sector or page),
- * misdirected writes and unreadable sectors. It affects the WAL, snapshot files and store records,
- * whether or not the member is running.
+ * Corrupts data that a member wrote earlier. The faults are misdirected writes, unreadable sectors,
+ * and bit rot in a bit, byte, sector or page. They affect the WAL, snapshot files and store
+ * records, whether or not the member is running.
  *
- * Two kinds of corruption are never injected, because no reader of etcd's WAL format can
- * distinguish them from a torn write: a zeroed sector in the last segment, and a changed byte in
- * the last record.
+ * Two kinds of corruption are never injected: a zeroed sector in the last segment, and a changed
+ * byte in the last record. In etcd's WAL format, both are indistinguishable from a torn write.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -18,7 +17,8 @@ const PAGE_BYTES = 4096;
 const EVERYTHING = { start: new Uint8Array(0), end: null };
 
 /**
- * Corrupts something on the member's disk. Returns a description, or null if there is no data yet.
+ * Corrupts random data on the member's disk. Returns a description of the corruption, or null if
+ * the disk has no data yet.
  */
 export function rot(member: SimulatedMember, random: SeededRandom): string | null {
   if (random.chance(1, 3)) return rotRecord(member, random);
@@ -28,7 +28,8 @@ export function rot(member: SimulatedMember, random: SeededRandom): string | nul
   const content = files.peek(path)!;
   const records = path.endsWith(".wal") ? recordsOf(content) : [];
   const last = records[records.length - 1]?.from || content.length;
-  // Most of a segment is still empty, and corruption there matters less.
+  // Prefer the written part of the segment. Most of a segment is still empty, and corruption in the
+  // empty part matters less.
   const offset = random.below(random.chance(4, 5) ? last : content.length);
   const form = random.below(6);
   if (form === 0) {
@@ -73,8 +74,8 @@ function pickFile(member: SimulatedMember, random: SeededRandom): string | null 
 }
 
 /**
- * Returns the frames of a segment. Each has an 8-byte header with the length (56 bits) and padding
- * size, followed by the data and padding.
+ * Returns the frames of a WAL segment. Each frame consists of an 8-byte header, the data and
+ * padding. The header holds the 56-bit length and the padding size.
  */
 function recordsOf(content: Uint8Array): { readonly from: number; readonly to: number }[] {
   const records: { from: number; to: number }[] = [];

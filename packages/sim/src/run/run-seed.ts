@@ -1,7 +1,7 @@
 /**
- * Runs one seed in four phases. First, clients run under faults. Next, a majority is healed and
- * must make progress (P12). Then all members must reach agreement. Finally, every checker runs on
- * the recorded history. See docs/spec/reliability.md 3 to 5.
+ * Runs one seed in four phases. First, clients run while faults are injected. Next, a majority of
+ * the members is healed and must make progress (P12). Then all members must converge to the same
+ * state. Finally, every checker runs on the recorded history. See docs/spec/reliability.md 3 to 5.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -31,16 +31,16 @@ import { costsMembers } from "./storm-plan.ts";
 
 /** Interval between checks for members that are down and should be restarted. */
 const SUPERVISION_MS = 150;
-/** Time limit, in true time, for all members to reach agreement at the end of a run. */
+/** Time limit for all members to converge to the same state at the end of a run, in true time. */
 const AGREEMENT_MS = 60_000;
 /** Maximum time that clients keep running while the operator replaces members. */
 const REPLACEMENT_MS = 10_000;
 /** Time allowed for watches to receive their outstanding events. */
 const DELIVERY_MS = 1500;
 /**
- * Time allowed for progress in addition to the election timeouts. A starting member serves only
- * after it has published its attributes, and it waits a full request timeout before retrying a
- * failed publish.
+ * Extra time that the cluster gets to make progress, in addition to the election timeouts. A
+ * starting member serves clients only after it has published its attributes. If publishing fails,
+ * the member waits a full request timeout before it retries.
  */
 const PROGRESS_SLACK_MS = 9000;
 const PROBE_TIMEOUT_MS = 1000;
@@ -140,7 +140,8 @@ class Run {
         rate: drawRate(clock, plan.maxClockRate),
         monotonicStartMs: clock.below(1_000_000),
       }),
-      // A late timer is a fault, so no delay extends past the fault phase.
+      // A late timer counts as a fault, so timers are never delayed beyond the end of the fault
+      // phase.
       timerDelayMs: () =>
         plan.maxTimerDelayMs > 0 && timers.below(1000) === 0
           ? Math.min(
@@ -252,8 +253,8 @@ class Run {
   // Phases -----------------------------------------------------------------------------------
 
   /**
-   * Heals a random majority and requires it to make progress. The other members are left as they
-   * are.
+   * Heals a random majority of the members and checks that this majority makes progress. The other
+   * members are not healed.
    */
   async #requireProgress(): Promise<void> {
     const { settings, maxClockRate, faults } = this.#plan;
@@ -351,7 +352,7 @@ class Run {
             state.isDone = true;
             this.#note("the probe's write succeeded");
           }, null),
-        // A write that exceeds the quota is rejected permanently, but the rejection also counts as
+        // A write that exceeds the quota will never succeed, so its rejection also counts as
         // progress.
         failed: (error) =>
           end(() => {
@@ -365,15 +366,15 @@ class Run {
   }
 
   /**
-   * Heals everything, then waits until requests finish, all members apply the same entries and
-   * watches receive their events.
+   * Heals all faults. Then waits until all requests have finished, all members have applied the
+   * same entries, and all watches have received their events.
    */
   async #requireAgreement(): Promise<void> {
     this.#usable = null;
     this.#network.healAll();
     for (const member of this.#cluster.members) if (!member.isRemoved) this.#heal(member);
     this.#note("everything is healed");
-    // Replaced members catch up under load.
+    // Keep the clients running, so that replacement members catch up under load.
     const patienceMs = this.#scheduler.nowMs + REPLACEMENT_MS;
     await this.#until(patienceMs, () => this.#replacements.isIdle);
     for (const client of this.#clients) client.stop();
@@ -433,7 +434,7 @@ class Run {
   }
   #deliveredThrough: number | null = null;
 
-  /** Stops every member gracefully and checks that it reopens the same store. */
+  /** Stops every member gracefully, restarts it, and checks that its store is unchanged. */
   async #reopenAll(): Promise<void> {
     const members = this.#present();
     this.#isReopening = true;
@@ -460,8 +461,8 @@ class Run {
   }
 
   /**
-   * Corrupts random members to test that they halt safely. Any number may be corrupted, and none is
-   * replaced.
+   * Corrupts the disks of random members to test that those members halt safely. Any number of
+   * members may be affected, and none is replaced.
    */
   #rotSome(members: readonly SimulatedMember[]): void {
     const random = new SeededRandom(this.#plan.seed + 0x407);
@@ -537,7 +538,7 @@ class Run {
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
     const expected = this.#expected?.get(member.name);
-    // A member that hit corruption during shutdown has not flushed all of its data.
+    // If a member hit corruption during shutdown, some of its data was not flushed.
     if (!this.#isReopening || expected === undefined || member.disk.damage.hasShown) return;
     const { hash } = finish(store.hashKv(expected.revision));
     if (store.revision < expected.revision || hash !== expected.hash) {

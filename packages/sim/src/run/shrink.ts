@@ -1,6 +1,7 @@
 /**
- * Shrinks a failing run to fewer faults, fewer clients and a shorter duration, as long as it still
- * fails in any way. Tries halving first, then removing single faults.
+ * Shrinks a failing run to fewer faults, fewer clients and a shorter duration. A reduction is kept
+ * if the run still fails, even with a different violation. Halving is tried first, followed by
+ * removing one fault at a time.
  */
 
 import { type Plan, takeShares } from "./plan.ts";

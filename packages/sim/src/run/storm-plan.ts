@@ -1,6 +1,7 @@
 /**
- * Plans a seed's storms: faults that deprive a member of its disk, disk space or memory. They are
- * drawn separately from the other faults, so that changing one list does not affect the other.
+ * Plans the storms of a seed. A storm is a fault in which a member loses its disk or runs out of
+ * disk space or memory. Storms are generated separately from the other faults, so that changing one
+ * list does not affect the other.
  */
 
 import { SeededRandom } from "@kvorum/base";

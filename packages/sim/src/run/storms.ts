@@ -1,7 +1,7 @@
 /**
  * Injects storms: disk corruption, disk loss, a full disk, out-of-memory kills, and lag that causes
- * two snapshots in quick succession. As the reliability fault model requires, corruption and disk
- * loss are injected only if the other members are a majority that agrees on the membership.
+ * two snapshots in quick succession. Corruption and disk loss are injected only if the other
+ * members form a majority and agree on the membership. The reliability fault model requires this.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -62,7 +62,7 @@ export class Storms {
       const what = rot(victim, random);
       if (what !== null) note(`${victim.name}'s disk: ${what}`);
     }
-    // Files are read only at startup.
+    // Usually restart the member, because it reads its files only at startup.
     if (random.chance(2, 3)) after(random.below(500), () => cluster.crash(victim, "exit"));
   }
 
@@ -106,8 +106,8 @@ export class Storms {
   }
 
   /**
-   * Partitions a member until the entries it needs are compacted, reconnects it briefly, and
-   * partitions it again.
+   * Partitions a member until the log entries that it needs have been compacted. Then reconnects
+   * the member briefly and partitions it again.
    */
   #lag(victim: SimulatedMember, random: SeededRandom): void {
     const { cluster, network, after, note } = this.#options;

@@ -1,12 +1,12 @@
 /**
  * Tracks the corruption of data that a member considers durable: changed bytes in files, sectors
  * that are unreadable until rewritten, altered store records, and store commits that never reached
- * the disk. It also validates failures: corruption may stop a member only with a storage error that
- * names the location.
+ * the disk. This module also validates failures. If corruption stops a member, the error must be a
+ * storage error that names the corrupt location.
  *
- * Store records are kept as in production, with content and checksum, and the production check
- * verifies them on each read. LMDB memory-maps its file, so an unreadable page kills the process
- * without an error.
+ * As in production, each store record consists of content and a checksum, and the production code
+ * verifies the checksum on every read. LMDB memory-maps its file, so an unreadable page kills the
+ * process without an error.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -16,7 +16,7 @@ import { checkedContent } from "@kvorum/storage/testing";
 /** The name of the store's file in error messages. */
 export const STORE_FILE = "the store";
 
-/** The directory that errors name if the store as a whole is inconsistent with the WAL. */
+/** The directory reported in errors when the store as a whole is inconsistent with the WAL. */
 const STORE_DIRECTORY = "/data/member/snap";
 
 interface BadRange {
@@ -26,9 +26,14 @@ interface BadRange {
 }
 
 export class DiskDamage {
-  /** Whether the member has hit the corruption, either reporting an error or crashing. */
+  /**
+   * Whether the member has encountered the corruption and has either reported an error or crashed.
+   */
   hasShown = false;
-  /** If true, the store's writes are acknowledged but not persisted, until the next crash. */
+  /**
+   * If true, the disk acknowledges the store's writes without persisting them. This lasts until the
+   * next crash.
+   */
   losesStoreWrites = false;
   /** Whether a crash has lost acknowledged store writes. */
   hasLostStoreWrites = false;
@@ -112,14 +117,14 @@ export class DiskDamage {
     return this.check(bucket, key, stored);
   }
 
-  /** Verifies a record's checksum. A separate method so that a planted bug can patch it. */
+  /** Verifies a record's checksum. This is a separate method so that a planted bug can patch it. */
   check(bucket: BucketName, key: Uint8Array, stored: Uint8Array): Uint8Array {
     return checkedContent(STORE_FILE, bucket, key, stored);
   }
 
   // Validation -------------------------------------------------------------------------------
 
-  /** Returns whether the injected corruption justifies a member failing with `error`. */
+  /** Returns whether `error` is an expected result of the injected corruption. */
   explains(error: unknown): boolean {
     if (!this.isAny && !this.hasShown) return false;
     for (let at = error; at instanceof Error; at = at.cause) {

@@ -48,8 +48,8 @@ export interface ArmedFault {
 export type CrashPoints = (point: string) => boolean;
 
 /**
- * The kind of crash. After a `power` crash, a random part of the unsynced data survives. After an
- * `exit` crash, the whole page cache is preserved.
+ * The kind of crash. `power` is a power loss, after which only a random part of the unsynced data
+ * survives. `exit` is a process exit, which preserves the whole page cache.
  */
 export type CrashKind = "power" | "exit";
 
@@ -154,7 +154,10 @@ function kindOf(path: string): string {
   return dot < 0 ? name : name.slice(dot);
 }
 
-/** A process's view of its disk, which also exposes the process's time. */
+/**
+ * The file system through which one process accesses its disk. It also exposes the current time as
+ * seen by that process.
+ */
 export class ProcessFileSystem implements FileSystem {
   readonly #disk: MemberDisk;
   readonly #files: SimulatedFileSystem;

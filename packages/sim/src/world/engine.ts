@@ -99,14 +99,17 @@ export class ProcessBackend implements Backend {
   #visible = 0;
   #durable = 0;
   /**
-   * The applied index of the open batch, of the last commit, and of the last commit acknowledged by
-   * a disk that loses writes.
+   * Three applied indexes: for the open batch, for the last commit, and for the last commit that
+   * the disk acknowledged without persisting it.
    */
   #appliedIndex = 0;
   #committedIndex = 0;
   #claimedIndex = 0;
   #isSyncing = false;
-  /** Whether commits are on hold, and whether one was requested during the hold. */
+  /**
+   * `#isHeld` is true while commits are on hold. `#isCommitWanted` is true if a commit was
+   * requested during the hold.
+   */
   #isHeld = false;
   #isGivenUp = false;
   #isCommitWanted = false;
@@ -307,7 +310,7 @@ export class ProcessBackend implements Backend {
     this.#content.reopen();
   }
 
-  /** Makes commits durable, one batch at a time. */
+  /** Makes the visible commits durable, one batch at a time. */
   #sync(): void {
     if (this.#isSyncing || this.#failure !== null || this.#visible === this.#durable) return;
     this.#isSyncing = true;

@@ -1,10 +1,10 @@
 /**
- * The simulated network between members. Each directed link has its own state: latency, message
- * loss, duplication and reordering, and whether it is clogged (all messages are delayed) or cut
- * (all are dropped). Messages are serialized, so members never share an object.
+ * The simulated network between members. Each directed link has its own latency, message loss,
+ * duplication and reordering. A link can also be clogged, which delays all messages, or cut, which
+ * drops all messages. Messages are serialized, so members never share an object.
  *
- * Depending on the seed, a message that is in flight when its target restarts reaches the new
- * incarnation. TCP would not do that, but Raft must tolerate it.
+ * With some seeds, a message that is in flight while its target restarts is delivered to the new
+ * incarnation. This cannot happen with TCP, but Raft must tolerate it.
  */
 
 import type { Random } from "@kvorum/base";
@@ -65,7 +65,7 @@ class Link {
   isCut = false;
   cloggedUntilMs = 0;
   lastDeliveryMs = 0;
-  /** When the link last became usable. */
+  /** The time at which the link last became usable. */
   healedMs = 0;
 }
 
@@ -136,8 +136,8 @@ export class Network {
   }
 
   /**
-   * Notifies the member on `observer` that its streams to `down` have closed and that new
-   * connections are refused.
+   * Notifies the member on `observer` that the member `down` is unreachable: the streams to it have
+   * closed, and new connections are refused.
    */
   reportDown(observer: Host, down: Station): void {
     const { station } = observer;
@@ -167,8 +167,8 @@ export class Network {
   // Transmission -----------------------------------------------------------------------------
 
   /**
-   * Returns the true time since which both hosts have been up and connected, or null if either host
-   * is down or they are disconnected.
+   * Returns the true time at which the current connection between two hosts started. Returns null
+   * if either host is down or the hosts are disconnected.
    */
   connectedSinceMs(a: Host, b: Host): number | null {
     if (a.station === null || b.station === null || b.station.process.isPaused) return null;
@@ -181,7 +181,7 @@ export class Network {
       there.healedMs,
       back.healedMs,
     );
-    // Streams are established within the first 100 ms.
+    // Streams are established within 20 ms.
     return sinceMs + 20 > this.scheduler.nowMs ? null : sinceMs;
   }
 
@@ -223,7 +223,9 @@ export class Network {
     if (group.length > 0) this.#deliver(from, to, group, sentMs + this.delayMs(), link);
   }
 
-  /** @param ordered - the link on which to preserve order, or null to allow reordering. */
+  /**
+   * @param ordered - the link whose message order must be preserved, or null to allow reordering.
+   */
   #deliver(from: Host, to: Host, group: Uint8Array[], atMs: number, ordered: Link | null): void {
     const link = this.#link(from.name, to.name);
     let timeMs = Math.max(atMs, link.cloggedUntilMs);

@@ -23,7 +23,7 @@ export class SimulatedTransport implements PeerTransport {
   readonly #openBodies = new Set<SnapshotBody>();
   #hasStopped = false;
 
-  /** @param options.beforeSend - a crash point. */
+  /** @param options.beforeSend - called before messages are sent. It acts as a crash point. */
   constructor(options: {
     network: Network;
     host: Host;

@@ -1,12 +1,12 @@
 /**
  * A simulated process: the clocks, timers and thread of one member incarnation. All input arrives
- * through `deliver`. Nothing runs while the process is paused, busy or dead, and queued input runs
- * in order afterwards.
+ * through `deliver`. Nothing runs while the process is paused, busy or dead. Queued input runs in
+ * order once the process can run again.
  *
- * The thread is busy during a synchronous sync or CPU work (`spend`). Its clock advances within the
- * event, and the next event waits until the work is done.
+ * The thread is busy during a blocking disk sync or CPU work (`spend`). The thread's clock advances
+ * within the event, and the next event waits until the work is done.
  *
- * A crash can occur in the middle of an event, in a call to a simulated dependency, which then
+ * A crash can occur in the middle of an event, during a call to a simulated dependency. That call
  * throws SimulatedCrash. Further calls made while the error propagates have no effect outside the
  * process. `dieAfter` kills the process after a given number of uses of its thread, clock, timers
  * and disk.
@@ -15,7 +15,7 @@
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Scheduler } from "./scheduler.ts";
 
-/** Duration of one event-loop iteration. It is nonzero so that polling advances time. */
+/** Duration of one event-loop iteration. It is nonzero so that time advances while code polls. */
 const SOON_MS = 0.02;
 
 /** Thrown by the simulated dependencies of a dead process. */
@@ -29,12 +29,12 @@ export class SimulatedCrash extends Error {
 
 export interface ProcessOptions {
   readonly scheduler: Scheduler;
-  /** Monotonic clock milliseconds per millisecond of true time. */
+  /** The speed of the monotonic clock relative to true time. */
   readonly clockRate: number;
   readonly monotonicStartMs: number;
   /** Returns the member's wall clock at a given true time. The result may jump. */
   readonly wallMs: (nowMs: number) => number;
-  /** Returns how late the next timer fires. */
+  /** Returns the extra delay with which the next timer fires. */
   readonly timerDelayMs: () => number;
   /** Called on an uncaught exception, which would terminate a production process. */
   readonly uncaught: (error: unknown) => void;
@@ -127,8 +127,8 @@ export class Process implements Clock, Timers {
   }
 
   /**
-   * Schedules `callback` after exactly `delayMs` of true time. For completions of simulated I/O,
-   * such as disk writes.
+   * Schedules `callback` after exactly `delayMs` of true time. Used to complete simulated I/O, such
+   * as disk writes.
    */
   complete(delayMs: number, callback: () => void): TimerHandle {
     return this.#arm(delayMs, callback, false);

@@ -1,6 +1,6 @@
 /**
- * Simulates the reader threads. A batch is read from the committed records after a delay, so that
- * writes, compactions and faults can occur while it is in flight.
+ * Simulates the reader threads. Each batch is read from the committed records after a delay, so
+ * that writes, compactions and faults can occur while the read is in flight.
  */
 
 import { EMPTY_BYTES, type TimerHandle, type Timers } from "@kvorum/base";

@@ -1,6 +1,6 @@
 /**
- * Folds the events of a run into one hash, which must be the same for every run of a seed. The
- * lines themselves are output only if there is a reader.
+ * Computes a hash of all events of a run. Every run of the same seed must produce the same hash.
+ * The trace lines are output only if a reader is set.
  */
 
 export type TraceReader = (timeMs: number, line: string) => void;

@@ -9,7 +9,10 @@ import { ProcessFileSystem } from "./disk.ts";
 type CreateOptions = Parameters<typeof Wal.create>[0];
 type OpenOptions = Parameters<typeof Wal.open>[0];
 
-/** Applies the overrides to all WALs opened from now on. Returns a function that undoes this. */
+/**
+ * Applies the overrides to all WALs opened from now on. Returns a function that removes the
+ * overrides.
+ */
 export function setWalDefaults(segmentBytes: number): () => void {
   const { create, open } = Wal;
   const withDefaults = <T extends CreateOptions | OpenOptions>(options: T): T => {

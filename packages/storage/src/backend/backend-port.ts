@@ -1,7 +1,7 @@
 /**
- * The backend interface. It structurally satisfies the `Backend` that the store declares, and adds
- * what the member needs: commit durability, notification of LMDB failures, and stable views for
- * snapshots.
+ * The backend interface. It is structurally compatible with the `Backend` interface that the store
+ * declares. It adds the features that the member needs: commit durability, notification of LMDB
+ * failures, and stable views for snapshots.
  */
 
 import type { StorageError } from "../errors.ts";
@@ -41,7 +41,10 @@ export interface RevisionsView {
    * Returns the put record, or undefined if there is none. The bytes are valid until the next call.
    */
   getRevision(main: number, sub: number): Uint8Array | undefined;
-  /** Present if bulk copying is faster than calling `getRevision` for each record. */
+  /**
+   * An optional bulk-copy interface. It is present only if it is faster than calling `getRevision`
+   * for each record.
+   */
   readonly copies?: RecordCopies;
   close(): void;
 }
@@ -51,8 +54,8 @@ export interface RecordCopies {
   /** Looks up a record for `copyFound`. Returns its length, or -1 if it does not exist. */
   find(main: number, sub: number): number;
   /**
-   * Copies the record from the last `find` call to `target[at...]`. The bytes before `at` must not
-   * change afterwards.
+   * Copies the record from the last `find` call to `target[at...]`. After this call, the caller
+   * must not modify the bytes before `at`.
    */
   copyFound(target: Uint8Array, at: number): void;
   /**
@@ -62,7 +65,8 @@ export interface RecordCopies {
 }
 
 /**
- * The store's file, for use by other threads of this process. Its path stays valid until `release`.
+ * The store's file, for use by other threads of this process. The path stays valid until `release`
+ * is called.
  */
 export interface LentFile {
   readonly path: string;
@@ -75,10 +79,13 @@ export interface Backend {
    * call.
    */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
-  /** Adds a put to the open batch, which retains both arrays. */
+  /** Adds a put to the open batch. The batch keeps references to `key` and `value`. */
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: BucketName, key: Uint8Array): void;
-  /** Scans in ascending byte order, including the open batch. `visit` must not call the backend. */
+  /**
+   * Scans a range in ascending byte order. The scan includes changes in the open batch. `visit`
+   * must not call the backend.
+   */
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
   /** Returns the put or tombstone record at the given revision in the `key` bucket. */
   getRevision(main: number, sub: number): Uint8Array | undefined;
@@ -88,7 +95,7 @@ export interface Backend {
    * method only if it is faster than calling `getRevision` for many records.
    */
   copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
-  /** Puts a record into the `key` bucket. Retains `value`. */
+  /** Puts a record into the `key` bucket. The backend keeps a reference to `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
   /**
    * Sets the applied marker. It is committed in the same transaction as all earlier writes in the
@@ -104,9 +111,9 @@ export interface Backend {
   holdCommits(): void;
   releaseCommits(): void;
   /**
-   * Abandons the open batch after a fatal error, which may have left an entry partially applied.
-   * The batch is never committed, even by `close`, and callers that are waiting for the commit
-   * receive an error. Never throws.
+   * Abandons the open batch after a fatal error, because the batch may contain a partially applied
+   * entry. The batch is never committed, even by `close`. Callers that are waiting for the commit
+   * receive an error. This method never throws.
    */
   giveUpBatch(): void;
   readonly pendingOperations: number;
@@ -123,19 +130,20 @@ export interface Backend {
   /** Bytes of the keys and values in batches that are not durable yet. */
   readonly pendingBytes: number;
   /**
-   * The applied index of the last durable commit, initially 0. Log entries above it must be kept.
+   * The applied index of the last durable commit, initially 0. Log entries above this index must be
+   * kept.
    */
   readonly durableAppliedIndex: number;
   /**
-   * Commits, then calls back once all earlier writes are durable, or with the backend's fatal
-   * error. Never calls back synchronously.
+   * Commits the open batch and calls `callback` once all earlier writes are durable. If the backend
+   * fails, `callback` receives the fatal error. The callback is never called synchronously.
    */
   flush(callback: (error: StorageError | null) => void): void;
   /**
-   * Durably replaces the backend's contents and open batch with a store built from the leader's
-   * snapshot. `done` is called as soon as reads see the new contents, before any other code runs,
-   * but never synchronously. Existing views of the old contents stay readable. An error is fatal to
-   * the backend.
+   * Durably replaces the backend's contents with a store built from the leader's snapshot, and
+   * discards the open batch. `done` is called as soon as reads see the new contents, before any
+   * other code runs. It is never called synchronously. Existing views of the old contents stay
+   * readable. An error is fatal to the backend.
    */
   replace(built: BuiltStore, done: (error: StorageError | null) => void): void;
   /** Opens a view of the data that the last flush made durable. */
@@ -156,7 +164,7 @@ export interface Backend {
 
 export interface ImportResult {
   readonly pairsCount: number;
-  /** Buckets that are not in etcd's schema. They are skipped. */
+  /** Buckets that were skipped because they are not in etcd's schema. */
   readonly unknownBuckets: readonly string[];
   readonly appliedIndex: number;
   /** CRC-32C over the keys and values of each bucket, as they were read. */
@@ -182,13 +190,16 @@ export interface BuiltStore extends ImportResult {
   discard(): void;
 }
 
-/** The store at one commit, readable as a file while writes to the store continue. */
+/**
+ * A copy of the store as of one commit. It can be read as a file while writes to the store
+ * continue.
+ */
 export interface StoreCopy {
   readonly sizeBytes: number;
   /** A view of the same contents. The caller must close it before closing the copy. */
   readonly view: BackendView;
   /**
-   * Returns fewer than `length` bytes only at the end of the file.
+   * Reads `length` bytes at `offset`. Returns fewer bytes only at the end of the file.
    * @throws StorageError
    */
   read(offset: number, length: number): Uint8Array;

@@ -28,7 +28,7 @@ function freshDirectory(): string {
 
 interface Kind {
   readonly name: string;
-  /** Opens a new store. `reopen` opens the data that the previous backend left. */
+  /** Opens a new store. `reopen` opens a new backend on the same data. */
   open(): { backend: Backend; reopen: () => Promise<Backend> };
 }
 

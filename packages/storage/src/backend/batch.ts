@@ -2,9 +2,9 @@
  * An open or in-flight batch of changes, readable before it is committed.
  *
  * Revision records almost always arrive in ascending order, so they are kept in a dedicated list.
- * All other changes, including revisions deleted by compaction, are kept in per-bucket maps keyed
- * by the latin1 encoding of the key. For the `key` bucket, the map takes precedence over the list.
- * A null value is a deletion.
+ * All other changes, including revisions deleted by compaction, are kept in one map per bucket. The
+ * maps are indexed by the latin1 encoding of the key, and a null value means that the key is
+ * deleted. For the `key` bucket, the map takes precedence over the list.
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -42,7 +42,7 @@ export class Batch {
   appliedTerm = 0;
   confState: Uint8Array | null = null;
   hasMarker = false;
-  /** The lowest main revision put, or Infinity if there is none. */
+  /** The lowest main revision written in this batch, or Infinity if there is none. */
   firstRevision = Number.POSITIVE_INFINITY;
 
   readonly revisions = new RevisionRecords();
@@ -136,7 +136,8 @@ export class Batch {
       const asPut = exceptions.get(bytesToLatin1(scratch, 0, REVISION_KEY_BYTES));
       if (asPut) return asPut;
       if (asTombstone) return asTombstone;
-      // Deleting the put key does not hide a tombstone record in a lower layer, or vice versa.
+      // A put record and a tombstone have different keys. Deleting one does not hide the other in a
+      // lower layer.
       const put = asPut === null ? undefined : revisions.find(main, sub, false);
       if (put !== undefined) return put;
       const tombstone = asTombstone === null ? undefined : revisions.find(main, sub, true);
@@ -211,7 +212,7 @@ export class Batch {
   }
 }
 
-/** A Buffer, because it is the fastest to convert to a string. */
+/** Scratch space for a revision key. It is a Buffer, because Buffers convert to strings fastest. */
 const scratch: Uint8Array = Buffer.alloc(TOMBSTONE_KEY_BYTES);
 
 function lowerBound(sorted: readonly string[], key: string): number {

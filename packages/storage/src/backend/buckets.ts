@@ -8,8 +8,8 @@
 import { assert } from "@kvorum/base";
 
 /**
- * The bucket names in alphabetical order, which is the order that the snapshot status hash uses.
- * The exception is `kvorum`, which comes last.
+ * The bucket names. etcd's buckets are in alphabetical order, which is the order that the snapshot
+ * status hash uses. The `kvorum` bucket comes last.
  */
 export const bucketNames = [
   "alarm",
@@ -33,7 +33,10 @@ const UNDERSCORE = 0x5f;
 const TOMBSTONE_MARK = 0x74;
 const TWO_32 = 0x1_0000_0000;
 
-/** Writes the key into `target` (18 bytes at least) and returns its length. */
+/**
+ * Writes a revision key into `target` and returns the key's length. `target` must be at least 18
+ * bytes long.
+ */
 export function writeRevisionKey(
   target: Uint8Array,
   revision: { main: number; sub: number; tombstone: boolean },
@@ -67,7 +70,10 @@ export function revisionKey(revision: {
   return key;
 }
 
-/** Whether the bytes are a well-formed revision key whose counters are safe integers. */
+/**
+ * Returns whether the bytes are a well-formed revision key whose main and sub revisions are safe
+ * integers.
+ */
 export function isRevisionKey(key: Uint8Array): boolean {
   const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[17] === TOMBSTONE_MARK;
   return (

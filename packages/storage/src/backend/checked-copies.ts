@@ -1,7 +1,8 @@
 /**
- * Verifies a run of consecutively copied records with a single checksum call, because a native call
- * per record would cost more than computing the checksum. The expected checksum of the run is
- * derived from the records' checksums. The caller may write short fields between the records.
+ * Verifies a run of consecutively copied records with a single checksum call. The overhead of one
+ * native call per record would exceed the cost of computing the checksums. The expected checksum of
+ * the run is derived from the records' checksums. The caller may write short fields between the
+ * records.
  */
 
 import { carryCrc32c, crc32cRange, EMPTY_BYTES } from "@kvorum/base";
@@ -19,9 +20,9 @@ export class CheckedCopies {
   #areRight = true;
 
   /**
-   * Adds the record that was copied to `target[at..end]`. Its checksum is expected to equal
-   * `checksum` when computed with `seed` as the initial value. The preceding bytes must not change
-   * until they have been verified.
+   * Adds the record that was copied to `target[at..end]`. `checksum` is the record's expected
+   * checksum, computed with `seed` as the initial value. The caller must not modify the preceding
+   * bytes until they have been verified.
    */
   add(target: Uint8Array, at: number, end: number, seed: number, checksum: number): void {
     const gap = at - this.#end;

@@ -13,7 +13,10 @@ import type { RevisionRecords } from "./revision-records.ts";
 
 /** Changes in plain arrays, for `postMessage`. */
 export interface CommitPart {
-  /** Columns of the revision records. Their values are concatenated in `values`. */
+  /**
+   * The fields of the revision records, with one array per field. The records' values are
+   * concatenated in `values`.
+   */
   readonly mains: Float64Array<ArrayBuffer>;
   readonly subs: Int32Array<ArrayBuffer>;
   readonly tombstones: Uint8Array<ArrayBuffer>;
@@ -119,8 +122,8 @@ export class ReceivedBatch {
   }
 
   /**
-   * Writes the batch as one transaction to the file that the process has open. Rejects with LMDB's
-   * error.
+   * Writes the batch as one transaction to the store file, which this process already has open.
+   * Rejects with LMDB's error.
    */
   async commit(options: { readonly path: string; readonly isSynced: boolean }): Promise<void> {
     const engine = new LmdbEngine(options);

@@ -22,7 +22,7 @@ export class CommittedRevisions implements RevisionsView, RecordCopies {
   readonly #pages: LmdbPages;
   readonly #key = new Uint8Array(REVISION_KEY_BYTES);
   readonly #checks = new CheckedCopies();
-  /** The record last found. `#end` excludes the checksum. */
+  /** The location of the most recently found record. `#end` excludes the checksum. */
   #found: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;

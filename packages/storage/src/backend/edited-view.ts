@@ -12,7 +12,10 @@ import { mergeScan, type StoredPair } from "./merge.ts";
 /** Number of pairs that a merge reads from the underlying view at a time. */
 const PAIRS_PER_READ = 1000;
 
-/** Implements everything that `store` requires of a backend. */
+/**
+ * A view with in-memory changes. It implements all backend methods that the `store` package
+ * requires.
+ */
 export class EditedView {
   readonly sizeBytes: number;
   readonly #below: BackendView;

@@ -13,7 +13,10 @@ const EIO = 5;
 const ENOMEM = 12;
 const EACCES = 13;
 const ENOSPC = 28;
-/** With less free space than this, a short write by LMDB is attributed to a full disk. */
+/**
+ * If LMDB reports a short write and fewer than this many bytes are free, the disk is assumed to be
+ * full.
+ */
 const FULL_DISK_BYTES = 64 * 1024;
 
 export function engineFailure(action: string, path: string, error: unknown): StorageError {
@@ -84,8 +87,9 @@ function isDiskFull(path: string): boolean {
 }
 
 /**
- * Rewrites the file in place and syncs it, which needs no free space. After a failed sync, the kernel
- * marks pages as clean although they may exist only in its cache.
+ * Rewrites the file in place and syncs it. This needs no free disk space. The rewrite is necessary
+ * after a failed sync, because the kernel then marks pages as clean even though they may exist only
+ * in its cache.
  */
 export function writeAgain(fileSystem: FileSystem, path: string): void {
   if (fileSystem.status(path) === null) return;

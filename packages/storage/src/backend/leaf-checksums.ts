@@ -22,7 +22,8 @@ export function checkLeaf(
 ): "verified" | "unverified" | "malformed" {
   let isMalformed = false;
   let hasChecksums = true;
-  // LMDB fills a page from its end, so in reverse order the records are usually adjacent.
+  // LMDB fills a page from its end. If the nodes are visited in reverse order, each record usually
+  // starts where the previous record ends.
   for (let node = leaf.to - 1; node >= leaf.from && !isMalformed; node--) {
     const at = nodeOffset(bytes, leaf.start, node);
     const keyStart = at + NODE_HEADER_BYTES;

@@ -60,7 +60,10 @@ export interface LmdbBackendOptions extends LmdbCommitsOptions {
   readonly fileSystem?: FileSystem;
   /** See LmdbEngine. */
   readonly isSynced?: boolean;
-  /** The size that the store may reach, usually the quota. Determines the address space to reserve. */
+  /**
+   * The size that the store may reach, usually the quota. It determines how much address space is
+   * reserved.
+   */
   readonly expectedBytes?: number | undefined;
 }
 
@@ -308,15 +311,15 @@ export class LmdbBackend implements Backend {
   }
 
   lendFile(): LentFile | null {
-    // Do not lend the file while a rename is pending, because overlapping borrowers could delay a
-    // defragmentation or a snapshot indefinitely.
+    // Do not lend the file while a rename is pending. The rename waits for all borrowers, so a
+    // steady stream of borrowers could delay a defragmentation or a snapshot indefinitely.
     return this.#store.isRenamePending ? null : this.#store.lendFile();
   }
 
   /**
-   * Copies the pages in use to a new file that replaces the old one. Reads and writes continue, but
-   * commits wait. Resolves once the new file is in use. If the disk is full, rejects and keeps
-   * using the old file.
+   * Copies the pages in use to a new file that replaces the old file. Reads and writes continue,
+   * but commits wait. Resolves once the new file is in use. If the disk is full, the promise
+   * rejects and the backend keeps using the old file.
    */
   defragment(): Promise<void> {
     return this.#fileWork.defragment();
@@ -327,11 +330,11 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Commits, then opens the whole store for reading as one file. Normally this is the live file,
-   * with its pages pinned by a read transaction. If much of the live file is free space, a compact
-   * copy is written to `path` instead. `path` must not exist. Reads and writes continue, but
-   * commits wait while a copy is written. On failure, rejects with a StorageError and leaves no
-   * file.
+   * Commits pending changes, then opens the whole store for reading as one file. Normally this is
+   * the live file, with its pages pinned by a read transaction. If much of the live file is free
+   * space, a compact copy is written to `path` instead. `path` must not exist. Reads and writes
+   * continue, but commits wait while a copy is written. On failure, rejects with a StorageError and
+   * leaves no file at `path`.
    */
   copy(path: string): Promise<StoreCopy> {
     return this.#fileWork.copy(path);
@@ -342,7 +345,8 @@ export class LmdbBackend implements Backend {
     if (this.#lifetime.isOver) return;
     await this.#fileWork.finished();
     await this.#commits.close();
-    // After a failure a commit may never settle, and closing would wait for it.
+    // Do not close the engine after a failure, because closing would wait for a commit that may
+    // never finish.
     if (this.#lifetime.failure !== null) return;
     await this.#store.records.engine.close();
     this.#store.files.markClosed();

@@ -29,11 +29,13 @@ export interface LmdbCommitsOptions {
   readonly timers: Timers;
   readonly commitTimeoutMs?: number;
   /**
-   * Starts a thread that writes a very large batch. If unset, the calling thread passes such
-   * batches to LMDB itself.
+   * Starts a worker thread that writes a very large batch. If this option is unset, the calling
+   * thread passes very large batches directly to LMDB.
    */
   readonly openCommitThread?: (() => CommitThread) | undefined;
-  /** Monotonic milliseconds, to measure commits; performance.now() by default. */
+  /**
+   * Returns the monotonic time in milliseconds, for timing commits. Defaults to performance.now().
+   */
   readonly nowMs?: () => number;
 }
 
@@ -54,7 +56,9 @@ export class LmdbCommits {
   /** The number of durable commits, and the duration of the last one in milliseconds. */
   count = 0;
   lastMs = 0;
-  /** The applied index of the last finished commit. The log must keep all entries above it. */
+  /**
+   * The applied index of the last finished commit. The log must keep all entries above this index.
+   */
   durableAppliedIndex = 0;
   readonly #store: OpenLmdbStore;
   readonly #options: LmdbCommitsOptions;
@@ -109,7 +113,10 @@ export class LmdbCommits {
     return new StorageError("closed", { action: "commit to", path: this.#store.files.path });
   }
 
-  /** Commits, then calls back once all earlier writes are durable, or with the error. */
+  /**
+   * Commits the open batch and calls `callback` once all earlier writes are durable. On failure,
+   * `callback` receives the error.
+   */
   flush(callback: (error: StorageError | null) => void): void {
     if (this.#isGivenUp && !this.batch.isEmpty) {
       queueMicrotask(() => callback(this.#givenUp()));
@@ -138,7 +145,10 @@ export class LmdbCommits {
     });
   }
 
-  /** Starts a requested commit. If the commit is blocked, it starts when the blocker clears. */
+  /**
+   * Starts a requested commit. If commits are currently blocked, the commit starts once they are
+   * unblocked.
+   */
   beginWanted(): void {
     if (!this.#isWanted || this.#isHeld || this.#isGivenUp) return;
     if (this.#store.lifetime.failure !== null) return;
@@ -147,8 +157,8 @@ export class LmdbCommits {
   }
 
   /**
-   * Resets after the store's contents were replaced: discards the open batch and releases its
-   * waiters.
+   * Discards the open batch and releases its waiters. Called after the store's contents have been
+   * replaced.
    */
   startAnew(): void {
     this.arena.reclaim(this.arena.detach());

@@ -29,7 +29,10 @@ export interface ScannedPair extends StoredPair {
   readonly isVerified?: boolean;
 }
 
-/** A branch page on the path from the root, and the index of the child on that path. */
+/**
+ * One level of the path from the root to the current leaf: a branch page, and the index of the
+ * child that the path follows.
+ */
 interface Level {
   readonly block: Block;
   nodesCount: number;
@@ -173,8 +176,8 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   }
 
   /**
-   * Reads a leaf together with the sibling leaves that follow it in the file. The number of leaves
-   * at most doubles from one read to the next.
+   * Reads a leaf together with the sibling leaves that follow it in the file. Each read fetches at
+   * most twice as many leaves as the previous read.
    */
   #readLeaves(page: number): void {
     const parent = this.#levels.at(-1);

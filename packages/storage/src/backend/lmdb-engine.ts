@@ -2,9 +2,9 @@
  * An open LMDB environment with one named database per bucket. This is the only file that calls the
  * `lmdb` package. Values pass through in their stored format (stored-value.ts).
  *
- * Overlapping sync is off, as docs/spec/reliability.md 6 requires: a commit becomes visible and its
- * promise settles only after its pages and the meta page are synced, and a failed commit is absent
- * after a restart.
+ * Overlapping sync is disabled, as docs/spec/reliability.md 6 requires. A commit therefore becomes
+ * visible, and its promise settles, only after its pages and the meta page are synced. A failed
+ * commit is absent after a restart.
  */
 
 import { statSync } from "node:fs";
@@ -62,8 +62,8 @@ export class LmdbEngine {
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
   /**
-   * Direct access to the file's pages. The file is opened together with the environment, because it
-   * may later be replaced by another file at the same path.
+   * Direct access to the file's pages. The file is opened together with the environment, because
+   * the path may later refer to a different file.
    */
   readonly #pages: PagesFile;
   readonly #pageBytes: number;
@@ -91,8 +91,8 @@ export class LmdbEngine {
       // busy-wait for the remaining writes.
       batchStartThreshold: Number.MAX_SAFE_INTEGER,
       // Reload the free list in every transaction. If the list is cached, the `lmdb` package saves
-      // only the parts that it has marked as changed, and it misses some changes. It then lists a
-      // page twice or aborts.
+      // only the parts that it has marked as changed, but it fails to mark some changes. As a
+      // result, the package lists a page twice or aborts.
       maxFreeSpaceToRetain: 0,
       maxFreeSpaceToLoad: ENGINE_FREE_PAGES_LOADED,
     };
@@ -125,7 +125,7 @@ export class LmdbEngine {
     this.#pages = new PagesFile(options.path);
   }
 
-  /** The stored value; valid until the next call. */
+  /** Returns the stored value. The bytes are valid until the next call. */
   get(
     bucket: BucketName,
     key: Uint8Array,
@@ -136,8 +136,8 @@ export class LmdbEngine {
 
   /**
    * Iterates in ascending order from the first stored key at or after `start`. Values in the `key`
-   * bucket are views that are valid until the next call, because scans read millions of them.
-   * Values in other buckets are copies.
+   * bucket are not copied, because scans read millions of them. They are views that are valid until
+   * the next call. Values in other buckets are copies.
    *
    * The caller must call `return` on the iterator. If `transaction` is null, the caller must do so
    * before yielding to the event loop or calling `renewReads`.
@@ -215,9 +215,9 @@ export class LmdbEngine {
         const tombstone = records.isTombstone(i);
         const key = this.#revisionKeys[tombstone ? 1 : 0];
         putRevisionKey(key, records.main(i), records.sub(i), tombstone);
-        // Never write and free the same overflow pages in one transaction, as a compaction right
-        // after a put would. The `lmdb` package would add the pages to its free list without
-        // marking the list as changed.
+        // Never write and free the same overflow pages in one transaction. This would happen if a
+        // compaction directly followed a put. The `lmdb` package would then add the pages to its
+        // free list without marking the list as changed.
         if (overrides.size > 0 && overrides.has(bytesToLatin1(key))) continue;
         const value = records.value(i);
         const isAppended = mayAppend && value.length >= APPENDED_FROM_BYTES;
@@ -236,9 +236,11 @@ export class LmdbEngine {
   }
 
   /**
-   * Returns whether all of the batch's revisions, which are in ascending order, sort after the
-   * stored revisions. If so, long records are written in append mode, which fills each page. With 1
-   * kB records, plain puts leave a third of each page empty. The result must be exact, because LMDB
+   * Returns whether all revisions in the batch sort after the stored revisions. The batch's
+   * revisions are in ascending order.
+   *
+   * If the result is true, long records are written in append mode, which fills each page. Plain
+   * puts of 1 kB records leave a third of each page empty. The result must be exact, because LMDB
    * drops an appended key that does not sort last.
    */
   #isBehindAll(records: RevisionRecords): boolean {
@@ -351,7 +353,10 @@ async function commitReason(error: unknown): Promise<unknown> {
   return reason ?? error;
 }
 
-/** The package's types declare this option only for synchronous puts. */
+/**
+ * The append option. It needs a cast because the `lmdb` package's types declare it only for
+ * synchronous puts.
+ */
 const APPEND = { append: true } as unknown as number;
 
 /**

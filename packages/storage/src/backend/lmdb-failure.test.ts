@@ -144,7 +144,8 @@ for (const { fault, code, timeoutMs } of [
       [],
     );
     assert.ok(fs.existsSync(join(directory, `${LMDB_FILE}.suspect`)));
-    // Durable data survives the restart, which first rewrites the suspect file.
+    // Durable data survives the restart. Startup first rewrites the file that was marked as
+    // suspect.
     const backend = open(directory);
     assert.ok(!fs.existsSync(join(directory, `${LMDB_FILE}.suspect`)));
     assert.ok(backend.durableAppliedIndex >= end.durable!);
@@ -159,7 +160,8 @@ for (const { fault, code, timeoutMs } of [
 }
 
 /**
- * Returns a command prefix that mounts a 160 kB tmpfs on `directory`, visible only to that command.
+ * Returns a command prefix that mounts a 160 kB tmpfs on `directory`. The mount is visible only to
+ * the prefixed command.
  */
 function smallDisk(directory: string): readonly string[] {
   const script = 'mount -t tmpfs -o size=160k tmpfs "$0" && exec "$@"';

@@ -1,4 +1,4 @@
-/** Tests whole-file operations on a store that are requested while another one is running. */
+/** Tests requesting a whole-file operation on a store while another such operation is running. */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -123,7 +123,7 @@ test("a replacement queued after a defragmentation exposes none of the old data"
     text = found;
   }, assert.fail);
   while (text === "") {
-    // Delete in slices, as a compaction does.
+    // Delete records incrementally, as a compaction does.
     backend.put("auth", utf8ToBytes("text"), utf8ToBytes("old"));
     deleteMost(backend);
     backend.commit();

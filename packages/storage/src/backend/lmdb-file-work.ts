@@ -21,9 +21,9 @@ import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 const MIN_SHARE_IN_USE = 0.8;
 
 /**
- * Prevents LMDB from reusing pages while the live file is being read. The pin expires if the file
- * grows too much as a result, so that a slow receiver cannot fill the disk. The next attempt then
- * uses a compact copy, which needs no pin.
+ * Prevents LMDB from reusing pages while the live file is being read. The file can grow while its
+ * pages are pinned. If it grows too much, the pin expires, so that a slow snapshot receiver cannot
+ * fill the disk. The next attempt to send the store then uses a compact copy, which needs no pin.
  */
 class PagesPin {
   readonly close: () => void;
@@ -103,7 +103,8 @@ export class LmdbFileWork {
         done(failure);
         return;
       }
-      // Call back synchronously, so that no other code sees the new contents before the owner does.
+      // Call back synchronously, so that the backend's owner sees the new contents before any other
+      // code does.
       done(null);
     });
   }
@@ -220,8 +221,8 @@ export class LmdbFileWork {
   }
 
   /**
-   * Tries to write a compact copy. Returns false if LMDB cannot compact the store, because that
-   * failure must not prevent the store from being sent.
+   * Tries to write a compact copy. If LMDB cannot compact the store, returns false instead of
+   * throwing, so that the store can still be sent.
    */
   async #tryCopyCompact(path: string): Promise<boolean> {
     try {

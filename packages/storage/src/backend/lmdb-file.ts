@@ -7,13 +7,13 @@ import { type ReadableFile, readMeta } from "./lmdb-format.ts";
 import { type VerificationLevel, verifyLmdbFile } from "./lmdb-verifier.ts";
 
 /**
- * Verifies a file without writing to it. Level `directory` is raised to `pages` if the extra checks
- * are cheap. It is also raised if the file ends before its last page, because a short file is valid
- * only if the missing pages are free.
+ * Verifies a file without writing to it. If `level` is `directory`, the stricter `pages` level is
+ * used in two cases: if the extra checks are cheap, or if the file ends before its last allocated
+ * page. Such a truncated file is valid only if the missing pages are free.
  *
  * The file may belong to a running member, whose commits can reuse the pages that are being
- * verified. A mismatch is therefore ignored if a commit happened during verification. Later reads
- * still verify each record.
+ * verified. A verification failure is therefore ignored if a commit happened during verification.
+ * Later reads still verify each record.
  * @throws CorruptionError with file and offset; StorageError
  */
 export function checkLmdbFile(
@@ -43,9 +43,10 @@ export function checkLmdbFile(
 }
 
 /**
- * Returns a view of the file as of its last commit, which must be complete. The view is valid while
- * a read transaction pins that commit. Later commits write only to other pages and to the two meta
- * pages, so the view keeps the current meta page in memory and returns it in place of both.
+ * Returns a view of the file as of its last commit. That commit must be complete, and the view is
+ * valid only while a read transaction pins it. Later commits do not overwrite the pinned pages, but
+ * they do overwrite the two meta pages. The view therefore keeps the current meta page in memory
+ * and returns it for both meta pages.
  * @throws CorruptionError with file and offset; StorageError
  */
 export function readLmdbFile(file: OpenFile): ReadableFile {

@@ -45,7 +45,7 @@ const META_BYTES = 160;
 const MAGIC = 0xbeefc0de;
 const VERSION = 2;
 
-/** The parts of an open file that reading needs. */
+/** The subset of `OpenFile` that is needed for reading. */
 export type ReadableFile = Pick<OpenFile, "path" | "sizeBytes" | "read">;
 
 /** The meta page of the last commit. */

@@ -106,7 +106,10 @@ class History {
     return count;
   }
 
-  /** Every page must be either in use or free, exactly once, and sampled records must be intact. */
+  /**
+   * Checks that every page is accounted for exactly once, as either used or free, and that a sample
+   * of the records is intact.
+   */
   check(): void {
     const { leaked, listedTwice } = verifyFile(this.#backend.path, "pages");
     assert.deepEqual({ leaked, listedTwice }, { leaked: 0, listedTwice: 0 }, this.#name);

@@ -1,6 +1,6 @@
 /**
- * Tracks whether a backend is usable. It becomes unusable when it is closed or on the first LMDB
- * error, and every later call throws.
+ * Tracks whether a backend is usable. A backend becomes unusable when it is closed or when LMDB
+ * first reports an error. After that, every call throws.
  */
 
 import { StorageError } from "../errors.ts";
@@ -48,8 +48,8 @@ export class LmdbLifetime {
   }
 
   /**
-   * Returns the error that a failed read should throw. Corruption errors and errors from a visitor
-   * pass through. Only LMDB errors are fatal to the backend.
+   * Returns the error that a failed read should throw. Corruption errors and errors thrown by a
+   * scan callback are returned unchanged. Only LMDB errors are fatal to the backend.
    */
   readFailure(error: unknown): unknown {
     if (!isEngineError(error)) return error;

@@ -47,8 +47,8 @@ async function fill(
 }
 
 /**
- * Copies the records as in a response, each after a short prefix. Returns null if verification
- * fails.
+ * Copies the records the way a response is built, with a short prefix before each record. Returns
+ * null if checksum verification fails.
  */
 function copyAll(view: RevisionsView, revisions: readonly Revision[]): Buffer[] | null {
   const copies = view.copies!;

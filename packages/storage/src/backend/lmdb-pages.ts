@@ -1,8 +1,8 @@
 /**
  * Looks up records directly in the pages of an LMDB file, because a call into LMDB costs more than
- * copying one record. Intended for bulk reads of adjacent records. Isolated records and unexpected
- * page contents fall back to LMDB. The caller must verify each value's checksum. See lmdb-format.ts
- * for the layout.
+ * copying one record. Intended for bulk reads of adjacent records. If a record is isolated or a
+ * page has unexpected contents, the lookup falls back to LMDB. The caller must verify each value's
+ * checksum. See lmdb-format.ts for the layout.
  */
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
@@ -83,7 +83,10 @@ export class LmdbPages {
   readonly #blocks: Block[] = [];
   /** Block number of the last cache miss. */
   #missed = -2;
-  /** The current leaf's parent branch, its node count, and the leaf's node index in it. */
+  /**
+   * The branch page above the current leaf, the branch's node count, and the leaf's index in the
+   * branch.
+   */
   #branch: Uint8Array = EMPTY_BYTES;
   #branchNodes = 0;
   #branchNode = 0;
@@ -216,8 +219,8 @@ export class LmdbPages {
   }
 
   /**
-   * Returns the block containing the page. On a cache miss, returns null unless the previous miss
-   * was nearby.
+   * Returns the block that contains the page. On a cache miss, the block is read only if the
+   * previous miss was nearby. Otherwise the result is null.
    */
   #blockOf(page: number): Uint8Array | null {
     const number = Math.floor(page / this.#blockPages);

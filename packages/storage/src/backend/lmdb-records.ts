@@ -1,6 +1,7 @@
 /**
- * Reads the records of an open LMDB environment as callers wrote them. Long keys are restored to
- * their full length, and scans are ordered by the full key. Every read verifies the checksum.
+ * Reads the records of an open LMDB environment and returns them in the form in which they were
+ * written. Long keys are restored to their full length, and scans are ordered by the full key.
+ * Every read verifies the checksum.
  */
 
 import { assert, CorruptionError, compareBytes } from "@kvorum/base";
@@ -64,7 +65,8 @@ export class LmdbRecords {
     const from =
       start.length > LONG_KEY_PREFIX_BYTES ? start.subarray(0, LONG_KEY_PREFIX_BYTES) : start;
     const to = end !== null && end.length > LONG_KEY_PREFIX_BYTES ? null : end;
-    // A corrupt branch page can hide records. Comparing with LMDB's entry count detects that.
+    // A corrupt branch page can hide records. To detect this, compare the number of records read
+    // with LMDB's entry count.
     const isWhole = start.length === 0 && end === null;
     const expected = isWhole ? (counts?.[bucket] ?? engine.count(bucket)) : -1;
     let count = 0;

@@ -2,8 +2,8 @@
  * Lets another thread read the revision records of a store that this process has open. LMDB
  * supports readers on any number of threads, each with its own handle to the shared environment.
  *
- * The file must stay at its path while it is being opened, which `Backend.lendFile` guarantees. The
- * binding recognizes an already open file by its inode.
+ * The file must not be renamed or replaced while it is being opened. `Backend.lendFile` guarantees
+ * this. The binding recognizes an already open file by its inode.
  */
 
 import { type Database, open, type RootDatabase } from "lmdb";

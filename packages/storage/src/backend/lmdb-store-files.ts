@@ -100,7 +100,7 @@ export class LmdbStoreFiles {
   }
 
   /**
-   * Renames the open file at `path` to the store's path, together with its lock file, which lists
+   * Renames the open file at `path` to the store's path. Also renames its lock file, which lists
    * the readers. Until `syncNames` completes, a crash may leave either the old or the new file at
    * the store's path.
    */

@@ -78,7 +78,7 @@ async function exercise(backend: LmdbBackend): Promise<void> {
 function corrupt(intact: Buffer, random: SeededRandom): Buffer {
   const pageBytes = pageBytesOf(intact);
   const content = Buffer.from(intact);
-  // Pages in the middle of a large value hold no structure.
+  // Skip pages in the middle of a large value, because they contain no LMDB metadata.
   const pages = Array.from({ length: intact.length / pageBytes }, (_, page) => page).filter(
     (page) => intact.readBigUInt64LE(page * pageBytes) === BigInt(page),
   );

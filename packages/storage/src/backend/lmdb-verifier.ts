@@ -70,8 +70,8 @@ const FREE = 2;
 const MAX_DEPTH = 32;
 const OVERFLOW_REFERENCE_BYTES = 24;
 /**
- * TREE_FLAGS masks the flags that select a tree's key order and duplicate handling. The free list
- * has the value INTEGER_KEYS.
+ * TREE_FLAGS is the mask for the flags that select a tree's key order and duplicate handling. For
+ * the free list, the masked flags equal INTEGER_KEYS.
  */
 const TREE_FLAGS = 0x7e;
 const INTEGER_KEYS = 0x08;
@@ -84,10 +84,13 @@ interface Tree {
   readonly hasIntegerKeys: boolean;
   /** Called for each record, with the offset of the record's page. If null, values are not read. */
   readonly visit: ((key: Uint8Array, value: Uint8Array, offset: number) => void) | null;
-  /** If set, `visit` only verifies checksums with this seed, so it is skipped for verified leaves. */
+  /**
+   * The checksum seed. It is set if `visit` does nothing but verify checksums, in which case
+   * `visit` is skipped for leaves that are already verified.
+   */
   readonly seed: number | null;
   recordsCount: number;
-  /** The previous key in tree order, as a range of `previous`. */
+  /** The previous key in tree order, stored at `previous[previousStart..previousEnd]`. */
   previous: Uint8Array | null;
   previousStart: number;
   previousEnd: number;
@@ -117,7 +120,8 @@ class Verifier {
     // A commit writes its meta page last, so read the file size after reading the meta page.
     this.#sizeBytes = file.sizeBytes();
     const allocatedBytes = this.#meta.pagesCount * this.#meta.pageBytes;
-    // Unwritten free pages at the end of the file can account for only a small difference in size.
+    // The file may be only slightly smaller than its allocated size. The difference consists of
+    // free pages at the end that were never written.
     if (allocatedBytes > 2 * this.#sizeBytes + (1 << 20)) throw this.#truncated(allocatedBytes);
     this.#states = new Uint8Array(this.#meta.pagesCount);
   }
@@ -368,7 +372,10 @@ function newTree(
   };
 }
 
-/** Makes `page[start..end]` the previous key of the tree. Returns false if it is out of order. */
+/**
+ * Records `page[start..end]` as the tree's most recently visited key. Returns false if the key is
+ * out of order.
+ */
 function advanceKey(tree: Tree, page: Uint8Array, start: number, end: number): boolean {
   const { previous, previousStart } = tree;
   const previousLength = tree.previousEnd - previousStart;

@@ -1,10 +1,10 @@
 /**
  * An in-memory backend for tests, the simulator and members without disk storage.
  *
- * As on disk, visibility and durability are separate. By default a commit is durable immediately.
- * With `durability: "manual"`, commits accumulate until makeDurable(), and crash() returns the
- * backend that a restart would find: any number of whole commits after the durable ones may
- * survive.
+ * As on disk, a commit can be visible without being durable. By default, a commit is durable
+ * immediately. With `durability: "manual"`, commits become durable only when makeDurable() is
+ * called. crash() returns the backend that a restart would find. It contains the durable commits,
+ * followed by any number of complete later commits.
  */
 
 import { assert, bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -140,8 +140,8 @@ export class MemoryBackend implements Backend {
   }
 
   /**
-   * Simulates a crash. Returns the backend that a restart finds if `surviving` volatile commits
-   * reached the disk.
+   * Simulates a crash in which `surviving` of the non-durable commits reached the disk. Returns the
+   * backend that a restart would find.
    */
   crash(options: { surviving: number }): MemoryBackend {
     this.makeDurable(options.surviving);

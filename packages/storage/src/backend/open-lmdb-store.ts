@@ -1,6 +1,7 @@
 /**
- * A store file that a backend has open. Tracks the records of the file currently at the store's
- * path, lends that path to other threads, and switches to a replacement file.
+ * A store file that a backend has open. This class provides the records of the file that is
+ * currently at the store's path. It also lends that path to other threads, and can switch to a
+ * replacement file.
  */
 
 import type { OpenFile } from "../file-system.ts";
@@ -70,7 +71,10 @@ export class OpenLmdbStore {
     for (const listener of this.commitListeners) listener();
   }
 
-  /** Lends the file, which stays at the store's path until it is released. */
+  /**
+   * Lends the file to another thread. The file stays at the store's path until the borrower
+   * releases it.
+   */
   lendFile(): LentFile {
     this.lifetime.assertUsable();
     this.#lentCount++;
@@ -87,8 +91,8 @@ export class OpenLmdbStore {
   }
 
   /**
-   * Resolves when all borrowers have released the file. The caller must act synchronously, because
-   * other code can borrow the file again.
+   * Resolves when all borrowers have released the file. The caller must then replace the file
+   * without yielding, because other code could borrow the file again.
    */
   async returned(): Promise<void> {
     this.isRenamePending = true;

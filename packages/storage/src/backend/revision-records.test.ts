@@ -6,7 +6,8 @@ test("records are found in every block, whichever buffer holds their values", ()
   const records = new RevisionRecords();
   const shared = Uint8Array.from({ length: 300 }, (_, i) => i);
   const added = Array.from({ length: 5000 }, (_, i) => ({
-    // Revisions above 32 bits, first with one record each, then with a thousand.
+    // The main revisions exceed 32 bits. The first 2000 have one record each, and later revisions
+    // have a thousand records each.
     main: 2 ** 40 + (i < 2000 ? i : 2000 + Math.floor(i / 1000)),
     sub: i < 2000 ? 0 : i % 1000,
     tombstone: i % 3 === 0,

@@ -1,7 +1,7 @@
 /**
- * A batch's revision records in ascending order, stored as rows of numbers in small blocks. Using
- * one object per record would make garbage collection block the event loop during a large deletion.
- * Growing a single long array would also block it.
+ * A batch's revision records in ascending order, stored as rows of numbers in small blocks. This
+ * layout avoids blocking the event loop during a large deletion. One object per record would cause
+ * long garbage collection pauses, and a single long array would be slow to grow.
  */
 
 import { revisionKey } from "./buckets.ts";
@@ -25,7 +25,7 @@ export class RevisionRecords {
   /** Length of the longest value. */
   longestBytes = 0;
   readonly #blocks: number[][] = [];
-  /** The buffers backing the values. Adjacent values usually share one. */
+  /** The buffers that hold the values. Adjacent values usually share a buffer. */
   readonly #buffers: ArrayBufferLike[] = [];
   #lastBuffer: ArrayBufferLike | null = null;
   #lastMain = Number.NEGATIVE_INFINITY;
@@ -84,7 +84,8 @@ export class RevisionRecords {
   find(main: number, sub: number, tombstone: boolean): Uint8Array | undefined {
     if (main > this.#lastMain || main < this.main(0)) return undefined;
     const order = orderOf(sub, tombstone);
-    // There is usually one record per revision, so try the revision offset as the index.
+    // There is usually one record per revision, so first try the distance from the first revision
+    // as the index.
     const guess = main - this.main(0);
     if (guess < this.count && this.#compare(guess, main, order) === 0) return this.value(guess);
     let low = 0;

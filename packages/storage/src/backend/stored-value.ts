@@ -1,10 +1,10 @@
 /**
- * The format of values in LMDB. Each value is followed by a 4-byte little-endian CRC-32C of the
- * bucket name, key and value, because LMDB pages have no checksums. The checksum is verified on
- * every read. Since it covers the bucket and key, it also detects a misplaced record.
+ * The format of values in LMDB. LMDB pages have no checksums, so each value is followed by a 4-byte
+ * little-endian CRC-32C of the bucket name, key and value. The checksum is verified on every read.
+ * Because it covers the bucket and key, it also detects a misplaced record.
  *
- * A key that is too long for LMDB is stored as its prefix followed by its SHA-256. The value then
- * starts with the key's length (4 bytes, LE) and the full key.
+ * If a key is too long for LMDB, the stored key is a prefix of the key followed by the SHA-256 of
+ * the key. The value then starts with the key's length (4 bytes, LE) and the full key.
  */
 
 import { createHash } from "node:crypto";
@@ -15,7 +15,9 @@ import { type BucketName, bucketNames } from "./buckets.ts";
 
 export const CHECKSUM_BYTES = 4;
 const DIGEST_BYTES = 32;
-/** Length of the prefix kept from a long key. Adjacent keys may share it. */
+/**
+ * The length of the prefix that is stored for a long key. Adjacent keys may have the same prefix.
+ */
 export const LONG_KEY_PREFIX_BYTES = ENGINE_KEY_BYTES - DIGEST_BYTES;
 
 /**

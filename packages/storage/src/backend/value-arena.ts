@@ -1,6 +1,7 @@
 /**
  * Arena allocator for a batch's stored values. Chunks are filled sequentially and reused once the
- * batch is written, so a put costs a copy and a view but no large allocation.
+ * batch is written. A put therefore only copies the value and creates a view, without a large
+ * allocation.
  */
 
 import { BATCH_CHUNK_BYTES } from "../limits.ts";

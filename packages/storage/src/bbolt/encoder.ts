@@ -1,7 +1,8 @@
 /**
- * Encodes a bbolt file, the database format of Go members and Go tools, in one pass from sorted
- * pairs (docs/spec/disk-format.md 5.7). Pages are packed full and produced in ID order, except for
- * the two meta pages. Only the latest separators of each level stay in memory.
+ * Encodes sorted key-value pairs as a bbolt file in one pass (docs/spec/disk-format.md 5.7). bbolt
+ * is the database format of Go members and Go tools. Pages are filled completely. All pages except
+ * the two meta pages are produced in ID order. Only the latest separator keys of each tree level
+ * stay in memory.
  *
  * As with etcd on Linux, no freelist is stored. There are no free pages.
  */
@@ -41,7 +42,10 @@ export class BboltEncoder {
   readonly #sink: PageSink | null;
   readonly #pageBytes: number;
   #nextId = 2;
-  /** Buffer of complete pages not yet passed to the sink, starting at page `#outputId`. */
+  /**
+   * A buffer of complete pages that have not been passed to the sink yet. Its first page has the ID
+   * `#outputId`.
+   */
   #output = new Uint8Array(OUTPUT_BYTES);
   #outputBytes = 0;
   #outputId = 2;
@@ -195,7 +199,10 @@ export class BboltEncoder {
     return { key: children[0]!.key, id };
   }
 
-  /** Allocates a page. The caller must write its first `bytes` before the next allocation. */
+  /**
+   * Allocates a page. The caller must write the first `bytes` bytes of the page before the next
+   * allocation.
+   */
   #allocate(bytes: number): { id: number; page: Uint8Array; overflow: number } {
     const slots = Math.ceil(bytes / this.#pageBytes);
     const length = slots * this.#pageBytes;

@@ -44,8 +44,8 @@ export interface Meta {
 }
 
 /**
- * Decodes a meta page, or returns the reason why it is invalid. `page` must hold at least
- * META_BYTES.
+ * Decodes a meta page. If the page is invalid, returns the reason instead. `page` must be at least
+ * META_BYTES long.
  */
 export function decodeMeta(page: Uint8Array): Meta | string {
   const view = new DataView(page.buffer, page.byteOffset, page.byteLength);

@@ -1,11 +1,12 @@
 /**
  * Reads a bbolt file: a Go member's `db`, a database received from a leader, or a saved snapshot
  * (docs/spec/disk-format.md 5). The file is read-only and untrusted. Every offset, count and page
- * ID is checked before use, keys must ascend across the whole scan, and the depth is bounded. No
- * file can therefore cause an infinite loop, an out-of-bounds read, or memory use beyond one page
- * run per level.
+ * ID is checked before use, keys must ascend across the whole scan, and the tree depth is limited.
+ * A malformed file therefore cannot cause an infinite loop or an out-of-bounds read. Memory use is
+ * limited to one page and its overflow pages per tree level.
  *
- * validator.ts checks what a scan cannot see: pages reachable from two buckets, and the freelist.
+ * validator.ts performs the checks that a scan cannot. It validates the freelist and detects pages
+ * that are reachable from two buckets.
  */
 
 import { CorruptionError, compareBytes } from "@kvorum/base";
@@ -26,7 +27,10 @@ import {
   readUint64,
 } from "./page.ts";
 
-/** Exceeds the depth of any tree with 2^53 pages and at least two children per branch. */
+/**
+ * The maximum tree depth. Even a tree with 2^53 pages is shallower, provided that each branch has
+ * at least two children.
+ */
 const MAX_DEPTH = 60;
 
 /**
@@ -108,7 +112,8 @@ export class BboltReader {
 
   /**
    * Reads a tree page.
-   * @throws CorruptionError unless it is a branch or leaf whose header has the expected ID.
+   * @throws CorruptionError if the page is not a branch or a leaf, or if its header has the wrong
+   *   ID.
    */
   treePage(id: number, isRoot: boolean): Page {
     const { bytes, flags, count, overflow } = this.rawPage(id);
@@ -214,7 +219,7 @@ export class BboltReader {
     const path: { page: Page; index: number }[] = [];
     const enter = (page: Page): void => {
       if (path.length >= MAX_DEPTH) throw this.damage("bbolt: the tree is too deep", page.id);
-      // Elements need skipping only during the initial descent to `start`.
+      // Elements are skipped only during the initial descent to `start`.
       const isFirst = path.every(({ page: outer, index }) => index === this.#seek(outer, start));
       path.push({ page, index: isFirst ? this.#seek(page, start) : 0 });
     };

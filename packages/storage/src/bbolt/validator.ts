@@ -2,8 +2,8 @@
  * Full validation of a bbolt file from an external source (docs/spec/disk-format.md 5.8). Every
  * reachable page must be below the high-water mark, have the right ID and type, and be reached only
  * once. Keys must be ordered within pages and between parents and children. If a freelist is
- * stored, every page must be either reachable or free. It is a generator so that the caller can
- * time-slice it.
+ * stored, every page must be either reachable or free. The validator is a generator, so that the
+ * caller can run it incrementally.
  */
 
 import { compareBytes } from "@kvorum/base";

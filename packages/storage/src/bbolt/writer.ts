@@ -29,7 +29,9 @@ export class BboltWriter extends BboltEncoder {
     });
   }
 
-  /** Writes the root and the meta pages and syncs the file. Resolves with its length. */
+  /**
+   * Writes the root and the meta pages, and syncs the file. Resolves with the file size in bytes.
+   */
   async finish(): Promise<number> {
     const metaPages = this.end();
     // All pages that the meta pages reference must be durable before the meta pages are written.

@@ -19,7 +19,7 @@ const BYTES_PER_SYNC = 16 << 20;
 
 interface ExportOptions {
   readonly view: Pick<BackendView, "scan">;
-  /** The file to create. A stream uses it only in error messages. */
+  /** The path of the file to create. A stream uses the path only in error messages. */
   readonly path: string;
   readonly timers: Timers;
   /** Aborts the export at its next yield point. The export then rejects with the abort reason. */
@@ -55,8 +55,9 @@ export async function exportBbolt(
 
 /**
  * Produces the same bytes as `exportBbolt`, but on demand. A bbolt file starts with its size and
- * the position of its root, so the view is read twice. `open` reads it to compute the layout, and
- * `read` reads it to produce the data. The view must stay open until the last byte has been read.
+ * the position of its root, so the view must be scanned twice. The first scan, in `open`, computes
+ * the layout. The second scan, in `read`, produces the data. The view must stay open until the last
+ * byte has been read.
  */
 export class BboltStream {
   readonly sizeBytes: number;
@@ -105,8 +106,8 @@ export class BboltStream {
   }
 
   /**
-   * Encodes one slice, which does not necessarily complete a page. Returns false if there was
-   * nothing left to encode.
+   * Encodes the next slice of records, which may not be enough to complete a page. Returns false if
+   * there was nothing left to encode.
    */
   #encodeMore(): boolean {
     if (this.#isEncoded) return false;
@@ -160,8 +161,8 @@ function* addBuckets(encoder: BboltEncoder, options: ExportOptions): Generator<v
 }
 
 /**
- * Returns the error for a key that exceeds bbolt's key size limit, as user and role names can.
- * Kvorum's store accepts such keys, but they crash etcd.
+ * Returns the error for a key that exceeds bbolt's key size limit. User and role names can be that
+ * long. Kvorum's store accepts such keys, but they crash etcd.
  */
 function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageError {
   const start = JSON.stringify(bytesToUtf8(key.subarray(0, 32)));

@@ -1,6 +1,6 @@
 /**
- * A read-only store view of a bbolt file, for tools that inspect one without importing it. The file
- * must not be modified while the view is in use.
+ * A read-only store view of a bbolt file, for tools that inspect the file without importing it. The
+ * file must not be modified while the view is in use.
  */
 
 import { bytesToUtf8, compareBytes } from "@kvorum/base";
@@ -24,7 +24,10 @@ export class BboltView implements BackendView {
     this.appliedIndex = index?.length === 8 ? readUint64(index, 0) : 0;
   }
 
-  /** Files of older releases lack some buckets; those read as empty. */
+  /**
+   * Reads a value. A missing bucket is treated as empty, because files from older releases lack
+   * some buckets.
+   */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined {
     const found = this.#buckets.get(bucket);
     return found === undefined ? undefined : this.#reader.get(found, key);

@@ -42,18 +42,19 @@ export interface BackendEngine {
 }
 
 /**
- * Copies of a whole store as one file in the engine's native format. They are much cheaper to write
- * and install than a bbolt file and include the key index checkpoint, but work only between members
- * with the same implementation and architecture.
+ * Copies of a whole store as one file in the engine's native format. Such a copy is much cheaper to
+ * write and install than a bbolt file, and it includes the key index checkpoint. However, it can be
+ * exchanged only between members with the same implementation and architecture.
  */
 export interface StoreCopies {
   /** Identifies the format, including the architecture. */
   readonly format: string;
   /**
-   * Commits, then opens the contents of `backend` as one file. `backend` must have been opened by
-   * this engine. If the live store file cannot be used, a copy is written to `path`. Every page and
-   * record is verified, so that corruption does not spread. On failure, leaves no file and rejects
-   * with a StorageError, a CorruptionError or the signal's reason.
+   * Commits pending changes, then opens the contents of `backend` as one file. `backend` must have
+   * been opened by this engine. If the live store file cannot be used, a copy is written to `path`.
+   * Every page and record is verified, so that corruption does not spread to other members. On
+   * failure, no copy is left on disk, and the promise rejects with a StorageError, a
+   * CorruptionError or the signal's reason.
    */
   open(backend: Backend, path: string, signal?: AbortSignal): Promise<StoreCopy>;
   /**

@@ -89,8 +89,8 @@ test("importBbolt() fills the store's pages, and accepts other keys between the 
   for (const hasStrangeKey of [false, true]) {
     const source = new MemoryBackend();
     for (let main = 2; main < count + 2; main++) source.putRevision(main, 0, main % 7 === 0, value);
-    // A non-revision key that sorts between the revisions. Later keys are written with ordinary
-    // puts.
+    // Add a non-revision key that sorts between the revisions. The import then writes the later
+    // keys with ordinary puts instead of appends.
     if (hasStrangeKey)
       source.put("key", revisionKey({ main: 9, sub: 0, tombstone: false }).subarray(0, 8), value);
     source.setApplied({ index: count, term: 2, confState: null });
@@ -231,7 +231,7 @@ test("exportBbolt() and buildStore() stop at the next yield point when aborted",
   const path = join(directory, "db");
   await sample(path, 20_000);
   const stopped = new Error("stopped");
-  /** Returns a signal and timers that abort after `pausesCount` yields. */
+  /** Returns an abort signal, and timers that trigger the signal after `pausesCount` yields. */
   const interrupted = (pausesCount: number) => {
     const stopping = new AbortController();
     let left = pausesCount;

@@ -3,9 +3,9 @@
  * time-sliced. For exports, see bbolt-export.ts.
  *
  * An import builds a new store next to the current store, then switches to it with a single rename.
- * A crash therefore leaves either the old store or the complete new one. The contents of the
- * `kvorum` bucket are derived from the other buckets, so it is never exported and an import leaves
- * it empty.
+ * A crash therefore leaves either the old store or the complete new store. The `kvorum` bucket is
+ * never exported, and an import leaves it empty, because its contents are derived from the other
+ * buckets.
  */
 
 import { join } from "node:path";
@@ -27,9 +27,12 @@ import { validateBbolt } from "../bbolt/validator.ts";
 import { fastCrc32c } from "../checksum.ts";
 import type { FileSystem } from "../file-system.ts";
 
-/** The `tmp` prefix makes startup remove the leftovers of an interrupted import. */
+/**
+ * The directory in which an import builds the new store. Its name starts with `tmp`, so that the
+ * next startup removes it if the import is interrupted.
+ */
 const IMPORT_DIRECTORY = "tmp-import";
-/** The work yields to the event loop when it reaches either limit. */
+/** An import or export yields to the event loop when it reaches either limit. */
 export const PAIRS_PER_SLICE = 500;
 export const BYTES_PER_SLICE = 512 << 10;
 /** An import commits when it reaches either limit. */
@@ -67,8 +70,9 @@ export interface ImportOptions {
 }
 
 /**
- * The slow part of an import: validates the file and builds a store from it next to the current
- * store, which may stay in use. Only one build may run per directory at a time.
+ * Validates the bbolt file and builds a new store from it. This is the slow part of an import. The
+ * new store is created next to the current store, which may stay in use. Only one build may run per
+ * directory at a time.
  */
 export async function buildStore(options: ImportOptions): Promise<BuiltStore> {
   const { directory, fileSystem, timers, signal } = options;
@@ -256,8 +260,8 @@ async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
 }
 
 /**
- * Key of the record in the `kvorum` bucket that identifies the source of the import: the bbolt file
- * and the state that the file was in.
+ * The key of the origin record in the `kvorum` bucket. The record identifies the imported bbolt
+ * file and that file's state at the time of the import.
  */
 const originKey = utf8ToBytes("origin");
 

@@ -1,7 +1,8 @@
 /**
- * A view of a store for export to Go members, with each lease's checkpointed remaining TTL removed.
- * With etcd's default flags, Go members initialize a lease from the checkpoint but do not clear the
- * checkpoint on renewal. The lease would then expire despite being renewed.
+ * A view of a store for export to Go members. It omits the checkpointed remaining TTL of each
+ * lease. With etcd's default flags, a Go member initializes a lease from its checkpoint, but does
+ * not clear the checkpoint on renewal. A lease with a checkpoint would therefore expire even though
+ * it is renewed.
  */
 
 import { DecodeError, leasepb } from "@kvorum/proto";
@@ -23,7 +24,7 @@ function withoutRemainingTime(value: Uint8Array): Uint8Array {
     const lease = leasepb.decodeLease(value);
     return lease.RemainingTTL === 0 ? value : leasepb.encodeLease({ ...lease, RemainingTTL: 0 });
   } catch (error) {
-    // Export the record unchanged and let its reader report the error.
+    // Export the malformed record unchanged. The program that reads the export reports the error.
     if (error instanceof DecodeError) return value;
     throw error;
   }

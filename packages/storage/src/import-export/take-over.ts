@@ -27,11 +27,11 @@ export interface TakeOverOptions {
   readonly timers: Timers;
   readonly engine: BackendEngine;
   /**
-   * The file to import instead of `db`. Set if the Go member had received a database that was about
-   * to replace `db`.
+   * The file to import instead of `db`. This is set if the Go member had received a database from
+   * the leader but had not yet replaced `db` with it.
    */
   readonly source?: string;
-  /** Runs once the new store is verified to match the file. */
+  /** A hook that runs after the new store has been verified to match the file. */
   readonly amend?: Amendment;
 }
 
@@ -96,8 +96,8 @@ export async function finishTakeOver(
 /**
  * Builds the error for a directory that contains both a Kvorum store and a Go database. This
  * happens if Go etcd was started on the directory, or if a database was copied into it. Both stores
- * follow the same log, so the newer store includes the older one, but the operator must decide
- * which to keep.
+ * were built from the same log, so the newer store includes all changes in the older store. The
+ * operator must still decide which store to keep.
  */
 function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number): StorageError {
   const goIndex = appliedIndexOf(fileSystem, join(directory, BBOLT_FILE));

@@ -63,7 +63,7 @@ const inHex = (pairs: Map<string, Uint8Array>): [string, string][] =>
 
 /**
  * Replaces each user's password hash with a marker that shows only whether the user has a password.
- * The hashes differ between members.
+ * The hashes cannot be compared, because they differ between members.
  */
 const withoutSalts = (pairs: Map<string, Uint8Array>): [string, string][] =>
   [...pairs].map(([key, value]) => {

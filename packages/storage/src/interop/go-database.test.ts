@@ -168,7 +168,7 @@ test("Go etcd runs on a generated directory with five WAL records, a snapshot fi
     timers,
   });
   const backend = openStore(store);
-  // The applied index of a 3.4 database lags, so set it to match the content.
+  // etcd 3.4 stores an applied index that lags behind the database contents, so correct the index.
   const commit = hardState!.commit;
   assert.ok(index <= commit);
   backend.setApplied({ index: commit, term: hardState!.term, confState: null });

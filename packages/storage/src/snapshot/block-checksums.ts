@@ -1,6 +1,6 @@
 /**
- * Checksums for a file that has none built in: one CRC-32C per 64 KiB block, so that corruption can
- * be located. They are stored in a sidecar file:
+ * Checksums for a file whose format has no checksums. There is one CRC-32C per 64 KiB block, so
+ * that corruption can be located. The checksums are stored in a sidecar file:
  *
  *   0  CRC-32C of all that follows (4 bytes, LE)
  *   4  size of the file in bytes (8, LE)

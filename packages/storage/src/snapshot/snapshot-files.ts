@@ -59,7 +59,7 @@ export class SnapshotFiles {
     this.#onBroken = options.onBroken ?? null;
   }
 
-  /** Removes what an interrupted download or defragmentation left behind. */
+  /** Removes the temporary files of an interrupted download or defragmentation. */
   removeTemporaryFiles(): void {
     for (const name of this.#fileSystem.list(this.#directory)) {
       if (name.startsWith("tmp") || name.startsWith("db.tmp")) {
@@ -91,7 +91,10 @@ export class SnapshotFiles {
     return names.reverse();
   }
 
-  /** Saves the snapshot durably. Must return before the snapshot record is written to the WAL. */
+  /**
+   * Saves the snapshot durably. The caller must not write the snapshot record to the WAL until this
+   * method has returned.
+   */
   save(snapshot: raftpb.Snapshot): string {
     const { file, path } = this.#writeTemporary(snapshot);
     try {
@@ -105,9 +108,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Like `save`, but syncs on the thread pool. Calls back when the file is durable or an error has
-   * occurred, and never synchronously. The snapshot record must not be written to the WAL until the
-   * file is durable.
+   * Like `save`, but syncs on the thread pool. The callback runs when the file is durable or an
+   * error has occurred. It is never called synchronously. The snapshot record must not be written
+   * to the WAL until the file is durable.
    */
   saveAsync(snapshot: raftpb.Snapshot, callback: (error: Error | null) => void): void {
     const { file, path } = this.#writeTemporary(snapshot);
@@ -147,8 +150,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Chooses the starting snapshot among the WAL's snapshot records at or below the commit index.
-   * Uses the newest record that has a configuration, either in the record or in its file.
+   * Chooses the snapshot to start from. The candidates are the WAL's snapshot records at or below
+   * the commit index. The result is the newest candidate whose Raft configuration is available,
+   * either in the record or in the snapshot file.
    */
   choose(records: readonly walpb.Snapshot[]): StartSnapshot {
     for (let i = records.length - 1; i >= 0; i--) {
@@ -174,7 +178,10 @@ export class SnapshotFiles {
     return [...snapshots, ...databases].map(({ name }) => name);
   }
 
-  /** Removes received databases made obsolete by a snapshot at `index`. */
+  /**
+   * Removes the received databases whose index is below `index`. A snapshot at `index` makes them
+   * obsolete.
+   */
   removeDatabasesBelow(index: number): string[] {
     const names = this.databases()
       .filter((database) => database.index < index)
@@ -207,8 +214,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Verifies a database against its checksum file. A database that has no checksum file, such as a
-   * Go member's, is accepted.
+   * Verifies a database against its checksum file. A database without a checksum file is accepted.
+   * For example, Go members write no checksum files.
    * @throws CorruptionError with the file name and offset.
    */
   checkDatabase(path: string): void {
@@ -253,7 +260,7 @@ export class SnapshotFiles {
     return { file, path: this.path(marker) };
   }
 
-  /** Lists the remaining databases received from a leader, newest first. */
+  /** Lists the databases that were received from a leader and are still on disk, newest first. */
   databases(): { name: string; index: number }[] {
     const databases: { name: string; index: number }[] = [];
     for (const name of this.#fileSystem.list(this.#directory)) {

@@ -90,7 +90,9 @@ export class GoMember {
     return new GoMember(child, { clientUrl, peerUrl });
   }
 
-  /** Resolves when the member is healthy. Rejects with its log if it has exited. */
+  /**
+   * Resolves when the member is healthy. If the member has exited, rejects with the member's log.
+   */
   async ready(): Promise<void> {
     for (;;) {
       try {

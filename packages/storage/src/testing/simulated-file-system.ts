@@ -2,21 +2,22 @@
  * An in-memory FileSystem backed by a disk that can lose and tear unsynced writes
  * (docs/spec/reliability.md 4, the storage fault model).
  *
- * A SimulatedDisk outlives processes. Each file has page cache content and durable content, which
- * differ by the writes since its last successful sync. A directory tracks unsynced entry changes
- * the same way. powerLoss() asks the caller whether to keep each change, sector by sector for
- * writes. A lost sector reverts to zeros or to its previous content. processExit() keeps the cache
- * and releases the locks.
+ * A SimulatedDisk outlives processes. Each file has cached content and durable content. Writes
+ * change only the cached content until the next successful sync. Directories track unsynced changes
+ * to their entries in the same way. powerLoss() lets the caller decide whether each unsynced change
+ * survives. For writes, the decision is made per sector, and a lost sector reverts to zeros or to
+ * its previous content. processExit() keeps the cache and releases the locks.
  *
- * Faults are injected by a hook that runs before each operation. As on Linux, after a failed sync
- * the unsynced data stays readable, but later syncs do not make it durable. The hook can choose to
- * keep the data instead.
+ * Faults are injected by a hook that runs before each operation. As on Linux, unsynced data stays
+ * readable after a failed sync, but later syncs do not make it durable. The hook can instead
+ * specify that the data reaches the disk despite the error.
  *
- * If a capacity is set, it limits the total length of all files. A write that exceeds it stores the
- * part that fits and fails, as on a real disk.
+ * An optional capacity limits the total length of all files. As on a real disk, a write that
+ * exceeds the capacity stores the part that fits and then fails.
  *
- * Asynchronous calls complete through `defer` (a microtask by default), so that the simulator can
- * delay them. When a sync completes, the data written before it was requested becomes durable.
+ * Asynchronous calls complete through `defer`, so that the simulator can delay them. By default,
+ * they complete in a microtask. A sync makes durable only the data that was written before the sync
+ * was requested.
  */
 
 import { posix } from "node:path";
@@ -660,7 +661,10 @@ function parts(node: Node, change: Write | Truncation | NameChange): UnsyncedCha
   return requested;
 }
 
-/** Returns the byte range of a write that falls into its n-th sector. */
+/**
+ * Returns the byte range of the part of a write that falls into the given sector. Sectors are
+ * counted from the start of the write.
+ */
 function sectorRange(write: Write, sector: number): { from: number; to: number } {
   const start = (Math.floor(write.offset / SECTOR_BYTES) + sector) * SECTOR_BYTES;
   return {

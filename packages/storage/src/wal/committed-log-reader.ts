@@ -1,10 +1,11 @@
 /**
- * Follows the WAL of a running member and returns its committed entries in order. It takes no lock
- * and may run in another process.
+ * Follows the WAL of a running member and returns its committed entries in order. The reader takes
+ * no lock and may run in another process.
  *
- * The WAL also contains entries that a later leader replaced. An entry is returned only after a
- * record proves that it is committed: a hard state, a snapshot record, or a later entry that the
- * caller knows to be committed (by raft's log matching property).
+ * The WAL also contains entries that a later leader replaced, so an entry is returned only after
+ * another record proves that it is committed. That record can be a hard state or a snapshot record.
+ * By Raft's log matching property, it can also be a later entry that the caller knows to be
+ * committed.
  */
 
 import { join } from "node:path";
@@ -18,12 +19,15 @@ import { listSegments, type SegmentName } from "./segment-name.ts";
 import { SegmentReader, TornRecordError } from "./segment-reader.ts";
 
 /**
- * Maximum number of read attempts. A record that is being written can appear corrupt, but not on
- * repeated reads.
+ * Maximum number of read attempts. A record can appear corrupt while it is being written, but a
+ * retry then succeeds.
  */
 const ATTEMPTS = 10;
 
-/** The WAL does not contain the entry: it was purged, or skipped by a snapshot from the leader. */
+/**
+ * Thrown if the WAL does not contain an entry, because the entry was purged or a snapshot from the
+ * leader skipped it.
+ */
 export class MissingEntryError extends Error {
   override readonly name = "MissingEntryError";
 
@@ -41,7 +45,7 @@ export class CommittedLogReader {
   #committedCount = 0;
   #committedBytes = 0;
   #nextIndex: number;
-  /** Whether the log has a gap after the committed entries, so that no later entry can be read. */
+  /** Whether the log has a gap after the committed entries. If so, no later entry can be read. */
   #hasGap = false;
 
   constructor(options: { fileSystem: FileSystem; directory: string; firstIndex: number }) {
@@ -51,8 +55,9 @@ export class CommittedLogReader {
   }
 
   /**
-   * Returns the next entries up to `limit`, which must be committed. Stops once the total size
-   * reaches `maxBytes`. The result is empty if the member has not written the next entry yet.
+   * Returns the next entries up to `limit`. The entry at `limit` must be committed. Stops once the
+   * total size reaches `maxBytes`. The result is empty if the member has not written the next entry
+   * yet.
    * @throws MissingEntryError; CorruptionError; StorageError
    */
   read(limit: SnapshotMarker, maxBytes: number): raftpb.Entry[] {
@@ -135,7 +140,8 @@ export class CommittedLogReader {
     } else if (type === RecordType.snapshot) {
       const snapshot = parseSnapshotRecord(data);
       if (snapshot === null) return false;
-      // A snapshot that does not match the log came from the leader and replaces the log.
+      // If a snapshot does not match the log, the snapshot came from the leader and replaces the
+      // log.
       if (snapshot.index >= this.#nextIndex && !this.#commitIfPresent(snapshot)) {
         this.#hasGap = true;
       }

@@ -1,9 +1,11 @@
 /**
- * Crash-state enumeration (docs/spec/reliability.md 4, level L2). Records the disk operations of a
- * scripted member, simulates a power loss after each one, and builds the possible disk states: all
- * unsynced changes lost, all kept, each single change lost or kept, and random subsets, with writes
- * torn at every sector. The member restarts from each state and must find everything it
- * acknowledged (P1, P4), even after a second crash during startup.
+ * Crash-state enumeration (docs/spec/reliability.md 4, level L2). The test records the disk
+ * operations of a scripted member and simulates a power loss after each operation. For each power
+ * loss, it builds these disk states: all unsynced changes lost, all kept, each single change lost
+ * or kept, and random subsets. Writes are torn at every sector.
+ *
+ * The member restarts from each state and must find everything that it acknowledged (P1, P4), even
+ * after a second crash during startup.
  */
 
 import assert from "node:assert/strict";
@@ -171,8 +173,8 @@ function text(entry: raftpb.Entry): string {
 }
 
 /**
- * Returns the valid recovered logs: the acknowledged log and every later state up to the last
- * batch.
+ * Returns every log that recovery may validly produce: the log as of the last acknowledged batch,
+ * and the log after each later batch that was appended.
  */
 function legalLogs(run: Run, at: Promise1): string[][] {
   let log: string[] = [];
@@ -273,7 +275,8 @@ test("a member recovers all acknowledged data from every state that a power loss
         disk.powerLoss(keeps);
         states++;
         if (at === null) {
-          // Before the first guarantee, the WAL may be missing but never incomplete.
+          // Until the first guarantee is recorded, the WAL may be missing. If it exists, it must be
+          // complete.
           if (Wal.exists({ fileSystem: disk.fileSystem(), directory })) start(disk).wal.close();
           continue;
         }
@@ -301,8 +304,8 @@ test("a member recovers all acknowledged data from every state that a power loss
         // The recovered WAL accepts further appends.
         const index = found.snapshotIndex + found.entries.length + 1;
         const term = (found.hardState?.term ?? 0) + 1;
-        // Append enough to pass any snapshot whose record survived the crash without its hard
-        // state.
+        // A snapshot record may have survived the crash without its hard state. Append enough
+        // entries to get past the index of such a snapshot.
         const entries = Array.from({ length: 20 }, (_, i) => ({
           Type: 0,
           Term: term,

@@ -1,11 +1,11 @@
 /**
  * Prepares the segment that receives appends after startup. This is the first segment of a new log,
- * or the last segment of an existing log. The segment is zero-filled ahead of the writer, so that
- * the first syncs do not have to allocate blocks.
+ * or the last segment of an existing log. The segment is zero-filled in advance, so that the first
+ * syncs do not have to allocate blocks.
  *
  * The records of an existing last segment are copied to a new file and synced
- * (docs/spec/reliability.md 4). This is necessary because, after a failed sync, the records may
- * exist only in the page cache, and could be acknowledged and then lost. Any bytes after the last
+ * (docs/spec/reliability.md 4). After a failed sync, those records may exist only in the page
+ * cache. Without the copy, they could be acknowledged and then lost. Any bytes after the last
  * record are discarded with the old file.
  */
 
@@ -38,8 +38,8 @@ interface TailOptions {
 }
 
 /**
- * Zero-fills the segment from `offset`, writing at most `maxFilledBytes`. Returns its capacity in
- * bytes.
+ * Zero-fills the segment from `offset`, writing at most `maxFilledBytes`. Returns the segment's
+ * capacity in bytes.
  */
 export function addInitialSpace(
   file: OpenFile,

@@ -10,8 +10,8 @@ import { listSegments } from "./segment-name.ts";
 import { TornRecordError } from "./segment-reader.ts";
 
 /**
- * Maximum number of read attempts. A read can see false corruption if a record is being written or
- * a segment is being removed, but this rarely happens twice in a row.
+ * Maximum number of read attempts. An intact WAL can appear corrupt while a record is being written
+ * or a segment is being removed, but this rarely happens twice in a row.
  */
 const ATTEMPTS = 10;
 
@@ -36,7 +36,8 @@ function readLastIndex(at: { fileSystem: FileSystem; directory: string }): numbe
       if (type === RecordType.entry) last = parseEntry(data)?.Index ?? last;
     });
   } catch (error) {
-    // A torn record is still being written, so it has not been acknowledged.
+    // A torn record is one that the member is still writing, so the record has not been
+    // acknowledged.
     if (!(error instanceof TornRecordError)) throw error;
   }
   return last;

@@ -79,9 +79,9 @@ export class LockedLog {
 }
 
 /**
- * Reads the snapshot records at or below the last commit index, verifying the whole log and
- * repairing a torn tail. The member chooses its starting snapshot from them before it opens the
- * log.
+ * Returns the snapshot records at or below the last commit index. Also verifies the whole log and
+ * repairs a torn tail. The member chooses its starting snapshot from these records before it opens
+ * the log.
  */
 export function readWalSnapshots(options: {
   fileSystem: FileSystem;

@@ -26,7 +26,10 @@ export interface LogContents {
   readonly hardState: raftpb.HardState | null;
   /** Contiguous entries starting at marker.index + 1. They may extend beyond hardState.commit. */
   readonly entries: raftpb.Entry[];
-  /** The index of the last entry record, or of a later snapshot record. */
+  /**
+   * The index of the last entry record. If a later snapshot record exists, its index is used
+   * instead.
+   */
   readonly lastIndex: number;
   /** The checksum after the last record. */
   readonly crc: number;
@@ -56,7 +59,7 @@ export function readLog(options: {
         const entry = checks.entry(record);
         if (entry.Index <= marker.index) {
           // This entry replaces all later entries, including those after the snapshot. etcd keeps
-          // the entries after the snapshot, but doing so would make the member vote based on the
+          // the entries after the snapshot. Keeping them here would make the member vote using the
           // older term of entries that it has already discarded.
           entries.length = 0;
           termAtMarker = entry.Index === marker.index ? entry.Term : null;
@@ -121,11 +124,12 @@ export function readSnapshotRecords(options: {
   walkRecords(options, (record) => {
     switch (record.type) {
       case RecordType.entry: {
-        // Entries are fully parsed only by the pass that needs them.
+        // Skip parsing the entry if every snapshot seen so far is at or below the commit index.
         if (highest <= (checks.hardState?.commit ?? 0)) return;
-        // If an entry at or below a snapshot's index follows the snapshot record, the member
-        // crashed before writing that snapshot's hard state. Drop the snapshot, because the store
-        // was never replaced, even though the commit index will eventually pass it.
+        // An entry at or below a snapshot's index can follow the snapshot record only if the member
+        // crashed before writing that snapshot's hard state. The store was never replaced in that
+        // case, so drop the snapshot, even though the commit index will eventually exceed its
+        // index.
         const index = parseEntry(record.data)?.Index ?? Number.POSITIVE_INFINITY;
         if (index > highest) return;
         snapshots = snapshots.filter((snapshot) => snapshot.index < index);
@@ -204,7 +208,9 @@ class LogChecks {
   }
 }
 
-/** The current record of a walk. The object is reused for the next record. */
+/**
+ * The record that `walkRecords` is currently visiting. The object is reused for the next record.
+ */
 export class LogRecord {
   type = 0;
   data: Uint8Array = EMPTY_BYTES;

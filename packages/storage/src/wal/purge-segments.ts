@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { FileSystem } from "../file-system.ts";
 import { listSegments, type SegmentName } from "./segment-name.ts";
 
-/** Keeps the segments that a reader of the log still needs. */
+/** Prevents the purge from removing segments that a reader of the log still needs. */
 export interface LogRetention {
   /** Index of the first entry to keep. The reader advances this index as it reads. */
   firstIndex: number;

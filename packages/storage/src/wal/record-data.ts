@@ -28,7 +28,7 @@ class Fields {
     return this.#position === this.#bytes.length;
   }
 
-  /** Steps over `tag` if it comes next. */
+  /** Consumes the next byte if it equals `tag`, and returns whether it did. */
   has(tag: number): boolean {
     if (this.#bytes[this.#position] !== tag) return false;
     this.#position++;
@@ -68,7 +68,10 @@ class Fields {
     return this.high * TWO_32 + this.low;
   }
 
-  /** Reads the remainder as one bytes field and returns a view, or null if it is malformed. */
+  /**
+   * Reads the remaining data as one bytes field. Returns a view of the field, or null if the field
+   * is malformed.
+   */
   lastBytes(): Uint8Array | null {
     const bytes = this.#bytes;
     if (!this.varint() || this.high !== 0) return null;

@@ -18,8 +18,8 @@ import { fastCrc32c } from "../checksum.ts";
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
 /**
- * Upper bound on the size of an entry's header, which has four fields with a varint of at most ten
- * bytes each.
+ * Upper bound on the size of an entry's header. The header has four fields, and each field's varint
+ * takes at most ten bytes.
  */
 const ENTRY_HEAD_BYTES = 48;
 const SMALL_COPY_BYTES = 48;

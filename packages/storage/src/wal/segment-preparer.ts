@@ -99,7 +99,8 @@ export class SegmentPreparer {
     try {
       this.#file ??= this.#create();
     } catch {
-      // The segment cut will try again, and report the error if it also fails.
+      // The segment cut will try to create the file again, and will report the error if that
+      // attempt also fails.
       this.#hasFailed = true;
       return;
     }
@@ -123,8 +124,8 @@ export class SegmentPreparer {
   }
 
   /**
-   * Handles a completed asynchronous step. Returns false if it failed or the file has been
-   * abandoned.
+   * Handles the completion of an asynchronous file operation. Returns false if the operation failed
+   * or the file has been abandoned.
    */
   #settled(file: OpenFile, error: Error | null): boolean {
     if (file !== this.#file) {
@@ -139,7 +140,10 @@ export class SegmentPreparer {
     return false;
   }
 
-  /** Removes the unfinished file. If a step is in flight, its callback closes the file. */
+  /**
+   * Removes the unfinished file. If an operation on the file is in flight, that operation's
+   * callback closes the file.
+   */
   #abandon(): void {
     const file = this.#file;
     if (file === null) return;

@@ -60,7 +60,7 @@ export class SegmentReader {
   }
 
   /**
-   * Moves to the next record; false at the end of the segment.
+   * Advances to the next record. Returns false at the end of the segment.
    * @throws TornRecordError, CorruptionError
    */
   next(): boolean {
@@ -121,8 +121,8 @@ export class SegmentReader {
 
   #broken(at: number, frame: { size: number; padding: number }, what: string): never {
     const frameBytes = 8 + frame.size + frame.padding;
-    // Load the rest of the frame's last sector, which was written together with the frame or not at
-    // all.
+    // Load the rest of the frame's last sector. Those bytes were either written together with the
+    // frame or never written.
     const behind = SECTOR_BYTES - 1 - ((this.offset + frameBytes - 1) % SECTOR_BYTES);
     at = this.#load(Math.min(this.#sizeBytes - this.offset, frameBytes + behind)) + 8;
     const lastByte = at + frame.size + frame.padding;

@@ -49,7 +49,10 @@ export interface WalBatch {
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** Written when the log was created: an encoded walpb Metadata with the node and cluster IDs. */
+  /**
+   * The encoded walpb Metadata that was written when the log was created. It contains the node and
+   * cluster IDs.
+   */
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState | null;
   /** All entries after the snapshot, including uncommitted ones. */
@@ -133,7 +136,8 @@ export class Wal {
   }
 
   /**
-   * Whether the directory contains a WAL. This alone distinguishes a restart from a first startup.
+   * Whether the directory contains a WAL. This is the only check that distinguishes a restart from
+   * a first startup.
    */
   static exists(options: { fileSystem: FileSystem; directory: string }): boolean {
     if (options.fileSystem.status(options.directory)?.kind !== "directory") return false;
@@ -246,7 +250,8 @@ export class Wal {
   }
 
   /**
-   * Whether the next sync also cuts a new segment. That takes several syncs, so prefer `syncAsync`.
+   * Whether the next sync will also cut a new segment. A cut takes several syncs, so callers should
+   * prefer `syncAsync` in that case.
    */
   get isCutDue(): boolean {
     return this.#offset + this.#writer.length >= this.#roomBytes;
@@ -364,8 +369,8 @@ export class Wal {
   }
 
   /**
-   * Writes any deferred state and closes the files, after the in-flight sync if there is one. After
-   * a failure, it only closes the files.
+   * Writes any deferred hard state and closes the files. If a sync is in flight, both happen after
+   * the sync completes. If the log has failed, this method only closes the files.
    */
   close(): void {
     if (this.#isClosed) return;
@@ -487,7 +492,7 @@ export class Wal {
 
   #finishSync(callbacks: readonly ((error: Error | null) => void)[], error: Error | null): void {
     this.#isSyncing = false;
-    // The next sync starts first, so that the disk works while the callbacks run.
+    // Start the next sync before running the callbacks, so that the disk I/O overlaps with them.
     if (error === null && this.#waiting.length > 0) this.#startSync();
     else if (this.#isClosed) {
       try {

@@ -325,7 +325,8 @@ test("apply() of v2 requests sets attributes, the cluster version and keys", () 
   assert.equal(h.applyData(v2("SYNC", "", "")).error, null);
   const { keyspace } = h.applyData(v2("PUT", "/1/k", "v"));
   assert.ok(keyspace !== null && !(keyspace instanceof Error));
-  // The member, its attributes and the version used the first three indexes.
+  // Adding the member, setting its attributes and setting the version used the first three v2 store
+  // indexes.
   assert.deepEqual([keyspace.node.value, keyspace.node.modifiedIndex], ["v", 4]);
 });
 

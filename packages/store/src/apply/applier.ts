@@ -90,8 +90,8 @@ interface Unfinished {
   readonly entry: CommittedEntry;
   readonly steps: Generator<void, StoreResponse>;
   /**
-   * Releases the holds that were acquired when the entry first yielded. Null if the entry has not
-   * yielded yet.
+   * Unblocks backend commits and compaction, which were blocked when the entry first yielded. Null
+   * if the entry has not yielded yet.
    */
   release: (() => void) | null;
 }
@@ -111,7 +111,7 @@ export class Applier {
   /** Whether the last request was executed but exceeded the quota. */
   #isOverQuota = false;
   #compaction: CompactionRequested | null = null;
-  /** Set by a request that is applied incrementally. */
+  /** The remaining steps of the current request, if the request is applied incrementally. */
   #steps: Generator<void, StoreResponse> | null = null;
   #unfinished: Unfinished | null = null;
 
@@ -124,7 +124,7 @@ export class Applier {
     this.#appliedIndex = marker.index;
   }
 
-  /** Index of the last entry reflected in the state. */
+  /** Index of the last entry whose changes are included in the store's state. */
   get consistentIndex(): number {
     return this.#consistentIndex;
   }
@@ -190,7 +190,10 @@ export class Applier {
     return outcome;
   }
 
-  /** Blocks compaction deletes and batch commits until the returned function is called. */
+  /**
+   * Prevents compaction from deleting revisions, and the backend from committing, until the
+   * returned function is called.
+   */
   #hold(): () => void {
     const { backend } = this.#parts;
     const releaseRevisions = this.#mvcc.holdIndex();
@@ -343,7 +346,10 @@ export class Applier {
     return new SliceBudget(this.#mvcc, this.#mvcc.readSizes.chunkBytes);
   }
 
-  /** Runs the first slice of a write. Returns null and sets `#steps` if there are more. */
+  /**
+   * Runs the first slice of an incremental write. If more slices remain, stores them in `#steps`
+   * and returns null.
+   */
   #write(steps: Generator<void, Uint8Array>): StoreResponse | null {
     this.#mvcc.beginWrite();
     const first = steps.next();
@@ -368,8 +374,8 @@ export class Applier {
   #applyCompaction(request: etcdserverpb.CompactionRequest): StoreResponse {
     const { alarms, compactor } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
-    // Set this even if the compaction fails, so that a caller that waits for physical deletion
-    // still waits for earlier compactions.
+    // Record the request even if the compaction fails. A caller that asked to wait for physical
+    // deletion must still wait for earlier compactions.
     this.#compaction = { revision: request.revision, isPhysical: request.physical };
     compactor.schedule(request.revision);
     return this.#respond(EMPTY_BYTES);
@@ -394,8 +400,8 @@ export class Applier {
   }
 
   /**
-   * Deletes the lease's keys in one revision, in key order, then the lease itself in the same
-   * batch.
+   * Deletes the lease's keys in one revision, in key order. Then deletes the lease itself in the
+   * same backend batch.
    */
   #applyRevoke(request: etcdserverpb.LeaseRevokeRequest): StoreResponse | null {
     const { alarms, auth, leases } = this.#parts;

@@ -10,7 +10,10 @@ import type { etcdserverpb } from "@kvorum/proto";
 import type { Caller } from "../log-entry/entry-parser.ts";
 import type { PutFields } from "../mvcc/mvcc-store.ts";
 
-/** Auth as used by apply. Every check throws a RequestError if the caller lacks permission. */
+/**
+ * The auth operations that the apply path uses. Every check throws a RequestError if the caller
+ * lacks permission.
+ */
 export interface AuthLayer {
   /** Whether auth is enabled. If false, no check is called. */
   readonly isEnabled: boolean;

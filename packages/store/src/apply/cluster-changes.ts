@@ -40,7 +40,8 @@ export class ClusterChanges {
   }
 
   /**
-   * Applies one of the three membership setters of an InternalRaftRequest. Ignores other fields.
+   * Applies an InternalRaftRequest field that sets the cluster version, a member's attributes or
+   * the downgrade info. Ignores other fields.
    */
   applySetter(field: number, body: Uint8Array): void {
     if (field === RequestField.CLUSTER_VERSION_SET) {

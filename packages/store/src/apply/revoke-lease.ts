@@ -9,8 +9,8 @@ import { slicedSort } from "../sliced-sort.ts";
 import type { AuthLayer } from "./auth-port.ts";
 
 /**
- * Deletes the keys in one revision, in key order, and then the lease in the same batch. The write
- * may be paused at any yield.
+ * Deletes the lease's keys in one revision, in key order. Then deletes the lease in the same
+ * backend batch. The caller may pause the write at any yield.
  */
 export function* revokeLargeLease(
   { auth, leases, mvcc }: { auth: AuthLayer; leases: LeaseCommands; mvcc: MvccStore },

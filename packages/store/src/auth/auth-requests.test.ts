@@ -179,7 +179,7 @@ test("auth requests require the right user or role while auth is enabled", () =>
   assert.equal(h.codeAs("other", { authRoleGet: { role: "r" } }), "PermissionDenied");
   assert.equal(h.codeAs("", { authRoleGet: { role: "r" } }), "UserEmpty");
   assert.equal(h.codeAs("", { authStatus: {} }), null);
-  // The auth revision is not checked if only the role matters.
+  // The auth revision is not checked for requests that only require the root role.
   assert.equal(h.codeAs("root", { authUserList: {} }, 1), null);
 });
 

@@ -58,7 +58,7 @@ export interface AuthRequestParts {
   readonly records: AuthRecords;
   readonly checks: PermissionChecks;
   readonly tokens: SimpleTokens;
-  /** May be null if no log containing plaintext passwords is ever applied. */
+  /** May be null if the store never applies a log entry that contains a plaintext password. */
   readonly passwordHasher: PasswordHasher | null;
   /** The cluster version, null while undecided. */
   readonly clusterVersion: () => string | null;

@@ -1,8 +1,8 @@
 /**
- * A store's auth state, which consists of the replicated users, roles and permissions, and this
- * member's tokens. `apply` updates the state from the log. The server checks permissions against it
- * before reads, and before proposing requests that are not authorized at apply time. This file is
- * the only entry point to the auth directory.
+ * A store's auth state: the replicated users, roles and permissions, and this member's tokens.
+ * `apply` updates the state from the log. The server uses the state to check permissions before
+ * reads. It does the same before proposing a request whose permissions are not checked at apply
+ * time. This file is the only entry point to the auth directory.
  */
 
 import type { authpb, etcdserverpb } from "@kvorum/proto";

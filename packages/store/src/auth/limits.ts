@@ -10,7 +10,7 @@ export const MAX_SIMPLE_TOKENS = 500_000;
 export const DEFAULT_TOKEN_TTL_MS = 300_000;
 
 /**
- * Minimum interval between extensions of a token's TTL. Saves two map operations per call for a
- * busy client, and shortens a token's lifetime by at most this much.
+ * Minimum interval between extensions of a token's TTL. The interval saves two map operations per
+ * call for a busy client. As a result, a token may expire early by at most this interval.
  */
 export const TOKEN_EXTENSION_GRAIN_MS = 1000;

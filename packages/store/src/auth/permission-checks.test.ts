@@ -49,7 +49,8 @@ test("requests with no user, an old auth revision or a deleted user fail with th
   ]) {
     assert.equal(h.codeAs("", request), "UserEmpty");
     assert.equal(h.codeAs("union", request, h.store.auth.revision - 1), "AuthOldRevision");
-    // This includes root, because the revision is checked before the role.
+    // An old auth revision is rejected even for root, because the revision is checked before the
+    // role.
     assert.equal(h.codeAs("root", request, h.store.auth.revision - 1), "AuthOldRevision");
     assert.equal(h.codeAs("gone", request), "PermissionDenied");
     assert.equal(h.codeAs("mute", request), "PermissionDenied");

@@ -61,7 +61,10 @@ export class PermissionChecks {
     if (request.prevKv) this.#checkSpan(caller, "read", request.key, request.rangeEnd);
   }
 
-  /** Checks the comparisons and both branches, taken or not, including nested transactions. */
+  /**
+   * Checks permissions for the comparisons and for both branches, regardless of which branch will
+   * run. Nested transactions are checked too.
+   */
   checkTxn(caller: Caller, request: etcdserverpb.TxnRequest): void {
     for (const { key, rangeEnd } of request.compare) this.#checkSpan(caller, "read", key, rangeEnd);
     for (const branch of [request.success, request.failure]) {
@@ -91,8 +94,8 @@ export class PermissionChecks {
   }
 
   /**
-   * Checks every key attached to a lease. A missing lease has no keys. Root passes at any auth
-   * revision.
+   * Checks the caller's permission for every key attached to a lease. A missing lease has no keys.
+   * A caller with the root role passes the check even if its auth revision is stale.
    */
   checkLease(caller: Caller, id: bigint, kind: "read" | "write"): void {
     if (this.#leases.keysCount(id) === 0 || this.#isRoot(caller.username)) return;

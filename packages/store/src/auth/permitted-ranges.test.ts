@@ -85,7 +85,8 @@ test("containsKey() and contains() agree with a model that tries every key", () 
       const isEmpty = wanted.end !== "" && wanted.end !== OPEN && wanted.end <= wanted.key;
       if (isEmpty) return;
       const response = union.contains(span(wanted.key, wanted.end));
-      // The model samples only some keys, so it must cover at least what the union covers.
+      // The model checks only a sample of keys, so it must accept every range that the
+      // implementation accepts.
       if (response) assert.equal(covers(perms, wanted), true);
       if (!covers(perms, wanted)) assert.equal(response, false);
       if (wanted.end === "") assert.equal(response, covers(perms, wanted));

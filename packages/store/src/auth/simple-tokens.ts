@@ -87,8 +87,8 @@ export class SimpleTokens {
 }
 
 /**
- * Returns the log index in a simple token, or null if `token` is not a simple token. A member
- * validates the token only after applying that index.
+ * Returns the log index in a simple token, or null if `token` is not a simple token. A member must
+ * have applied the entry at that index before it validates the token.
  */
 export function tokenIndex(token: string): number | null {
   const dot = token.indexOf(".");

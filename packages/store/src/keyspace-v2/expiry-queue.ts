@@ -19,7 +19,8 @@ export class ExpiryQueue {
   /** Yields expiration times in ascending order. The queue must not change during iteration. */
   *ends(): Generator<bigint, void> {
     const nodes = this.#nodes;
-    // Heap positions whose parents have been yielded, with the earliest expiration last.
+    // The heap positions that have not been yielded but whose parents have. They are sorted so that
+    // the earliest expiration is last.
     const open = nodes.length === 0 ? [] : [0];
     for (let position = open.pop(); position !== undefined; position = open.pop()) {
       yield nodes[position]!.expiration!;

@@ -42,7 +42,7 @@ export interface ListingOptions {
   readonly isSorted: boolean;
 }
 
-/** The node without its children. */
+/** Returns a copy of the node without its children. */
 export function viewOf(node: TreeNode): NodeView {
   return {
     path: node.path,

@@ -3,8 +3,8 @@
  * backend records, and backend records to part of a snapshot for Go members.
  *
  * Go members store the v2 store as JSON (docs/spec/disk-format.md 4.2), which cannot represent
- * invalid UTF-8. Such values are therefore not preserved, just as they are not when a Go member
- * restarts.
+ * invalid UTF-8. The conversion therefore does not preserve values that are invalid UTF-8. A Go
+ * member has the same limitation when it restarts.
  */
 
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
@@ -27,7 +27,7 @@ export interface KeyspaceImage {
   readonly isSettled: boolean;
   /** All nodes except `/`, `/0` and `/1`. A directory precedes its contents. */
   readonly nodes: readonly StoredNode[];
-  /** In ascending index order, without gaps. */
+  /** The event history, in ascending index order and without gaps. */
   readonly events: readonly KeyspaceEvent[];
 }
 

@@ -37,7 +37,10 @@ const EVENT_PREFIX = "v2/event/";
 const EVENT_PREFIX_BYTES = utf8ToBytes(EVENT_PREFIX);
 const REMOVAL_PREFIX = "v2/gone/";
 const NODE_PREFIX = "v2/node";
-/** The successor of a prefix's last character, used as the end of the prefix range. */
+/**
+ * The characters that follow the last character of each prefix in byte order. They form the
+ * exclusive end of a prefix range.
+ */
 const AFTER_SLASH = "0";
 const AFTER_PREFIX = "f";
 

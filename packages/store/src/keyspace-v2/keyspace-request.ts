@@ -19,8 +19,8 @@ import { type ByteText, cleanPath, isBelow } from "./tree-node.ts";
 /** A v2 request to propose. Omitted fields default to empty, false or zero. */
 export interface KeyspaceRequest {
   /**
-   * The subtree the request may change: `/1` (user keys, the default) or `/2`. Not part of the
-   * entry.
+   * The subtree that the request may change: `/1` (user keys, the default) or `/2`. This field is
+   * not written to the log entry.
    */
   readonly area?: typeof USER_ROOT | typeof ACCOUNTS_ROOT;
   readonly method: "PUT" | "POST" | "DELETE" | "SYNC";
@@ -106,7 +106,8 @@ function carryOut(keyspace: Keyspace, request: v2pb.Request): KeyspaceEvent | nu
       keyspace.expire(request.Time);
       return null;
     default:
-      // QGET is a read ordered through the log. Its client is waiting on another member.
+      // QGET is a read that is ordered through the log. Its client is connected to another member,
+      // so there is nothing to do here.
       return null;
   }
 }

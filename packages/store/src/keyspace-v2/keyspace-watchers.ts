@@ -21,7 +21,10 @@ export interface KeyspaceWatch {
 interface Watcher {
   readonly watch: KeyspaceWatch;
   readonly sinceIndex: number;
-  /** Prevents duplicates, because removing a tree can reach a watcher by several paths. */
+  /**
+   * The last event delivered to this watcher. It prevents duplicate deliveries, because the removal
+   * of a tree can match a watcher through several paths.
+   */
   lastEvent: KeyspaceEvent | null;
 }
 
@@ -64,7 +67,9 @@ export class KeyspaceWatchers {
     this.#notifyAt(path, event, { isRemoved: false });
   }
 
-  /** Closes all watches. Called when the changes that they missed can no longer be delivered. */
+  /**
+   * Closes all watches. Called if the watchers have missed changes that can no longer be delivered.
+   */
   endAll(): void {
     const watchers = [...this.#byPath.values()].flatMap((some) => [...some]);
     this.#byPath.clear();

@@ -1,11 +1,11 @@
 /**
- * The v2 store: a tree of keys and directories, changed only by log entries. Every member applies
- * them in the same order and has the same tree and indexes. This module never reads a clock.
- * docs/spec/v2-api.md 1 to 7.
+ * The v2 store: a tree of keys and directories that only log entries can change. Every member
+ * applies the entries in the same order, and therefore has the same tree and indexes. This module
+ * never reads a clock. docs/spec/v2-api.md 1 to 7.
  *
- * Each change consumes the next index and records an event. This includes refreshes and membership
- * changes, which etcd keeps in the same tree under `/0`. User keys are under `/1` and v2 API
- * accounts under `/2`. A failed request changes nothing.
+ * Each change consumes the next index and records an event. This includes refreshes, and also
+ * membership changes, because etcd keeps the membership in the same tree under `/0`. User keys are
+ * under `/1` and v2 API accounts are under `/2`. A failed request changes nothing.
  */
 
 import { EventHistory } from "./event-history.ts";
@@ -47,7 +47,10 @@ export interface WriteOptions {
   readonly value: ByteText;
   /** Unix time in nanoseconds, or null for no expiration. */
   readonly expiration: bigint | null;
-  /** Whether to keep the value and not notify watchers. */
+  /**
+   * Whether the write only refreshes the TTL. A refresh keeps the value and does not notify
+   * watchers.
+   */
   readonly isRefresh: boolean;
 }
 
@@ -151,9 +154,9 @@ export class Keyspace {
   }
 
   /**
-   * Returns the cutoff times for the next expiry entries. Each entry expires only a few nodes, so
-   * that other work can run in between. The result is empty if nothing has expired at `now`. The
-   * last cutoff is `now` if the entries cover all expired nodes.
+   * Returns the cutoff times for the next log entries that expire nodes. Each entry expires only a
+   * few nodes, so that other work can run between entries. The result is empty if no node has
+   * expired at `now`. The last cutoff is `now` if the entries cover all expired nodes.
    */
   nextExpiries(now: bigint): readonly bigint[] {
     const times: bigint[] = [];
@@ -206,9 +209,9 @@ export class Keyspace {
   }
 
   /**
-   * Renders the result of `get` as JSON in chunks. Returns null if the listing is short enough to
-   * render without yielding. The listing shows the state at the first step, regardless of later
-   * changes, so the caller must run that step immediately.
+   * Renders the result of `get` incrementally, as chunks of JSON. Returns null if the listing is
+   * short enough to render without yielding. The listing shows the store as it was when the
+   * generator first ran, so the caller must start the generator immediately.
    */
   longListing(path: ByteText, options: LongListingOptions): Generator<void, void> | null {
     const node = this.#lookUp(cleanPath(path));

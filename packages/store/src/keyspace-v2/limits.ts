@@ -21,8 +21,8 @@ export const LISTING_STEP_COMPARISONS = 1000;
 /** Number of buffered JSON characters at which a chunk is written. */
 export const LISTING_CHUNK_CHARS = 32 * 1024;
 /**
- * If a removed tree has at most this many nodes, its records are deleted while the entry is
- * applied. The records of larger trees are deleted later.
+ * If a removed tree has at most this many nodes, its records are deleted while the log entry that
+ * removes the tree is applied. The records of larger trees are deleted later.
  */
 export const REMOVED_AT_ONCE = 200;
 /**
@@ -31,7 +31,7 @@ export const REMOVED_AT_ONCE = 200;
  */
 export const EXPIRIES_PER_ENTRY = 25;
 /**
- * Number of nodes that the expiry entries in one disk write may expire in total. Later proposals
- * must wait for those entries.
+ * Maximum total number of nodes expired by the log entries of one disk write. The limit exists
+ * because later proposals must wait for those entries.
  */
 export const EXPIRIES_AT_ONCE = 1000;

@@ -31,8 +31,8 @@ interface OpenDirectory {
 }
 
 /**
- * Whether the listing needs chunking. Stops scanning as soon as it exceeds the short-listing
- * limits.
+ * Whether the listing must be rendered in chunks. The scan stops as soon as the listing exceeds the
+ * limits for a short listing.
  */
 export function isLongListing(top: TreeNode, { isRecursive }: { isRecursive: boolean }): boolean {
   let nodesCount = 0;

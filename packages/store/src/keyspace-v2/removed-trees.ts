@@ -35,7 +35,10 @@ export class RemovedTrees {
     this.#trees.push({ index, rest: treeOf(top) });
   }
 
-  /** Visits up to `count` more nodes of the oldest tree. Calls `finish` after its last node. */
+  /**
+   * Visits up to `count` more nodes of the oldest removed tree. Calls `finish` after visiting the
+   * tree's last node.
+   */
   take(count: number, visit: (node: TreeNode) => void, finish: (index: number) => void): void {
     const tree = this.#trees[0];
     if (tree === undefined) return;

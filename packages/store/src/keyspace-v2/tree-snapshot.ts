@@ -14,7 +14,7 @@ interface KeptNode {
 export class TreeSnapshot {
   readonly #kept = new Map<TreeNode, KeptNode>();
 
-  /** The node without its children. */
+  /** Returns the node as it was when the snapshot was taken, without its children. */
   viewOf(node: TreeNode): NodeView {
     return this.#kept.get(node)?.view ?? viewOf(node);
   }

@@ -11,7 +11,10 @@ import type { SliceBudget } from "./slice-budget.ts";
 const DELETED = 0x10;
 const PREVIOUS = 0x1a;
 
-/** Returns the body of the response in chunks. The write may be paused at any yield. */
+/**
+ * Deletes the range incrementally and returns the response body in chunks. The caller may pause the
+ * write at any yield.
+ */
 export function* deleteRange(
   mvcc: MvccStore,
   { key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest,

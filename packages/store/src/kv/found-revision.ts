@@ -30,7 +30,7 @@ export class FoundRevision {
    */
   source: RecordSource;
   /**
-   * If set, `write` uses this object to copy records, and the caller must verify the copies
+   * If set, `write` copies records through `copies`, and the caller must verify their checksums
    * afterwards.
    */
   copies: RecordCopies | null = null;
@@ -53,7 +53,7 @@ export class FoundRevision {
     return this;
   }
 
-  /** Moves this object to the key and revision that the index has just found. */
+  /** Points this object at the key and revision that the index has just found. */
   setFound(id: number): this {
     return this.set(id, this.#index.foundMain, this.#index.foundSub);
   }

@@ -66,7 +66,8 @@ export function* countKeys(
   let count = 0;
   for (let rest = range; ; ) {
     count += index.countSome(rest, revision, Math.max(1, budget.visits));
-    // Whole leaves are counted, so a count may exceed the budget without having to yield.
+    // The index counts whole leaves at a time, so it may visit more keys than the budget allows.
+    // Clamp the budget at zero so that this does not force a yield.
     budget.visits = Math.max(0, budget.visits - index.countVisits);
     if (index.countedTo === null) return count;
     rest = { start: index.countedTo, end: range.end };

@@ -32,9 +32,9 @@ export class PinnedRange extends RangeScan {
   }
 
   /**
-   * Lists up to `maxRows` records for another thread, starting at `start`.
-   * @param firstUncommitted - the thread cannot see this revision or later ones, so their records
-   *   are included in the batch.
+   * Lists up to `maxRows` records for another thread to read, starting at row `start`.
+   * @param firstUncommitted - the first revision that the other thread cannot see. Records at or
+   *   above this revision are copied into the batch.
    */
   batch(start: number, maxRows: number, firstUncommitted: number): RecordBatch {
     const { rows } = this;
@@ -74,8 +74,8 @@ export class PinnedRange extends RangeScan {
     const { budget } = this.found;
     for (let row = start; row < this.finalRows; row++) {
       if (--budget.visits < 0 || budget.isSpent) yield budget.renew();
-      // Check whether the row is already retained first, because a retained row's key number may
-      // have been reused.
+      // The `#retained` check must come first, because the key number of a retained row may have
+      // been reused.
       if (this.#retained.has(row) || !isAtRisk(rows.id(row), rows.main(row), rows.sub(row)))
         continue;
       const element = this.#copy(row);

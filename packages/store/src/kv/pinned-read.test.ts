@@ -71,7 +71,10 @@ function copiesOf(
   };
 }
 
-/** Reads as a member does, partly in batches, and calls `between` at every yield. */
+/**
+ * Runs a read the way a member does, fetching some records in batches. Calls `between` at every
+ * yield.
+ */
 function readInChunks(
   harness: StoreHarness,
   request: etcdserverpb.RangeRequest,

@@ -111,9 +111,9 @@ export class PinnedRead {
   }
 
   /**
-   * Copies the records that would be lost, so that the read no longer pins the store. `select` must
-   * have finished. The caller may abandon the generator at any time, and must abandon it if
-   * `detach` is called.
+   * Copies to memory the records that a compaction or store replacement would delete, so that the
+   * read no longer pins the store. `select` must have finished. The caller may abandon the
+   * generator at any time, and must abandon it if `detach` is called.
    * @param start - the first record that is still needed.
    * @param reserve - accounts for memory. If it returns false, the read still pins the store.
    */
@@ -134,8 +134,9 @@ export class PinnedRead {
   }
 
   /**
-   * Switches to a view of the backend, before a snapshot replaces the store. `select` must have
-   * finished. Records that are not committed yet, and therefore not in the view, are copied now.
+   * Switches the read to a view of the backend before a snapshot replaces the store. `select` must
+   * have finished. The view does not contain uncommitted records, so this method copies them to
+   * memory.
    */
   detach(
     backend: {

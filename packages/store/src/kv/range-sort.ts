@@ -1,4 +1,7 @@
-/** Sorts the keys that a range selected. The sort is stable: equal keys stay in key order. */
+/**
+ * Sorts the keys that a range selected. The sort is stable: rows that compare equal stay in key
+ * order.
+ */
 
 import { compareBytes, EMPTY_BYTES } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
@@ -51,7 +54,10 @@ function sortNumber(found: FoundRevision, target: number): number {
   return target === SortTarget.CREATE ? found.createRevision : found.version;
 }
 
-/** The values of the rows. The first SORT_CACHE_BYTES are cached; the others are read on demand. */
+/**
+ * The values of the rows being sorted. The first SORT_CACHE_BYTES bytes of values are cached, and
+ * the remaining values are read on demand.
+ */
 class SortValues {
   readonly #rows: Selection;
   readonly #found: FoundRevision;
@@ -66,7 +72,10 @@ class SortValues {
     this.#offsets = new Uint32Array(rows.length + 1);
   }
 
-  /** Reads the next row. Returns its first six bytes as a number, which decides most comparisons. */
+  /**
+   * Reads the value of the next row. Returns the value's first six bytes as a number, which is
+   * enough to decide most comparisons.
+   */
   add(row: number): number {
     const { value } = this.#rows.load(row, this.#found);
     const start = this.#offsets[row]!;

@@ -15,7 +15,10 @@ import { SliceBudget } from "./slice-budget.ts";
 
 /** One chunk: a RangeResponse without its header. */
 export interface RangeChunk {
-  /** The header revision of the last chunk; 0 for the others, which have no header. */
+  /**
+   * The revision for the response header. Only the last chunk has a header, so this is 0 for all
+   * other chunks.
+   */
   readonly revision: number;
   readonly body: Uint8Array;
 }
@@ -28,7 +31,10 @@ export class RangeStream {
   #chunkKeys = STREAM_FIRST_CHUNK_KEYS;
   /** The next key to send; null after the last chunk. */
   #start: Uint8Array | null;
-  /** The revision to read. It holds the requested value until the first chunk resolves it. */
+  /**
+   * The revision to read. Initially the revision from the request, which is resolved when the first
+   * chunk is read.
+   */
   #revision: number;
   /** The revision for the response header, or 0 until the first chunk is complete. */
   #headerRevision = 0;
@@ -74,7 +80,10 @@ export class RangeStream {
     return null;
   }
 
-  /** Changes the state of the stream only after its last yield. */
+  /**
+   * Reads one chunk incrementally. The stream's state changes only after the generator's last
+   * yield.
+   */
   *#readChunk(mvcc: MvccStore, start: Uint8Array): Generator<void, RangeChunk> {
     const plan = this.#plan;
     const { index, writer } = mvcc;

@@ -29,7 +29,10 @@ const BULK_RECORDS = 24;
 export class RangeScan {
   readonly plan: RangePlan;
   readonly revision: number;
-  /** An upper bound on the rows that `select` fetches, unless keys are added first. */
+  /**
+   * An upper bound on the number of rows that `select` fetches. The bound may be exceeded if keys
+   * are added before `select` runs.
+   */
   readonly expectedRows: number;
   rows: Selection;
   /** The fields that follow the records in the response; null until `select` has finished. */
@@ -104,7 +107,8 @@ export class RangeScan {
         }
       });
       if (next !== null) return next;
-      // Reading the records one by one reports which of them is corrupt.
+      // Discard the bulk copy and read the records one by one, so that the error identifies the
+      // corrupt record.
       writer.reset(position);
     }
     return this.#writeRows(start);

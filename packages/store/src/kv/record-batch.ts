@@ -15,7 +15,7 @@ export interface RecordBatch {
   /** The revision of each record. If `mains[i]` is 0, the record is `inline[subs[i]]`. */
   readonly mains: Float64Array;
   readonly subs: Int32Array;
-  /** Records that the reader cannot see, encoded as `kvs` elements. */
+  /** Records that the reader thread cannot see in the backend, encoded as `kvs` elements. */
   readonly inline: readonly Uint8Array[];
 }
 
@@ -52,8 +52,8 @@ export function copyRecords(
 }
 
 /**
- * Adds up the encoded lengths of the first records until they exceed `maxBytes`. Returns null if a
- * record is missing.
+ * Adds up the encoded lengths of the batch's records in order, stopping once the total exceeds
+ * `maxBytes`. Returns null if a record is missing.
  */
 export function measureRecords(
   copies: RecordCopies,

@@ -15,8 +15,8 @@ export class SliceBudget {
   readonly #mvcc: MvccStore;
 
   /**
-   * @param firstBytes - if set, the first slice is long enough for a small request that copies up
-   *   to this many bytes.
+   * @param firstBytes - if set, the first slice gets enough budget to complete a small request that
+   *   copies up to this many bytes.
    */
   constructor(mvcc: MvccStore, firstBytes?: number) {
     this.#mvcc = mvcc;

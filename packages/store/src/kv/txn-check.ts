@@ -1,9 +1,10 @@
 /**
- * Validates a transaction before it is proposed, in etcd's order of checks
- * (docs/spec/api.md 3.7): number of operations, keys, each individual operation, and no
- * key put twice or both put and deleted. None of it needs the state of the store.
+ * Validates a transaction before it is proposed. The checks run in etcd's order (docs/spec/api.md
+ * 3.7): the number of operations, the keys, each individual operation, and finally that no key is
+ * put twice or both put and deleted. None of the checks needs the state of the store.
  *
- * Also determines, without running a transaction, whether it is read-only and its quota cost.
+ * This module also determines whether a transaction is read-only, and computes its quota cost,
+ * without running it.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -100,7 +101,7 @@ function deletedIntervals(ops: readonly RequestOp[]): Interval[] {
   return intervals;
 }
 
-/** The larger set, with the other's keys added. */
+/** Adds the keys of the smaller set to the larger set, and returns the larger set. */
 function union(a: Set<string>, b: Set<string>): Set<string> {
   const [larger, smaller] = a.size >= b.size ? [a, b] : [b, a];
   for (const key of smaller) larger.add(key);
@@ -114,7 +115,10 @@ export function isReadOnlyTxn(request: TxnRequest): boolean {
   return request.success.every(isRange) && request.failure.every(isRange);
 }
 
-/** A read-only transaction whose ranges are all serializable: it can be served locally. */
+/**
+ * Whether the transaction is read-only and all of its ranges are serializable. Such a transaction
+ * can be served locally.
+ */
 export function isSerializableTxn(request: TxnRequest): boolean {
   return request.success.every(isSerializable) && request.failure.every(isSerializable);
 }

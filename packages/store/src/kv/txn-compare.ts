@@ -74,7 +74,7 @@ function orderOf(compare: Compare, found: FoundRevision | null): number {
   }
 }
 
-/** Exact for any mixture of numbers and 64-bit operands. */
+/** Compares two integers exactly, even if one is a number and the other is a 64-bit bigint. */
 function compareIntegers(field: number | bigint, operand: bigint): number {
   return field < operand ? -1 : field > operand ? 1 : 0;
 }

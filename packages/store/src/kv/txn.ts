@@ -30,8 +30,9 @@ export const PUT_PREVIOUS = 0x12;
 export interface TxnOptions<Part extends Sized> {
   readonly budget: SliceBudget;
   /**
-   * The revision of a read-only transaction. The caller must keep it from being compacted. Null if
-   * a write transaction is open, which may be paused at any yield.
+   * The revision at which a read-only transaction runs. The caller must prevent this revision from
+   * being compacted. Null if the transaction runs in an open write, which the caller may pause at
+   * any yield.
    */
   readonly revision: number | null;
   /**
@@ -138,7 +139,8 @@ function* evaluate<Part extends Sized>(
 
 function check(mvcc: MvccStore, op: etcdserverpb.RequestOp, current: number): void {
   if (op.requestRange !== null) {
-    // Unlike a standalone range, a range in a transaction takes a negative revision literally.
+    // A standalone range treats a negative revision as the current revision, but a range in a
+    // transaction does not.
     const { revision } = op.requestRange;
     if (revision > current) throw new RequestError("FutureRev");
     if (revision !== 0 && revision < mvcc.compactRevision) throw new RequestError("Compacted");

@@ -4,7 +4,8 @@
 export const MAX_TTL_SECONDS = 9_000_000_000;
 
 /**
- * Maximum expired leases returned per poll. The rest wait for the next poll, half a second later.
+ * Maximum number of expired leases returned per poll. Any further expired leases wait for the next
+ * poll, half a second later.
  */
 export const EXPIRED_PER_PICK_UP = 500;
 
@@ -13,16 +14,25 @@ export const EXPIRED_PER_PICK_UP = 500;
  */
 export const EXPIRED_RETRY_MS = 7000;
 
-/** Rows processed per promotion step. Takes under a millisecond, even before JIT compilation. */
+/**
+ * Number of leases processed per step of the incremental promotion to primary lessor. A step takes
+ * under a millisecond, even before JIT compilation.
+ */
 export const PROMOTION_STEP_ROWS = 512;
 
 /** Rows or comparisons per step when listing all leases. */
 export const LIST_STEP_ROWS = 2048;
 
-/** Minimum number of leases for a promotion to spread out their expiries. */
+/**
+ * A newly promoted lessor spreads out lease expiry times only if there are at least this many
+ * leases.
+ */
 export const SPREAD_MIN_LEASES = 1000;
 
-/** Maximum expiries per second after a promotion. The excess moves to the next second. */
+/**
+ * Maximum number of leases that expire in the same second after a promotion. Any further leases are
+ * postponed to the next second.
+ */
 export const SPREAD_ENDS_PER_SECOND = 750;
 
 /** Time between two checkpoints of a lease. */
@@ -37,11 +47,14 @@ export const CHECKPOINT_MIN_TTL_SECONDS = 10;
 /** When leadership ends, leases renewed within this time need no checkpoint. */
 export const CHECKPOINT_MIN_AGE_MS = 1000;
 
-/** Maximum checkpoints written when leadership ends. The remaining leases restart their TTL. */
+/**
+ * Maximum number of checkpoints written when this member stops being the leader. Leases that are
+ * not checkpointed have their TTL restarted.
+ */
 export const LAST_CHECKPOINTS_MAX = 100_000;
 
 /** Checkpoints in one log entry. */
 export const CHECKPOINTS_PER_ENTRY = 1000;
 
-/** Leases examined per scan for checkpoints to clear. */
+/** Number of leases examined in each scan for checkpoints that must be cleared. */
 export const FORGOTTEN_ROWS = 100_000;

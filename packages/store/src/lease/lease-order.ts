@@ -1,6 +1,6 @@
 /**
- * Lists all lease ids in order, as of the first step. Changes between steps do not affect the
- * result.
+ * Incrementally lists all lease ids in order. The result reflects the leases that existed at the
+ * generator's first step, and later changes do not affect it.
  */
 
 import { slicedSort } from "../sliced-sort.ts";
@@ -8,7 +8,8 @@ import { LIST_STEP_ROWS } from "./lease-limits.ts";
 import type { LeaseRows } from "./lease-table.ts";
 
 /**
- * @param endMs - expiry time by row, to sort by earliest expiry. If null, sorts by ascending id.
+ * @param endMs - the expiry time of each row. If provided, the ids are sorted by earliest expiry.
+ *   If null, they are sorted in ascending order.
  */
 export function* idsInOrder(
   leases: LeaseRows,

@@ -13,7 +13,10 @@ const INITIAL_ROWS = 64;
 /** Bucket markers: empty, and vacated (a tombstone). An occupied bucket holds row + 1. */
 const EMPTY = 0;
 const MOVED = -1;
-/** Old buckets rehashed per table change, so that no single change pays for the whole resize. */
+/**
+ * Number of old buckets that each change to the table rehashes, so that no single change bears the
+ * whole cost of a resize.
+ */
 const MOVED_PER_CHANGE = 256;
 
 /** A snapshot of the table's rows: the two halves of each id, and which rows are in use. */
@@ -31,8 +34,8 @@ export class LeaseTable {
    */
   #buckets = new Int32Array(INITIAL_ROWS * 2);
   /**
-   * The buckets from before the last resize, kept until rehashing completes, and the number
-   * rehashed so far.
+   * `#oldBuckets` holds the buckets from before the last resize until rehashing completes.
+   * `#movedCount` is the number of those buckets rehashed so far.
    */
   #oldBuckets: Int32Array | null = null;
   #movedCount = 0;
@@ -197,8 +200,9 @@ export class LeaseTable {
 }
 
 /**
- * Clients choose ids freely. The seed is mixed in with the first half and a multiplication
- * separates the halves, so that ids that collide under one seed do not collide under another.
+ * Hashes a lease id. Clients can choose any id, so ids that collide under one seed must not collide
+ * under another. To ensure this, the seed is mixed with the high half of the id, and the result is
+ * multiplied before the low half is mixed in.
  */
 function hash(seed: number, high: number, low: number): number {
   let h = Math.imul(high ^ seed, 0x85ebca6b);

@@ -1,18 +1,18 @@
 /**
  * Tracks leases, their attached keys and, on the leader only, their expiry times.
  *
- * Existence, granted TTL and remaining TTL (checkpoints) are replicated: they change only through
- * `apply` and are stored in bucket `lease`. Expiry times are not. Leases never expire on a member
- * that is not the primary, and a new primary restarts them all. A lease never expires before its
- * TTL has elapsed on the monotonic clock since its grant or last renewal. This class only reports
- * expired leases; they are revoked through the log.
+ * A lease's existence, granted TTL and checkpointed remaining TTL are replicated: they change only
+ * through `apply` and are stored in bucket `lease`. Expiry times are not replicated. Leases never
+ * expire on a member that is not the primary, and a new primary restarts the TTL of every lease. A
+ * lease never expires before its TTL has elapsed on the monotonic clock since its grant or last
+ * renewal. This class only reports expired leases; they are revoked through the log.
  *
- * `mvcc` reports key attachments at run time and when it rebuilds its index, so they are not
+ * `mvcc` reports key attachments at run time and when it rebuilds its index, so attachments are not
  * persisted here. A lease with a single key holds the key string directly.
  *
  * Callers pass in monotonic time as `nowMs`. Leases are rows in typed arrays rather than objects,
- * so a million take about 60 MB and a few objects. docs/spec/api.md 5; docs/spec/apply.md 5.4.
- * Limits: lease-limits.ts.
+ * so a million leases take about 60 MB and only a few heap objects. docs/spec/api.md 5;
+ * docs/spec/apply.md 5.4. Limits: lease-limits.ts.
  */
 
 import { assert, CorruptionError, EMPTY_BYTES } from "@kvorum/base";
@@ -241,9 +241,10 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Returns the lease's keys as of the first step, packed (packed-keys.ts). The lease may change
-   * between steps. Keys are in byte order if one step suffices, and unordered otherwise. Returns
-   * null if the lease does not exist.
+   * Incrementally packs the lease's keys (packed-keys.ts). The lease may change between steps, but
+   * the result contains the keys that were attached at the first step. The keys are in byte order
+   * if the work finishes in one step, and unordered otherwise. Returns null if the lease does not
+   * exist.
    */
   *packedKeysOf(id: bigint, stepKeys: number): Generator<void, Uint8Array | null> {
     const row = this.#table.find(id);
@@ -327,12 +328,14 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Makes this member the primary. Every lease restarts with the remaining TTL of its last
-   * checkpoint, or else its full TTL, plus `extendMs` (one election timeout). If many leases would
-   * expire together, their expiries are spread out, never to an earlier time.
+   * Incrementally makes this member the primary. Every lease restarts with the remaining TTL of its
+   * last checkpoint, or with its full TTL if it has no checkpoint. `extendMs`, which is one
+   * election timeout, is added to that TTL. If many leases would expire together, some are
+   * postponed to spread out the expiries.
    *
-   * The member is primary after the last step. Leases may be granted and revoked between steps; new
-   * leases run from their grant. A demotion aborts the promotion.
+   * The member becomes the primary when the generator finishes. Leases may be granted and revoked
+   * between steps. The TTL of such a new lease counts from its grant. A demotion aborts the
+   * promotion.
    */
   *promoteInSteps(
     { nowMs, extendMs }: { nowMs: number; extendMs: number },
@@ -363,9 +366,9 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Restarts the lease with its full TTL. Not replicated. If `hasCheckpoint` was true before the
-   * call, the caller must also propose a checkpoint of 0, or the next leader would shorten the
-   * lease.
+   * Restarts the lease with its full TTL. The renewal is not replicated. If `hasCheckpoint` was
+   * true before the call, the caller must also propose a checkpoint of 0. Otherwise the next leader
+   * would shorten the lease.
    */
   renew(id: bigint, nowMs: number): RenewOutcome {
     if (!this.#isPrimary) return "not primary";
@@ -401,8 +404,8 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Lists all lease ids as of the first step, sorted by expiry on the primary and by id on other
-   * members.
+   * Incrementally lists the ids of all leases that existed at the first step. The ids are sorted by
+   * expiry time on the primary, and by id on other members.
    */
   *listInSteps(): Generator<void, BigInt64Array> {
     const endMs = this.#isPrimary ? this.#endMs.slice(0, this.#table.rowsEnd) : null;
@@ -442,8 +445,9 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Returns the checkpoints due to be proposed, at most one entry's worth. The next leader starts
-   * from them, so that repeated leader changes cannot keep a lease alive forever.
+   * Returns the checkpoints that are due to be proposed, up to the number that fits in one log
+   * entry. The next leader resumes each TTL from its checkpoint, so that repeated leader changes
+   * cannot keep a lease alive forever.
    */
   takeCheckpoints(nowMs: number): etcdserverpb.LeaseCheckpoint[] {
     const due: etcdserverpb.LeaseCheckpoint[] = [];
@@ -476,9 +480,12 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Returns checkpoints of 0 for leases with a nonzero checkpoint, at most one entry's worth. The
-   * next call resumes after them and eventually wraps around. Needed if some members do not clear
-   * checkpoints on renewal, because a later leader would then expire renewed leases.
+   * Returns checkpoints of 0 for leases that have a nonzero checkpoint, up to the number that fits
+   * in one log entry. The next call continues after those leases, and the scan eventually wraps
+   * around.
+   *
+   * This is needed if some members do not clear checkpoints on renewal, because a later leader
+   * would then expire leases that have been renewed.
    */
   takeForgotten(): etcdserverpb.LeaseCheckpoint[] {
     const forgotten: etcdserverpb.LeaseCheckpoint[] = [];
@@ -569,7 +576,8 @@ export class Lessor implements LeaseCommands {
     const spread = isSpread ? new EndSpread(SPREAD_ENDS_PER_SECOND) : null;
     for (let row = 0; row < this.#table.rowsEnd; row++) {
       if (row > 0 && row % stepRows === 0) yield;
-      // The TTL of a lease granted since the first step is already counting down.
+      // Skip leases that were granted after the promotion started, because their TTL is already
+      // counting down.
       if (!this.#table.isLive(row) || this.#endMs[row] !== Number.POSITIVE_INFINITY) continue;
       const ttlSeconds = this.#remainingSeconds[row]! || this.#ttlSeconds[row]!;
       const second = spread === null ? ttlSeconds : spread.take(ttlSeconds);

@@ -28,8 +28,8 @@ test("each step starts a bounded number of leases", () => {
   const count = 3 * PROMOTION_STEP_ROWS + 1;
   const lessor = follower(count, () => 1_000_000);
   const steps = promotion(lessor);
-  // Change every lease's remaining TTL after each step, so that a lease's expiry reveals which step
-  // started it.
+  // Change every lease's remaining TTL after each step. A lease's expiry time then shows in which
+  // step its countdown started.
   for (let step = 1; steps.next().done !== true; step++) {
     const checkpoints = Array.from({ length: count }, (_, i) => {
       return { ID: BigInt(i + 1), remainingTTL: step * 1000 };

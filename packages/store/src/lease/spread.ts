@@ -8,7 +8,8 @@
  */
 
 /**
- * A power of two, at most 2^16 (18 hours). The slots fit far more leases than a member can hold.
+ * Number of one-second slots. Must be a power of two and at most 2^16 (18 hours). Together, the
+ * slots have capacity for far more leases than a member can hold.
  */
 const SECONDS = 65_536;
 const MASK = SECONDS - 1;
@@ -17,8 +18,8 @@ export class EndSpread {
   readonly #endsPerSecond: number;
   readonly #taken = new Uint16Array(SECONDS);
   /**
-   * 0 for a slot with free capacity. For a full slot, the distance to skip; all slots in between
-   * are full.
+   * For each full slot, the number of slots that a search can skip, all of which are full. The
+   * value is 0 for a slot with free capacity.
    */
   readonly #skips = new Uint16Array(SECONDS);
 

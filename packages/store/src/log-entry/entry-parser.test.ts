@@ -232,7 +232,7 @@ test("decodeV2Request() classifies v2 API requests as keyspace commands", () => 
     v2(7, "POST", "/1/queue", "x"),
     v2(7, "DELETE", "/1/foo", ""),
     v2(7, "SYNC", "", ""),
-    // A condition makes it an ordinary key operation.
+    // A request with a compare condition is treated as an ordinary key operation.
     v2(7, "PUT", "/0/version", "3.4.0", "4001"),
   ];
   for (const data of cases) assert.equal(decodeV2Request(data).command.kind, "keyspace");

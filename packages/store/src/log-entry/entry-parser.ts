@@ -39,7 +39,10 @@ export class EntryParser {
   caller: Caller = NO_CALLER;
   readonly #idWords: Uint32Array = new Uint32Array(2);
   readonly #id: BigUint64Array = new BigUint64Array(this.#idWords.buffer);
-  /** Cache of the last header with a caller: its bytes after the id, and the decoded caller. */
+  /**
+   * Caches the last header that named a caller. `#callerBytes` holds the header's bytes after the
+   * id, and `#lastCaller` holds the decoded caller.
+   */
   #callerBytes: Uint8Array = new Uint8Array(0);
   #lastCaller: Caller = NO_CALLER;
   #position = 0;
@@ -117,8 +120,8 @@ export class EntryParser {
       this.#varint(end);
       const callerStart = this.#position;
       this.#position = after;
-      // Fast path: without auth the header holds only the id, and with auth the caller often
-      // repeats.
+      // Fast path. Without auth, the header holds only the id. With auth, the caller is often the
+      // same as in the previous entry.
       const isKnown = callerStart === end || this.#isLastCaller(callerStart, end);
       if (isKnown) {
         this.#idWords[0] = this.#low;
@@ -203,7 +206,8 @@ export function parsePut(bytes: Uint8Array, start: number, end: number, put: Put
   while (position < end) {
     const tag = bytes[position]!;
     if (tag !== KEY && tag !== VALUE) {
-      // Most puts have only a key and a value. Other fields are rare enough for the generic reader.
+      // Most puts have only a key and a value. Other fields are rare, so they are parsed by the
+      // slower generic reader.
       parsePutRest(bytes, position, end, put);
       return;
     }

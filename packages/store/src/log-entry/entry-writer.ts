@@ -13,9 +13,15 @@ import { HEADER_FIELD } from "./request-fields.ts";
 /** 0xa2 0x06: field 100, length-delimited. 0x08: its field 1, a varint. */
 const HEADER_FIELD_SIZE = 4;
 const ID_SIZE_MAX = 10;
-/** Two tags, a one-byte length and a five-byte revision. */
+/**
+ * Maximum size of the caller's fields, excluding the name: two tags, a one-byte length and a
+ * five-byte revision.
+ */
 const CALLER_OVERHEAD_MAX = 8;
-/** Maximum caller size for which the header's length, including the id, fits in one byte. */
+/**
+ * Maximum encoded size of a caller for which the length of the whole header still fits in one byte.
+ * The header also contains the id.
+ */
 const SHORT_CALLER_MAX = 108;
 /** A tag and a length, five bytes each at most. */
 const PART_OVERHEAD_MAX = 10;

@@ -24,7 +24,8 @@ export type ResolveHost = (hostname: string) => Promise<string>;
 export interface BootstrapIdentity {
   readonly name: string;
   /**
-   * A joining member has already been added to the cluster, so its advertised URLs are not checked.
+   * The initial cluster state. If it is "existing", the member has already been added to the
+   * cluster, so its advertised URLs are not checked.
    */
   readonly state: "new" | "existing";
   readonly peerUrls: readonly PeerUrl[];
@@ -32,9 +33,9 @@ export interface BootstrapIdentity {
 }
 
 /**
- * Returns the reason this member cannot bootstrap or join with this initial cluster, or null.
- * Called only if the member has no data yet. `resolveHost` is used only if the URLs differ as
- * strings.
+ * Returns the reason why this member cannot bootstrap or join with this initial cluster, or null if
+ * it can. Called only if the member has no data yet. `resolveHost` is used only if the URLs differ
+ * as strings.
  */
 export async function bootstrapRefusal(
   identity: BootstrapIdentity,

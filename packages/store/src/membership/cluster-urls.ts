@@ -1,8 +1,8 @@
 /**
- * Parses member URLs and URL lists. URLs are compared, hashed and stored as strings, so they are
- * normalized no further than Go's parser does (surrounding whitespace, scheme case). Error messages
- * match etcd's. Host names are not resolved here. docs/spec/api.md 6; docs/spec/etcd-command.md 1
- * and 6.
+ * Parses member URLs and URL lists. URLs are compared, hashed and stored as strings, so
+ * normalization matches Go's parser and covers only surrounding whitespace and the case of the
+ * scheme. Error messages match etcd's. Host names are not resolved here. docs/spec/api.md 6;
+ * docs/spec/etcd-command.md 1 and 6.
  */
 
 import { compareBytes, utf8ToBytes } from "@kvorum/base";
@@ -79,7 +79,7 @@ export function formatInitialCluster(urlsByName: ReadonlyMap<string, readonly st
   return pairs.sort(compareTexts).join(",");
 }
 
-/** A URL that two members claim, or undefined. */
+/** Returns a URL that is listed for two members, or undefined if there is none. */
 export function duplicateUrl(
   urlsByName: ReadonlyMap<string, readonly string[]>,
 ): string | undefined {
@@ -137,7 +137,10 @@ function isHostPort(host: string): boolean {
   return /^\[[^[\]]*\]:[^[\]:]*$/.test(host) || /^[^[\]:]*:[^[\]:]*$/.test(host);
 }
 
-/** Go's %q for the characters that occur in practice. */
+/**
+ * Quotes a string like Go's %q verb. The output matches Go's for the characters that occur in
+ * practice.
+ */
 function quoted(text: string): string {
   return JSON.stringify(text).replaceAll("\u007f", "\\x7f");
 }

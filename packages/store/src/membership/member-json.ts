@@ -31,7 +31,10 @@ export interface Member {
 /** The context of a ConfChange that adds, promotes or updates a member. */
 export interface ConfChangeContext {
   readonly member: Member;
-  /** For AddNode: promotes the learner to a voter. Only the member's id is then used. */
+  /**
+   * For AddNode, whether the change promotes a learner to a voter. A promotion uses only the
+   * member's id.
+   */
   readonly isPromote: boolean;
 }
 
@@ -72,7 +75,10 @@ export function decodeConfChangeContext(bytes: Uint8Array): ConfChangeContext {
   return { member: memberOf(object), isPromote: booleanOf(object, "isPromote") };
 }
 
-/** `{"peerURLs":[...]}` or `{"peerURLs":[...],"isLearner":true}`: a node of the snapshot tree. */
+/**
+ * Returns `{"peerURLs":[...]}` or `{"peerURLs":[...],"isLearner":true}`, which is used as a node of
+ * the snapshot tree.
+ */
 export function raftAttributesText(member: Member): string {
   return `{${raftAttributeFields(member)}}`;
 }

@@ -4,11 +4,12 @@
  * buckets `members`, `members_removed` and `cluster`.
  *
  * `checkConfChange` returns the same result on every member, because it depends only on this state
- * and the change. Non-persistent changes are replays of entries that the stored state may already
- * include, and must not undo later entries.
+ * and the change. A non-persistent change is a replay of an entry that the stored state may already
+ * include. Such a change must not undo the effects of later entries.
  *
- * This module does not cover raft's configuration, peer connectivity or pre-proposal checks (strict
- * reconfiguration: reconfiguration.ts). docs/spec/apply.md 3.1, 4.1, 7; docs/spec/disk-format.md 6.
+ * This module does not handle raft's configuration or peer connectivity. The strict reconfiguration
+ * checks that run before a proposal are in reconfiguration.ts. docs/spec/apply.md 3.1, 4.1, 7;
+ * docs/spec/disk-format.md 6.
  */
 
 import {
@@ -40,7 +41,7 @@ import type { MembershipState } from "./snapshot-tree.ts";
 export const DEFAULT_MAX_LEARNERS = 1;
 
 const VERSION_KEY = utf8ToBytes("clusterVersion");
-/** In bucket `meta`: the last cluster version that this member has followed. */
+/** Key in bucket `meta` that stores the last cluster version that this member has adopted. */
 const STORAGE_VERSION_KEY = utf8ToBytes("storageVersion");
 const DOWNGRADE_KEY = utf8ToBytes("downgrade");
 const REMOVED = utf8ToBytes("removed");

@@ -1,7 +1,7 @@
 /**
- * Strict reconfiguration checks, run before a membership change is proposed so that it cannot cause
- * a loss of quorum. They are pure functions of membership and peer connectivity, run locally and
- * never during apply. docs/spec/api.md 6.
+ * Strict reconfiguration checks. They run before a membership change is proposed, to prevent the
+ * change from causing a loss of quorum. They are pure functions of membership and peer
+ * connectivity. They run only on the local member and never during apply. docs/spec/api.md 6.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -47,7 +47,8 @@ export function checkRemoveMember(view: ReconfigurationView, id: bigint): Reques
   if (remaining.filter(isStarted).length < quorum(remaining.length)) {
     return new RequestError("NotEnoughStarted");
   }
-  // A member that is down is not part of the active quorum, but one that just reconnected is.
+  // Removing a disconnected member cannot reduce the active quorum. A member that has just
+  // reconnected is treated as part of that quorum.
   if (id !== view.localId && !view.isConnected(id)) return null;
   const active = voters.filter((member) => isActive(view, member)).length;
   const enough = 1 + Math.floor((voters.length - 1) / 2);

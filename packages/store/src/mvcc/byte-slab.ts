@@ -1,8 +1,8 @@
 /**
- * A slab allocator for small, short-lived byte arrays, such as records bound for a batch and
- * response bodies. Allocating a separate typed array for each would be far more expensive. A slab
- * stays alive as long as any array cut from it. Sizes above a sixteenth of a slab get a dedicated
- * allocation, so that a small array cannot pin much memory.
+ * A slab allocator for small, short-lived byte arrays, such as response bodies and records waiting
+ * to be written to a batch. Allocating a separate typed array for each would be far more expensive.
+ * A slab stays in memory as long as any array allocated from it is referenced. Sizes above a
+ * sixteenth of a slab get a dedicated allocation, so that a small array cannot pin much memory.
  */
 
 import { SLAB_BYTES } from "./limits.ts";

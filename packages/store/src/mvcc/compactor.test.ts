@@ -183,7 +183,8 @@ test("a compaction requested during another compaction runs after it", () => {
   while (h.store.runCompactionSlice());
   assert.equal(h.store.finishedCompactRevision, 1300);
   assert.equal(stored(h)[0], "1300.0");
-  // Only the first compaction ran on its own. The later hashes would not match other members'.
+  // Only the first compaction did not overlap with another. The hashes of the later compactions
+  // would not match the hashes on other members.
   assert.deepEqual(
     h.store.compactionHashes.map((hash) => hash.hashRevision),
     [1100],

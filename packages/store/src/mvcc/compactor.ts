@@ -36,7 +36,8 @@ interface Job {
   /** Whether any keys exist at the revision. */
   hasLiveKeys: boolean;
   /**
-   * Computes `hasLiveKeys` before anything is deleted. Null if it is already known or irrelevant.
+   * An incremental search that computes `hasLiveKeys` before any record is deleted. Null if
+   * `hasLiveKeys` is already known or is not needed.
    */
   search: Generator<void, boolean> | null;
   readonly previousRevision: number;
@@ -112,8 +113,8 @@ export class Compactor {
 
   /**
    * Deletes the obsolete records in one slice of the revision log. A slice is limited to
-   * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while the revisions to delete
-   * are held. Must not be called during apply. Returns `isDue`.
+   * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while there is a hold on the
+   * revisions to be deleted. Must not be called during apply. Returns `isDue`.
    */
   runSlice(maxRevisions: number): boolean {
     const job = this.#job;
@@ -189,7 +190,8 @@ export class Compactor {
     }
     this.#job = null;
     if (this.#nextRevision !== null) {
-      // The next compaction was requested before this one finished, so its hash would not be valid.
+      // The next compaction was requested before this one finished, so the next compaction's hash
+      // would not be valid.
       this.#job = this.#newJob(this.#nextRevision, { isHashed: false });
       this.#nextRevision = null;
     }
@@ -211,9 +213,10 @@ export class Compactor {
   }
 
   /**
-   * If the last keys are deleted exactly at the compaction revision, etcd's compaction hashes
-   * different records than HashKV did at that revision beforehand. A member that has compacted
-   * would then appear to differ from one that has not, so no hash is stored in this case.
+   * Whether the store has a tombstone at exactly `revision`. If the last keys are deleted at the
+   * compaction revision, etcd's compaction hashes different records than an earlier HashKV call at
+   * that revision. A member that has compacted would then appear to differ from a member that has
+   * not, so no hash is stored in this case.
    */
   #hasTombstoneAt(revision: number): boolean {
     const { backend } = this.#mvcc;

@@ -27,8 +27,8 @@ const EVERYTHING = { start: EMPTY_BYTES, end: null };
 const LOCAL_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
 /**
- * Hashes incrementally. A change between slices is included only if the scan has not yet passed its
- * position.
+ * Hashes the database incrementally. A write made between slices is included in the hash only if
+ * the scan has not yet passed the written key.
  */
 export function* hashDatabase(backend: Backend, crc32c: Crc32c): Generator<void, number> {
   let hash = 0;

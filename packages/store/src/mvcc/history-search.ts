@@ -7,7 +7,10 @@
 
 import type { HistorySlab } from "./history-slab.ts";
 
-/** Nodes that a search scans, starting from the newest node or from a skip index entry. */
+/**
+ * Maximum number of nodes that a search scans, starting from the newest node or from a skip index
+ * entry.
+ */
 const STRIDE = 128;
 
 /**
@@ -28,7 +31,10 @@ export class HistorySearch {
   readonly #history: HistorySlab;
   /** Skip indexes by key number. */
   readonly #notes = new Map<number, Notes>();
-  /** The node just newer than the one `find` returned, or 0 if it returned the newest. */
+  /**
+   * The next newer node after the node that `find` returned, or 0 if `find` returned the newest
+   * node.
+   */
   newer = 0;
 
   constructor(history: HistorySlab) {
@@ -61,8 +67,8 @@ export class HistorySearch {
   }
 
   /**
-   * Returns the key's skip index, extending it until it has an entry that is above `revision` by
-   * less than one stride. `newest` must be above `revision`.
+   * Returns the key's skip index. The index is first extended until it has an entry that is above
+   * `revision` and less than STRIDE nodes away from it. `newest` must be above `revision`.
    */
   #notesAbove(id: number, newest: number, revision: number): Notes {
     let notes = this.#notes.get(id);
@@ -90,7 +96,10 @@ export class HistorySearch {
     return notes;
   }
 
-  /** Extends the skip index backwards from `node`, which must be older than all its entries. */
+  /**
+   * Extends the skip index backwards from `node`. `node` must be older than every entry in the skip
+   * index.
+   */
   #noteBack(notes: Notes, node: number, revision: number): void {
     const history = this.#history;
     const nodes: number[] = [];

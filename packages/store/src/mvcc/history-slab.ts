@@ -114,7 +114,7 @@ export class HistorySlab {
     this.freeChain(rest);
   }
 
-  /** Frees `node` and everything older; 0 is allowed. */
+  /** Frees `node` and all older nodes in its chain. Does nothing if `node` is 0. */
   freeChain(node: number): void {
     if (node === 0) return;
     this.cuts++;

@@ -63,7 +63,8 @@ test("loading an index checkpoint yields the same store as scanning the records"
     finish(h.store.writeIndexCheckpoint());
     assert.equal(h.store.checkpointRevision, h.store.revision);
     const atCheckpoint = h.store.revision;
-    // Writes after the checkpoint, and compactions before and after it.
+    // Write more keys after the checkpoint. Some rounds also compact at a revision below or above
+    // the checkpoint's revision.
     for (let i = 0; i < round * 30; i++) randomStep(h, random);
     if (round % 2 === 1) h.compact(atCheckpoint - 50 + round * 10);
     const expected = contents(h);
@@ -283,7 +284,8 @@ test("each checkpoint step reads at most one page of an earlier checkpoint", () 
       visited++;
       return visit(key, value);
     });
-  // The second checkpoint is abandoned, so that the third finds its leftover pages.
+  // The second checkpoint is abandoned, so that the third checkpoint finds leftover pages from the
+  // second.
   for (const steps of [Number.POSITIVE_INFINITY, 5, Number.POSITIVE_INFINITY]) {
     const writing = h.store.writeIndexCheckpoint();
     for (let step = 0; step < steps; step++) {

@@ -56,7 +56,7 @@ const ENTRY_OVERHEAD_BYTES = 64;
 const KEYS_AHEAD = 64;
 /** Maximum encoded size of one older revision. */
 const OLDER_REVISION_BYTES = 14;
-/** Older revisions written per step. Takes a few tenths of a millisecond. */
+/** Number of older revisions written per step. A step takes a few tenths of a millisecond. */
 const OLDER_REVISIONS_AT_ONCE = 2048;
 
 interface Header {
@@ -74,9 +74,9 @@ export interface LoadedIndex {
 }
 
 /**
- * Writes an index checkpoint to the open batch, yielding after each page. The caller may commit at
- * any time: the previous checkpoint remains valid until the last step is committed. Returns the
- * revision that the checkpoint covers.
+ * Incrementally writes an index checkpoint to the open batch, yielding after each page. The caller
+ * may commit at any time, because the previous checkpoint remains valid until the writes of the
+ * final step are committed. Returns the revision that the checkpoint covers.
  */
 export function* writeIndexCheckpoint(
   source: { index: KeyIndex; backend: Backend; readonly revision: number },
@@ -245,7 +245,8 @@ class PageWriter {
 
   /**
    * Writes more of the last key's older revisions to an empty page. A compaction may have dropped
-   * some of them, or the key itself. That is harmless, because loading drops them too.
+   * some of those revisions, or the whole key. That is harmless, because loading the checkpoint
+   * would drop them too.
    */
   goOn(index: KeyIndex): void {
     const { key } = this.#rest!;
@@ -280,8 +281,8 @@ class PageWriter {
   }
 
   /**
-   * Collects one step's worth of revisions, newest first. Returns the next position, or 0 if none
-   * remain.
+   * Collects the older revisions to write in one step, newest first. Returns the next history
+   * position, or 0 if no revisions remain.
    */
   #collectHistory(index: KeyIndex, place: number): number {
     this.#olderMains.length = 0;
@@ -414,7 +415,10 @@ class PageReader {
     this.#index.prune(id, this.#compactRevision);
   }
 
-  /** Reads a varint. Past the end of a corrupt page it returns garbage, but always terminates. */
+  /**
+   * Reads a varint. If a corrupt page causes a read past the page's end, this method returns
+   * garbage but still terminates.
+   */
   #counter(): number {
     const bytes = this.#bytes;
     let byte = bytes[this.#position++]!;
@@ -459,7 +463,7 @@ function* deleteAbandoned(backend: Backend, slot: number): Generator<void, void>
   }
 }
 
-/** The first key in the range, even if its record is corrupt. */
+/** Returns the first key in the range, even if its record is corrupt. */
 function firstKey(
   backend: Backend,
   range: { start: Uint8Array; end: Uint8Array },

@@ -13,7 +13,10 @@ import { assert } from "@kvorum/base";
 const UNIT_BITS = 16;
 const UNIT_MASK = (1 << UNIT_BITS) - 1;
 const MAX_SEGMENTS = 1 << (32 - UNIT_BITS);
-/** Sizes of the first segments. All later ones use the last size, which takes 2 ms to evacuate. */
+/**
+ * Sizes of the first segments. All later segments use the last size. Moving the live keys out of a
+ * segment of that size takes 2 ms.
+ */
 const SEGMENT_BYTES = [16 * 1024, 64 * 1024, 256 * 1024];
 const ENTRY_HEADER_BYTES = 8;
 const SIGN = 1 << 31;

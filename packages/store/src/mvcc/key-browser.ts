@@ -37,8 +37,9 @@ export class KeyBrowser {
   }
 
   /**
-   * Finds the first key of `range` that exists at `revision`, or null if there is none. After a long
-   * run of deleted keys it returns the key to continue from instead, with `exists` false.
+   * Finds the first key of `range` that exists at `revision`. Returns null if there is none. If the
+   * search has to skip too many deleted keys, it stops early and returns the key to continue from,
+   * with `exists` set to false.
    */
   seek(range: KeyRange, revision: number): { key: Uint8Array; exists: boolean } | null {
     const { index } = this.#mvcc;
@@ -69,9 +70,10 @@ export class KeyBrowser {
   }
 
   /**
-   * Visits the next stored revisions, in key order and newest first. Returns the position to continue
-   * after, or null at the end.
-   * @param visit - `version` is the key's version for its live revision, and 0 for its history.
+   * Visits the next stored revisions in key order, and each key's revisions from newest to oldest.
+   * Returns the position to pass as `after` in the next call, or null if no revisions remain.
+   * @param visit - `version` is the key's version for its live revision, and 0 for all other
+   *   revisions.
    */
   measure(
     after: RevisionPosition | null,
@@ -85,7 +87,8 @@ export class KeyBrowser {
     for (let id = cursor.next(); id >= 0; id = cursor.next()) {
       const key = index.keyBytes(id);
       const measureOne = (main: number, sub: number, version: number): void => {
-        // A running compaction deletes records before it prunes the index.
+        // The record may be missing, because a running compaction deletes records before it prunes
+        // the index.
         const sizeBytes = backend.getRevision(main, sub)?.length ?? 0;
         visit(key, sizeBytes, version);
         last = { key, main, sub };
@@ -121,7 +124,7 @@ export class KeyBrowser {
     if (entry !== null) return { revision: entry.modRevision, entry };
     index.foundMain = 0;
     index.findAt(id, revision - 1);
-    // A deletion before the compaction stays in the index until the compactor reaches it.
+    // A tombstone below the compacted revision stays in the index until the compactor prunes it.
     const deletedAt = index.foundMain;
     return deletedAt > 0 && deletedAt >= compactRevision ? { revision: deletedAt, entry } : null;
   }

@@ -36,7 +36,7 @@ export class KeyHashTable {
   #hash = 0;
   #slot = 0;
 
-  /** The first key number under this hash, or -1. */
+  /** Returns the first key number stored under `hash`, or -1 if there is none. */
   first(hash: number): number {
     const table = this.#tables[hash >>> PARTITION_SHIFT]!;
     if (table.length === 0) return -1;

@@ -157,8 +157,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Adds a revision older than all of the key's others, when loading a checkpoint. `oldest` is the
-   * result of the previous call for this key, or 0.
+   * Adds a revision that is older than every other revision of the key. Used when loading a
+   * checkpoint. `oldest` is the result of the previous call for this key, or 0 for the first call.
    */
   addOlder(id: number, oldest: number, main: number, sub: number, isTombstone: boolean): number {
     const node = this.#history.add(main, sub, isTombstone, 0);
@@ -229,9 +229,9 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Prefetches each key and its row. Keys that are adjacent in order are scattered in memory. These
-   * independent reads let the CPU overlap the cache misses, whereas processing the keys one by one
-   * would stall on each.
+   * Prefetches each key and its row into the CPU cache. Keys that are adjacent in sort order are
+   * scattered in memory. The reads here are independent, so the CPU can overlap their cache misses.
+   * Processing the keys one by one would stall on every miss.
    */
   touch(ids: Int32Array, count: number): void {
     this.touchRows(ids, count);
@@ -315,7 +315,10 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return node;
   }
 
-  /** Changes whenever revisions are dropped, which invalidates earlier history positions. */
+  /**
+   * A counter that changes whenever revisions are dropped. Dropping revisions invalidates all
+   * history positions obtained earlier.
+   */
   get historyCuts(): number {
     return this.#history.cuts;
   }
@@ -346,7 +349,9 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return new KeyCursor(order);
   }
 
-  /** The number of keys in the range, including deleted keys, but at most `max`. */
+  /**
+   * Returns the number of keys in the range, including deleted keys. The result is capped at `max`.
+   */
   entriesIn(range: KeyRange, max: number): number {
     const order = this.#order;
     order.seekRange(range.start, range.end);
@@ -462,8 +467,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Drops the key's revisions that do not survive a compaction at `revision`. Returns true if none
-   * remained and the key was removed.
+   * Drops the key's revisions that do not survive a compaction at `revision`. If no revision
+   * remains, removes the key and returns true.
    */
   prune(id: number, revision: number): boolean {
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
@@ -524,8 +529,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
     }
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
     const row = id & CHUNK_MASK;
-    // The arena may move keys and query their addresses. 0 is a valid address, so clear the row
-    // only afterwards.
+    // Adding to the arena may move keys and query their addresses. A cleared row would appear to
+    // have the valid address 0, so clear the row only after the call.
     const address = this.#arena.add(id, bytes, start, end);
     for (let i = 0; i < ROW_NUMBERS; i++) chunk.numbers[row * ROW_NUMBERS + i] = 0;
     chunk.words[row * ROW_WORDS + ADDRESS] = address;

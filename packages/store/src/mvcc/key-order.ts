@@ -1,15 +1,16 @@
 /**
  * Key numbers sorted by key, as a list of leaves that each hold a packed array of up to LEAF_KEYS
- * numbers. The list is short (one leaf per 100 to 200 keys), so it needs no tree above it.
+ * numbers. The list has only one leaf per 100 to 200 keys, so it needs no tree above it.
  *
- * Adjacent leaves are divided by a separator: a key greater than all keys of the left leaf and no
- * greater than any key of the right one. It is copied when the leaf splits and never changes.
- * Separators are packed in a dedicated arena that stays in the CPU cache, so finding a leaf causes
- * no cache misses. A leaf's heads do the same for the search within it.
+ * Adjacent leaves are divided by a separator. The separator is greater than all keys of the left
+ * leaf, and less than or equal to all keys of the right leaf. It is copied from a key when a leaf
+ * splits, and never changes. Separators are packed in a dedicated arena that stays in the CPU
+ * cache, so finding a leaf causes no cache misses. Each leaf also stores four bytes of every key,
+ * called its head, to avoid cache misses when searching within the leaf.
  *
- * Each leaf tracks its live key count and an upper bound on its keys' newest revision. Counting a
- * large range is therefore a sum over leaves, exact for the current revision and for any older
- * revision since which the leaf has not changed.
+ * Each leaf tracks its live key count and an upper bound on its keys' newest revision. A large
+ * range is therefore counted by summing the counts of its leaves. A leaf's count is exact for the
+ * current revision, and also for an older revision if the leaf has not changed since then.
  *
  * A position is a leaf's index in the list plus a slot in that leaf. Positions are valid until the
  * next change.
@@ -35,14 +36,14 @@ export class Leaf {
    */
   readonly columns: Int32Array = new Int32Array(3 * LEAF_KEYS);
   /**
-   * Length of a prefix shared by the separator and all keys in the leaf. Not necessarily the
-   * longest.
+   * Length of a prefix shared by the separator and all keys in the leaf. A longer shared prefix may
+   * exist.
    */
   prefixBytes = 0;
   count = 0;
   /** Number of keys in the leaf whose newest revision is not a tombstone. */
   liveCount = 0;
-  /** No key of the leaf has a newer revision than this. */
+  /** An upper bound on the revisions of all keys in the leaf. */
   newestRevision = 0;
   /** The leaf's number, constant for its lifetime. */
   readonly number: number;
@@ -142,7 +143,7 @@ export class KeyOrder implements KeyMover {
     this.seek(start, 0, start.length);
   }
 
-  /** Inserts a key at the position found by the last `seek` for it. */
+  /** Inserts a key at the current position. The last `seek` must have been for that key. */
   insertHere(id: number, address: number): void {
     let leafPosition = this.leafPosition;
     let leaf = this.leaves[leafPosition]!;
@@ -342,7 +343,9 @@ export class KeyOrder implements KeyMover {
   }
 }
 
-/** The first slot in [low, high) whose head is not below `head`, or `high`. */
+/**
+ * Returns the first slot in [low, high) whose head is at least `head`, or `high` if there is none.
+ */
 function lowerBound(columns: Int32Array, low: number, high: number, head: number): number {
   while (low < high) {
     const middle = (low + high) >>> 1;

@@ -145,7 +145,10 @@ export function* hashKv(
   }
 }
 
-/** Whether any key exists at `revision`. Only a compaction between slices can affect the result. */
+/**
+ * Incrementally determines whether any key exists at `revision`. Changes to the store between
+ * slices do not affect the result, except for a compaction.
+ */
 export function* hasLiveKeyAt(
   index: KeyIndex,
   revision: number,

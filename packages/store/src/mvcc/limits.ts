@@ -11,7 +11,10 @@ export const SLAB_BYTES = 256 * 1024;
  */
 export const LEAF_KEYS = 256;
 
-/** Revisions that one slice of a background deletion visits, as etcd's compaction batch does. */
+/**
+ * Number of revisions that a compaction visits in one slice of its background deletion. Corresponds
+ * to etcd's compaction batch limit.
+ */
 export const COMPACTION_SLICE_REVISIONS = 1000;
 
 /**
@@ -21,8 +24,8 @@ export const COMPACTION_SLICE_REVISIONS = 1000;
 export const COMPACTION_SLICE_BYTES = 4 * 1024 * 1024;
 
 /**
- * Keys that a compaction slice checks when searching for a key live at its revision. Takes about a
- * millisecond.
+ * Number of keys that a compaction checks per slice when it searches for a key that exists at the
+ * compaction revision. A slice takes about a millisecond.
  */
 export const LIVE_KEY_SLICE_KEYS = 4096;
 
@@ -32,8 +35,8 @@ export const LIVE_KEY_SLICE_KEYS = 4096;
 export const HASH_SLICE_RECORDS = 500;
 
 /**
- * Value bytes after which a hash slice yields early. Kept small because every page may require a
- * disk read.
+ * A hash computation yields early after it has read this many bytes of values in one slice. The
+ * limit is small because every page may require a disk read.
  */
 export const HASH_SLICE_BYTES = 128 * 1024;
 

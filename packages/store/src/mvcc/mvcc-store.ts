@@ -30,7 +30,10 @@ import { RecordFields, RecordReader, writeRecord } from "./record.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
 
-/** The fields of a put, pointing into the original request bytes. Reused by its owner. */
+/**
+ * The fields of a put, as offsets into the original request bytes. The object is reused across
+ * puts.
+ */
 export class PutFields {
   keyBytes: Uint8Array = new Uint8Array(0);
   keyStart = 0;
@@ -109,8 +112,8 @@ export class MvccStore implements HistoryReader {
   #pausedSub = 0;
   #hasPaused = false;
   /**
-   * Active revision holds. Each allows only compactions at or below its `compactRevision` to
-   * proceed.
+   * The active holds on old revisions. While a hold exists, only compactions at or below its
+   * `compactRevision` may delete records.
    */
   readonly #holds = new Set<{ readonly compactRevision: number }>();
   readonly #events: EventBuffer;
@@ -119,7 +122,7 @@ export class MvccStore implements HistoryReader {
 
   readonly counters: MvccCounters;
   readonly readSizes: ReadSizes;
-  /** Operations counted before the open write. */
+  /** The value of `operationsTotal` when the open write started. */
   #operationsBefore = 0;
 
   constructor(options: {
@@ -158,8 +161,9 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * Delays the deletions of compactions above `compactRevision` until the returned function is
-   * called. Earlier compactions proceed, so overlapping readers cannot starve the compactor.
+   * Prevents any compaction above `compactRevision` from deleting records until the returned
+   * function is called. Compactions at or below that revision proceed, so overlapping readers
+   * cannot starve the compactor.
    */
   holdRevisions(compactRevision: number = this.#compactRevision): () => void {
     const hold = { compactRevision };
@@ -167,7 +171,10 @@ export class MvccStore implements HistoryReader {
     return () => this.#holds.delete(hold);
   }
 
-  /** Like `holdRevisions`, but blocks all compaction deletes, so that the index keeps its keys. */
+  /**
+   * Like `holdRevisions`, but prevents every compaction from deleting records, so that no key is
+   * removed from the index.
+   */
   holdIndex(): () => void {
     return this.holdRevisions(Number.NEGATIVE_INFINITY);
   }
@@ -248,8 +255,8 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * Validates a standalone put in etcd's order, without changing anything. Puts in a transaction
-   * are checked in the opposite order.
+   * Validates a standalone put without changing anything. As in etcd, the lease is checked before
+   * the key. For a put in a transaction, the key is checked first.
    * @throws RequestError LeaseNotFound, KeyNotFound.
    */
   checkPut(put: PutFields): void {
@@ -340,14 +347,17 @@ export class MvccStore implements HistoryReader {
     this.#events.add(bytes, record.createRevision);
   }
 
-  /** Changes or records per step of a long operation. Takes about a millisecond. */
+  /**
+   * Number of changes or records that a long, incremental operation processes per step. A step
+   * takes about a millisecond.
+   */
   get stepKeys(): number {
     return Math.max(1, this.readSizes.sliceKeys >> 2);
   }
 
   /**
-   * Deletes a leased key without detaching it, because the lease is about to be removed with all
-   * its keys.
+   * Deletes a leased key without detaching it from its lease, because the lease and all of its keys
+   * are about to be removed.
    */
   deleteLeased(key: string): void {
     const bytes = latin1ToBytes(key);
@@ -358,8 +368,8 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * Deletes a live key. If `previousTag` is not 0, appends its record to `writer` with that tag. The
-   * caller counts the operation.
+   * Deletes a live key. If `previousTag` is not 0, appends the key's record to `writer` with that
+   * tag. The caller must increment the operation counter.
    */
   delete(id: number, previousTag: number): void {
     const index = this.index;

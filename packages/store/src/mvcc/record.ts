@@ -122,7 +122,7 @@ function malformed(): CorruptionError {
   return new CorruptionError("a stored record is malformed", { file: "bucket key", offset: -1 });
 }
 
-/** The input of `writeRecord`. Its owner reuses it across changes. */
+/** The input of `writeRecord`. The object is reused across changes. */
 export class RecordFields {
   keyBytes: Uint8Array = new Uint8Array(0);
   keyStart = 0;

@@ -1,6 +1,6 @@
 /**
- * Fills an empty MvccStore from what the backend holds (docs/spec/disk-format.md 6.3): the key
- * index, the current and the compacted revision, and which keys belong to leases.
+ * Restores an empty MvccStore from the backend (docs/spec/disk-format.md 6.3). This rebuilds the
+ * key index, the current revision, the compacted revision and the attachments of keys to leases.
  */
 
 import { CorruptionError, type Crc32c } from "@kvorum/base";
@@ -86,8 +86,8 @@ function scanRecords(mvcc: MvccStore, fromMain: number): number {
     if (known > main || (known === main && index.modSub(id) >= subOf(key))) return true;
     if (isTombstoneKey(key)) index.set(id, main, subOf(key), 0, 0, 0, 0);
     else if (record.keyEnd === record.keyStart) {
-      // This record comes from a revision bump. etcd treats it as a key with an empty name, which
-      // no range can reach but HashKV includes.
+      // This record comes from a revision bump. etcd treats it as a key with an empty name. No
+      // range can select that key, but HashKV includes it.
       index.set(id, main, subOf(key), main, 1, 0, 0);
     } else {
       index.set(

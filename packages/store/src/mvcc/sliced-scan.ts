@@ -4,9 +4,9 @@ import type { Backend, BucketName } from "../backend-port.ts";
 import { HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
 
 /**
- * Visits all of `start <= key < end`, like `Backend.scan`. Yields after every HASH_SLICE_RECORDS
- * records or HASH_SLICE_BYTES value bytes if more records follow. A change between slices is seen
- * only if the scan has not yet passed its position.
+ * Visits all of `start <= key < end`, like `Backend.scan`. If more records remain, yields after
+ * every HASH_SLICE_RECORDS records or HASH_SLICE_BYTES bytes of values. A write made between slices
+ * is visited only if the scan has not yet passed the written key.
  */
 export function* scanInSlices(
   backend: Backend,

@@ -1,11 +1,12 @@
 /**
- * One pass over part of the history on behalf of up to a few hundred lagging watchers. It reads
- * each change once, keeps the matching ones, and delivers one batch to each watcher.
+ * One pass over part of the history on behalf of up to a few hundred lagging watchers. The pass
+ * reads each change once, keeps the matching changes, and delivers one batch to each watcher.
  *
- * A pass reads whole revisions, from the first that any participant needs up to `endRevision`
- * (exclusive). It sets `endRevision` to the end of the history or to the point at which it hit a
- * limit. Reading and encoding are incremental, and the store and the hub may be used between steps.
- * Views into the history's buffers are valid only during the visit, so matching records are copied.
+ * A pass reads whole revisions, from the lowest revision that any of its watchers needs up to
+ * `endRevision` (exclusive). It sets `endRevision` to the end of the history, or to the revision at
+ * which it reached a limit. Reading and encoding are incremental, and the store and the hub may be
+ * used between steps. The history's buffers are valid only during a visit, so matching records are
+ * copied.
  */
 
 import { assert } from "@kvorum/base";
@@ -108,8 +109,8 @@ export class CatchUpPass {
   }
 
   /**
-   * Encodes the events that `batchFor` returns for this watcher, unless already encoded for another
-   * watcher.
+   * Encodes the events that `batchFor` will return for this watcher. Does nothing if those events
+   * have already been encoded for another watcher.
    */
   *prepare(watcher: Watcher): Generator<void, void> {
     const share = this.#shares[watcher.view.passRow]!;
@@ -141,9 +142,9 @@ export class CatchUpPass {
   }
 
   /**
-   * Returns the batch to queue after a sink has rejected `batch`. The header revision of the result
-   * is the revision that the watcher will have reached once the sink accepts it. The events are
-   * copied if they would otherwise pin a much larger buffer.
+   * Returns the batch to queue for a retry after a sink has rejected `batch`. The returned batch's
+   * header revision is the revision that the watcher will have reached once the sink accepts that
+   * batch. The events are copied if they would otherwise pin a much larger buffer.
    */
   refusedForm(batch: WatchBatch): WatchBatch {
     let refused = this.#refused.get(batch);

@@ -69,7 +69,8 @@ export class LiveBatches {
   }
 
   /**
-   * Whether to include prev_kv. A creation has no previous record, so both encodings are identical.
+   * Whether to encode event `i` with prev_kv. An event that creates a key has no previous record,
+   * so its encoding is the same with and without prev_kv.
    */
   #hasPrevious(flags: number, i: number): boolean {
     const events = this.#events!;

@@ -97,7 +97,7 @@ interface RunningPass {
   readonly steps: Generator<void, boolean>;
 }
 
-/** A watcher that stopped being synced during a delivery. */
+/** A watcher that left the synced state during a delivery. */
 interface Leaver {
   readonly watcher: Watcher;
   /**
@@ -203,9 +203,9 @@ export class WatchHub implements RevisionSink {
       view,
       nextRevision: startRevision === 0 ? this.#nextRevision : startRevision,
     });
-    // A requested start revision that has not been reached is treated as a future revision, even if
-    // it is the very next revision. Until it is reached, the watcher must not get a progress
-    // notification, which would carry an older revision.
+    // If the store has not reached the requested start revision, treat it as a future revision,
+    // even if it is the very next one. The watcher must not get a progress notification until the
+    // store reaches that revision, because the notification would carry an older revision.
     if (startRevision >= this.#nextRevision) {
       watcher.state = WatcherState.future;
       this.#future.push(watcher);
@@ -275,7 +275,8 @@ export class WatchHub implements RevisionSink {
     if (this.#watchersCount === 0) return;
     if (!this.#isHolding) this.#turnWatchersLeft = this.#turnWatchers;
     if (this.#future.firstRevision <= events.revision) {
-      // Flush first, so that watchers starting here do not receive older held events.
+      // Flush the held events first, so that watchers that start at this revision do not receive
+      // older events.
       this.#deliverHeld();
       while (this.#future.firstRevision <= events.revision) this.#join(this.#future.pop());
     }
@@ -469,8 +470,8 @@ export class WatchHub implements RevisionSink {
   }
 
   #settleLeavers(): void {
-    // Live events are allocated from slabs. Copy a rejected batch so that it does not pin one while
-    // it waits.
+    // Live events are allocated from slabs. Copy a rejected batch, so that it does not keep a whole
+    // slab alive while it waits for a retry.
     let shared: WatchBatch | null = null;
     let own: WatchBatch | null = null;
     for (const { watcher, refused, firstRevision } of this.#leavers) {
@@ -521,7 +522,10 @@ export class WatchHub implements RevisionSink {
     return hasProgress;
   }
 
-  /** One pass over the history, or the next step of a long one. */
+  /**
+   * Runs one catch-up pass over the history, or the next step of a long pass that is already
+   * running.
+   */
   #readHistory(): boolean {
     if (this.#running === null) {
       const hasProgress = this.#beginPass();
@@ -552,8 +556,8 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Starts a pass for the next lagging watcher and others at nearby revisions. If no pass is
-   * started, returns whether there was progress.
+   * Starts a catch-up pass for the next lagging watcher and for other watchers that need nearby
+   * revisions. If no pass is started, the return value indicates whether any progress was made.
    */
   #beginPass(): boolean {
     const participants: Watcher[] = [];
@@ -600,7 +604,7 @@ export class WatchHub implements RevisionSink {
     return true;
   }
 
-  /** Returns whether there was progress. */
+  /** Serves the watchers of the running catch-up pass. Returns whether any progress was made. */
   *#serve(current: () => RunningPass): Generator<void, boolean> {
     const running = current();
     const { pass, participants } = running;
@@ -637,10 +641,10 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Picks the next lagging watcher. Passes alternate between two policies. One policy serves the
-   * watcher that is furthest behind; other watchers join it as it advances, so that they share the
-   * cost. The other policy is first come, first served, so that a watcher far behind does not
-   * starve the others.
+   * Picks the next lagging watcher. Passes alternate between two policies. The first policy picks
+   * the watcher that is furthest behind. As that watcher advances, other watchers join its passes
+   * and share the cost of reading. The second policy is first come, first served, so that a watcher
+   * that is far behind does not starve the others.
    */
   #takeBehind(): Watcher | undefined {
     this.#isTurnOfLowest = !this.#isTurnOfLowest;
@@ -671,8 +675,9 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Keeps a rejected batch for a retry. If that would exceed REFUSED_BYTES, rewinds the watcher to
-   * re-read it from the history instead. Returns whether the batch was kept.
+   * Keeps a rejected batch for a retry. If keeping it would exceed REFUSED_BYTES, rewinds the
+   * watcher instead, so that the events are read again from the history. Returns whether the batch
+   * was kept.
    */
   #block(watcher: Watcher, refused: { batch: WatchBatch; firstRevision: number }): boolean {
     const { batch, firstRevision } = refused;

@@ -10,8 +10,8 @@
 export const HELD_BYTES = 65_536;
 
 /**
- * Maximum watchers served during apply, at about 2 us each. The rest catch up from the history in
- * later event-loop iterations.
+ * Maximum number of watchers served during apply. Each takes about 2 microseconds. Any further
+ * watchers catch up from the history in later event-loop iterations.
  */
 export const TURN_WATCHERS = 2048;
 
@@ -37,14 +37,14 @@ export const CATCH_UP_STEP_EVENTS = 512;
 export const CATCH_UP_BYTES = 1_048_576;
 
 /**
- * Maximum queued watchers that a pass examines, after the first, to find others that need the same
- * revisions.
+ * After a catch-up pass has picked its first watcher, it examines at most this many queued watchers
+ * to find others that need the same revisions.
  */
 export const CATCH_UP_EXAMINED = 4096;
 
 /**
- * Maximum bytes of rejected batches kept for a retry, counted per watcher even though batches are
- * shared. Above it, a rejected batch is dropped and later re-read from the history, which is slower
- * but loses nothing.
+ * Maximum total bytes of rejected batches that are kept for a retry. A shared batch is counted once
+ * for each watcher. Above this limit, a rejected batch is dropped and its events are later read
+ * again from the history. That is slower, but loses no events.
  */
 export const REFUSED_BYTES = 16_777_216;

@@ -44,7 +44,10 @@ export class WatchTable {
     return view;
   }
 
-  /** Removes a view that has no watchers, and its range if it was the last view. */
+  /**
+   * Removes a view that has no watchers. Also removes the view's range if the range has no other
+   * views.
+   */
   dropView(view: WatchView): void {
     const range = view.range;
     if (range.firstView === view) range.firstView = view.next;

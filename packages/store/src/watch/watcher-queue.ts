@@ -1,7 +1,7 @@
 /**
  * Two watcher containers: a FIFO queue that allows out-of-order removal near its front, and a heap
  * ordered by revision. Canceled watchers stay in the queue until they reach the front or outnumber
- * the others.
+ * the active watchers.
  */
 
 import { type Watcher, WatcherState } from "./watcher.ts";
@@ -36,7 +36,10 @@ export class WatcherQueue {
     this.#goneCount = 0;
   }
 
-  /** The watcher that has waited longest, or undefined. */
+  /**
+   * Removes and returns the watcher that has waited longest. Returns undefined if the queue is
+   * empty.
+   */
   take(): Watcher | undefined {
     while (this.#head < this.#items.length) {
       const watcher = this.#items[this.#head++]!;
@@ -48,8 +51,8 @@ export class WatcherQueue {
   }
 
   /**
-   * Removes and returns the watcher with the lowest next revision among the first `maxExamined`, or
-   * undefined. The others keep their order.
+   * Examines the first `maxExamined` watchers, and removes and returns the one with the lowest next
+   * revision. Returns undefined if there is none. The remaining watchers keep their order.
    */
   takeLowest(maxExamined: number): Watcher | undefined {
     const items = this.#items;

@@ -28,9 +28,9 @@ export interface LogFields {
 const MAX_DEPTH = 6;
 /** Lists and objects are truncated after this many entries, with a final "..." entry. */
 const MAX_ENTRIES = 1000;
-/** Longer byte strings are truncated, with "..." after the hexadecimal. */
+/** Byte strings longer than this are truncated, and "..." is appended to the hexadecimal output. */
 const MAX_BYTES = 256;
-/** Longer strings are truncated, with "..." appended. Measured in UTF-16 code units. */
+/** Strings longer than this many UTF-16 code units are truncated, and "..." is appended. */
 const MAX_STRING_LENGTH = 64 * 1024;
 
 export type LogFormat = "json" | "console";
@@ -48,7 +48,7 @@ export function encodeFields(fields: LogFields, format: LogFormat): string {
   return text;
 }
 
-/** A JSON string; lone surrogates become escapes, as JSON.stringify does. */
+/** Returns `text` as a JSON string. Lone surrogates are escaped, as in JSON.stringify. */
 export function quote(text: string): string {
   return JSON.stringify(
     text.length > MAX_STRING_LENGTH ? `${text.slice(0, MAX_STRING_LENGTH)}...` : text,

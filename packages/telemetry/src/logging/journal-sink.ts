@@ -1,7 +1,7 @@
 /**
- * Sends log lines to the systemd journal using its native protocol, one datagram per line. Each has
- * the line as MESSAGE, its level as PRIORITY, and the originating package. Lines that cannot be
- * sent go to stderr.
+ * Sends log lines to the systemd journal using its native protocol, one datagram per line. Each
+ * datagram contains the line as MESSAGE, its level as PRIORITY, and the name of the package that
+ * logged it. Lines that cannot be sent go to stderr.
  */
 
 import { statSync } from "node:fs";

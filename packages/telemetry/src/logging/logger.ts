@@ -31,9 +31,9 @@ const ERROR = 3;
 const FATAL = 5;
 
 /**
- * Parses a --log-level value case-insensitively, as zap does. Returns null if it is invalid. An
- * empty string means `info`. `dpanic`, between error and panic, is treated as `panic` because
- * nothing is logged at that level.
+ * Parses a --log-level value case-insensitively, as zap does. Returns null if the value is invalid.
+ * An empty string means `info`. zap's `dpanic` level lies between `error` and `panic`. Nothing is
+ * logged at `dpanic`, so it is treated as `panic`.
  */
 export function parseLogLevel(word: string): LogLevel | null {
   const name = word.toLowerCase();
@@ -90,13 +90,16 @@ export class Logger {
     return new Logger(core, "", "");
   }
 
-  /** Returns a child logger that adds `fields` to each line. It follows later level changes. */
+  /**
+   * Returns a child logger that adds `fields` to each line. Later changes to the log level also
+   * apply to the child.
+   */
   with(fields: LogFields): Logger {
     const comma = this.#core.format === "json" ? "," : ", ";
     return new Logger(this.#core, this.#name, join(this.#fields, comma, fields, this.#core.format));
   }
 
-  /** A logger whose lines carry this name, such as `raft`. */
+  /** Returns a child logger whose lines include `name`, such as `raft`. */
   named(name: string): Logger {
     return new Logger(this.#core, this.#name === "" ? name : `${this.#name}.${name}`, this.#fields);
   }
@@ -234,8 +237,8 @@ function machineOffsetMinutes(wallMs: number): number {
  */
 export function formatTime(wallMs: number, utcOffsetMinutes: number): string {
   const wholeMs = Math.floor(wallMs);
-  // A double has a resolution of about 0.25 microseconds at current dates. Round, but never up to
-  // the next millisecond.
+  // A double holds a current timestamp with a resolution of about 0.25 microseconds. Round to the
+  // nearest microsecond, but never carry into the next millisecond.
   const micros = Math.min(999, Math.round((wallMs - wholeMs) * 1000));
   const local = new Date(wholeMs + utcOffsetMinutes * 60_000).toISOString().slice(0, -1);
   return `${local}${String(micros).padStart(3, "0")}${formatOffset(utcOffsetMinutes)}`;

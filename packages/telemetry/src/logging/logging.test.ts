@@ -328,7 +328,7 @@ test("a failed compression keeps the backup and closes its files", async (t) => 
   const { directory, remove } = temporaryDirectory();
   t.after(remove);
   const backup = path.join(directory, "etcd-2026-11-20T09-23-23.087.log");
-  // The target of the compression cannot be opened.
+  // Create a directory at the path of the compressed file, so that opening it fails.
   mkdirSync(`${backup}.gz.unfinished`);
   const sink = new RotatingFile(
     path.join(directory, "etcd.log"),

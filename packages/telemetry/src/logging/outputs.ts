@@ -11,7 +11,7 @@ import { RotatingFile, type RotationSettings } from "./rotating-file.ts";
 import { DescriptorSink, discardSink, type LogSink, openLogFile } from "./sinks.ts";
 import { goErrorText } from "./system-error.ts";
 
-/** A log output cannot be opened. The message is printed as the startup error. */
+/** Thrown if a log output cannot be opened. The message is printed as the startup error. */
 export class LogOutputError extends Error {
   override readonly name = "LogOutputError";
 }
@@ -19,7 +19,10 @@ export class LogOutputError extends Error {
 export interface LogOutputOptions {
   /** The values of --log-outputs, already checked for conflicts. */
   readonly outputs: readonly string[];
-  /** Null disables rotation. Otherwise exactly one output must be a file. */
+  /**
+   * Log rotation settings, or null to disable rotation. Rotation requires that exactly one output
+   * is a file.
+   */
   readonly rotation: RotationSettings | null;
   readonly clock: Clock;
   readonly timers: Timers;

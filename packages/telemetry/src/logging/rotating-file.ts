@@ -20,9 +20,9 @@ import { type LogSink, openForAppend } from "./sinks.ts";
 export interface RotationSettings {
   /** Size in MiB at which the file is rotated. 0 means 100. */
   readonly maxSizeMegabytes: number;
-  /** Days to keep old files; 0 keeps them for ever. */
+  /** Number of days to keep rotated files. 0 keeps them forever. */
   readonly maxAgeDays: number;
-  /** Old files to keep; 0 keeps all. */
+  /** Maximum number of rotated files to keep. 0 means no limit. */
   readonly maxBackups: number;
   readonly localTime: boolean;
   readonly compress: boolean;
@@ -131,8 +131,8 @@ export class RotatingFile implements LogSink {
       this.#renameAway();
       next = openForAppend(this.#path, this.#mode);
     } catch {
-      // Keep writing to the open descriptor, whatever its file is now called. Retry after another
-      // #maxBytes bytes.
+      // Rotation failed. Keep writing to the open descriptor, even if its file has been renamed,
+      // and retry after another #maxBytes bytes.
       this.#sizeBytes = 0;
       return;
     }

@@ -4,14 +4,17 @@
  * 7.1.
  */
 
-/** Lines with the same level and message that are written each second before sampling starts. */
+/**
+ * Number of lines with the same level and message that are written each second before sampling
+ * starts.
+ */
 const FIRST_LINES = 100;
 /** After FIRST_LINES, one in this many lines is written. */
 const THEREAFTER = 100;
 const TICK_MS = 1000;
 /**
- * Maximum number of distinct level and message pairs tracked. If a second has more, the counts are
- * reset.
+ * Maximum number of distinct (level, message) pairs to track. If more pairs occur within one
+ * second, the counts are reset.
  */
 const MAX_KINDS = 4096;
 

@@ -27,8 +27,8 @@ const FLUSH_LIMIT_MS = 1000;
 const FLUSH_STEP_MS = 5;
 
 /**
- * Writes bytes starting at `offset` and returns how many were written, possibly not all. Throws the
- * system error.
+ * Writes bytes starting at `offset` and returns the number written. The write may be partial.
+ * Throws the system error on failure.
  */
 export type WriteBytes = (descriptor: number, bytes: Uint8Array, offset: number) => number;
 

@@ -75,8 +75,8 @@ export class Histogram {
 }
 
 /**
- * Maximum series per family. Further series are counted but not exposed. Label values should come
- * from fixed sets, not from input.
+ * Maximum number of series per metric family. Series beyond the limit are counted but not exposed.
+ * Label values should come from fixed sets, not from external input.
  */
 const MAX_SERIES = 2000;
 

@@ -20,7 +20,9 @@ export type HoldCause =
   | "no_processor"
   | "other";
 
-/** Blocking shorter than this is harmless and is not recorded. */
+/**
+ * If the event loop is blocked for less than this time, the delay is harmless and is not recorded.
+ */
 export const NOTABLE_HOLD_MS = 10;
 
 export class LoopHolds {

@@ -1,6 +1,5 @@
 /**
- * Registry of a process's metric families, which renders the metrics page. All listeners share one
- * registry.
+ * Holds a process's metric families and renders the metrics page. All listeners share one registry.
  */
 
 import { assert } from "@kvorum/base";

@@ -13,8 +13,9 @@ type Environment = { readonly [name: string]: string | undefined };
 
 const EXTENSION_INTERVAL_MS = 3000;
 /**
- * How long each message extends the start timeout, counted from that message. It is much longer
- * than the interval between messages, because startup can block the event loop.
+ * Each extension message sets the start timeout to this many microseconds from the time of the
+ * message. This is much longer than the interval between messages, because startup can block the
+ * event loop.
  */
 const EXTENSION_US = 60_000_000;
 
@@ -55,7 +56,10 @@ export class ServiceManager {
     return () => timer.cancel();
   }
 
-  /** Adds the reason for the delay to later timeout extensions, for `systemctl status`. */
+  /**
+   * Records that startup is waiting for a quorum. Later timeout extension messages include this
+   * reason, and `systemctl status` displays it.
+   */
   awaitingQuorum(): void {
     this.#isAwaitingQuorum = true;
   }
@@ -94,7 +98,10 @@ export class ServiceManager {
   }
 }
 
-/** Half of the watchdog timeout, as systemd recommends. Null if this process has no watchdog. */
+/**
+ * Returns the interval between watchdog pings, which is half of the watchdog timeout, as systemd
+ * recommends. Returns null if this process has no watchdog.
+ */
 export function watchdogIntervalMs(environment: Environment, pid: number): number | null {
   const limitUs = Number(environment["WATCHDOG_USEC"] ?? "0");
   const watched = environment["WATCHDOG_PID"] ?? "";

@@ -14,7 +14,10 @@ import { NamespaceNetwork } from "../cluster/network-namespaces.ts";
 import { stretched } from "../process/time-limits.ts";
 import { callApi, eventually, untilCheckers } from "./catalog-calls.ts";
 
-/** The documented bound: 6 s for a refused connection, 6 s for the takeover, and an election. */
+/**
+ * The documented time limit for unlisting a failed instance: 6 s to detect a refused connection, 6
+ * s for another member to take over the check, and the time for an election.
+ */
 const UNLISTED_WITHIN_MS = 6000 + 6000 + 3000;
 const INSTANCES = 18;
 
@@ -32,8 +35,8 @@ async function listen(t: TestContext, host: string) {
 }
 
 /**
- * Injects a fault into both the leader and the target of one instance whose health check runs on
- * the leader.
+ * Picks an instance whose health check runs on the leader, then makes both the leader and that
+ * instance's check target fail.
  */
 async function survives(t: TestContext, { network, inject, heal }: Fault): Promise<void> {
   const host = network?.harnessAddress ?? "127.0.0.1";

@@ -49,7 +49,10 @@ export class LocalRelease implements AsyncDisposable {
     return this.#directory.path;
   }
 
-  /** Resolves when all pods are ready. @throws Error with the output of a hook that fails */
+  /**
+   * Installs or upgrades the release, and resolves when all pods are ready.
+   * @throws Error with the hook's output if a hook fails.
+   */
   async apply(action: "install" | "upgrade", manifests: readonly Manifest[]): Promise<void> {
     const { replicas, template } = statefulSetOf(manifests);
     await this.#runHooks(hooksOf(manifests, `pre-${action}`));
@@ -137,7 +140,7 @@ export class LocalRelease implements AsyncDisposable {
         continue;
       }
       const job = new ServerChild(join(this.path, `${metadata.name}.log`));
-      // The client service is represented by the first pod.
+      // The first pod stands in for the Kubernetes client Service.
       job.start(this.#commandLine(spec.template.spec, 0));
       const { code } = await job.exited;
       if (code !== 0) throw new Error(`${metadata.name} failed: ${job.output}`);

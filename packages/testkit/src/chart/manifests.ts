@@ -13,7 +13,9 @@ export interface Container {
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
-    /** Without `secretKeyRef`, the value is the pod's name. */
+    /**
+     * The source of the variable's value. If `secretKeyRef` is absent, the value is the pod's name.
+     */
     readonly valueFrom?: {
       readonly secretKeyRef?: { readonly name: string; readonly key: string };
     };

@@ -1,6 +1,6 @@
 /**
- * Sends many concurrent recorded puts, so that a stopped member falls behind the log that its peers
- * retain and needs a snapshot.
+ * Sends many concurrent puts and records them in the history. This makes a stopped member fall so
+ * far behind that its peers no longer have the log entries it needs and must send it a snapshot.
  */
 
 import { latin1ToBytes } from "@kvorum/base";
@@ -13,8 +13,8 @@ import { performCall } from "./recorded-call.ts";
 const IN_FLIGHT = 64;
 const KEYS = 500;
 /**
- * Maximum attempts per requested put. Tolerates rejections and lost responses, but not a cluster
- * that accepts no writes.
+ * Maximum number of attempts per requested put. The limit allows for some rejections and lost
+ * responses, but is exceeded if the cluster accepts no writes.
  */
 const ATTEMPTS_LIMIT = 2;
 

@@ -1,10 +1,10 @@
 /**
- * Runs the `history` workloads with many clients on every member of a cluster, each with one
+ * Runs the `history` workloads with many clients on every member of a cluster. Each client has one
  * request in flight. All requests, responses and watch responses are recorded in one history.
  *
- * Each client is pinned to a member: it waits while the member is down and resumes when it is back.
- * Clients sleep between requests, because on a saturated host, faults would never hit a member that
- * is caught up.
+ * Each client is pinned to a member: it waits while the member is down and resumes when the member
+ * is back. Clients sleep between requests to avoid saturating the host. Otherwise members would
+ * always lag, and no fault would hit a member that is caught up.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -76,7 +76,8 @@ export class ClusterLoad {
         profile,
         random: new SeededRandom(this.#options.seed * 1000 + number),
         client: number,
-        // List reads expect list values, so profiles that write other values use separate prefixes.
+        // The listAppend profile expects every value it reads to be a list, so the other profiles
+        // use different prefixes.
         prefix: profile === "listAppend" ? "append/" : profile === "locks" ? "locks/" : "hot/",
         ...(this.#options.leaseTtlSeconds === undefined
           ? {}

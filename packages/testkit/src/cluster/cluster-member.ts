@@ -21,7 +21,10 @@ export interface MemberPlace {
   readonly host: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** Command prefix that runs a binary in the member's network. Empty for the harness's network. */
+  /**
+   * Command prefix that runs a binary in the member's network namespace. The prefix is empty if the
+   * member shares the harness's network.
+   */
   readonly launcher: readonly string[];
   /** The peer URL to advertise, or null to advertise the listen address. */
   readonly advertisedPeerUrl: string | null;
@@ -267,7 +270,7 @@ export class ClusterMember {
       try {
         if (await check(await this.control())) return;
       } catch {
-        // Not listening yet, or down again. Retry until the deadline.
+        // The member is not listening yet, or has gone down again. Retry until the deadline.
       }
       if (performance.now() > deadlineMs) {
         throw new StartError(`${this.label} ${failure} in ${limitMs} ms`, {

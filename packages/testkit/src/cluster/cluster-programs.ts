@@ -1,7 +1,7 @@
 /**
- * The server binaries that run cluster members. Tests refer to them as "go" (the etcd on PATH) and
- * "kvorum", so that one test can run on uniform and mixed clusters. If a binary is missing or lacks
- * support, the test is skipped with the reason.
+ * The server binaries that cluster members run. Tests refer to them as "go" (the etcd on PATH) and
+ * "kvorum", so that one test can run on both uniform and mixed clusters. If a binary is missing or
+ * does not support clusters, the test is skipped and the reason is reported.
  */
 
 import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";

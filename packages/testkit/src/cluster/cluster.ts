@@ -1,11 +1,11 @@
 /**
- * A cluster of member processes, uniform or mixed, on loopback ports or in network namespaces.
- * Provides operator actions (add, remove, promote, update, move the leader) and checks that the
- * members agree.
+ * A cluster of member processes that run the same or different binaries, on loopback ports or in
+ * network namespaces. Provides operator actions (add, remove, promote, update, move the leader) and
+ * checks that the members agree.
  *
- * All requests go through client ports. Operations that etcd may reject temporarily (a newly
- * elected leader, a peer that connected too recently) are retried up to a time limit, as an
- * operator would. Any other rejection is thrown.
+ * All requests go through client ports. etcd may reject an operation temporarily, for example if
+ * the leader was just elected or a peer connected too recently. Such operations are retried up to a
+ * time limit, as an operator would do. Any other rejection is thrown.
  */
 
 import { readFileSync } from "node:fs";
@@ -30,7 +30,10 @@ export interface ClusterOptions {
    * caller disposes of it.
    */
   readonly network?: NamespaceNetwork | null;
-  /** Seed for the TCP relays in front of the peer ports, or null for no relays. Loopback only. */
+  /**
+   * Seed for the TCP relays in front of the peer ports, or null to disable the relays. Relays are
+   * only supported on loopback.
+   */
   readonly relaySeed?: number | null;
   readonly parentDirectory?: string | null;
 }
@@ -116,8 +119,8 @@ export class Cluster {
   }
 
   /**
-   * Returns the leader reported by most of the responding members in the highest known term, or
-   * null if there is currently none.
+   * Queries the running members and returns the leader that most of them report for the highest
+   * known term. Returns null if there is currently no leader.
    */
   async findLeader(): Promise<ClusterMember | null> {
     const responses = await Promise.allSettled(this.up.map((member) => member.status(1000)));
@@ -405,8 +408,8 @@ function namedUrl(member: ClusterMember): string {
 }
 
 /**
- * Returns each member's hash, but only once their revisions match, because hashing all keys is
- * expensive.
+ * Returns each member's hash. Hashing all keys is expensive, so this first checks that all members
+ * are at the same revision.
  * @throws Error if the revisions differ.
  */
 async function hashesOf(members: readonly ClusterMember[]): Promise<Agreement[]> {

@@ -112,8 +112,8 @@ async function crashOneCluster(
 }
 
 /**
- * Picks the members to kill: only the leader in three of five cycles, and all members in one of
- * thirty.
+ * Picks the members to kill. Three in five cycles kill only the leader, and one in thirty kills all
+ * members.
  */
 async function chooseVictims(cluster: Cluster, random: SeededRandom): Promise<ClusterMember[]> {
   const leader = await cluster.leader();

@@ -1,8 +1,8 @@
 /**
  * Sends SIGKILL to the members of a three-member cluster under load. Checks that no acknowledged
- * write is lost, the history is linearizable, watches are complete, and writes resume in time after
- * losing the leader. KVORUM_CLUSTER_CRASH_CYCLES sets the number of cycles; main.js runs any
- * number.
+ * write is lost, the history is linearizable, watches miss no events, and writes resume in time
+ * after the leader is killed. KVORUM_CLUSTER_CRASH_CYCLES sets the number of cycles. For longer
+ * runs, use main.js.
  */
 
 import assert from "node:assert/strict";
@@ -14,8 +14,9 @@ import { quantile } from "./leader-loss.ts";
 
 const cycles = Number(process.env["KVORUM_CLUSTER_CRASH_CYCLES"] ?? "15");
 /**
- * Recovery limit with default timeouts (docs/spec/reliability.md 7). The guarantee is for the 99th
- * percentile. In a dozen samples, one may hit a split vote, which adds another election timeout.
+ * Maximum recovery time with the default timeouts (docs/spec/reliability.md 7). The guarantee
+ * applies to the 99th percentile. Even among a dozen recoveries, one may hit a split vote, which
+ * adds another election timeout.
  */
 const RECOVERY_LIMIT_MS = 2500;
 /** P12: ten election timeouts. */

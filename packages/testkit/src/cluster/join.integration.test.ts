@@ -182,7 +182,8 @@ test("a peer URL or a port conflict adds no learner, and an empty WAL does not b
     assert.match(await failure(joiner), /cannot listen on .*EADDRINUSE/);
     assert.deepEqual(await roles(cluster, first), ["m1"]);
 
-    // The state after a crash between creating the WAL and receiving the first entry.
+    // Reproduce the state of a member that crashed after creating its WAL but before receiving the
+    // first entry.
     const { header, member } = await (await first.control()).invoke<etcdserverpb.MemberAddResponse>(
       "Cluster/MemberAdd",
       { peerURLs: [joiner.peerUrl], isLearner: true },

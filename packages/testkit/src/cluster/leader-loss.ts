@@ -13,7 +13,8 @@ import { performCall } from "./recorded-call.ts";
 
 const PROBE_EVERY_MS = 50;
 /**
- * A probe forwarded to the lost leader never gets a response, but later probes do not wait for it.
+ * Timeout for each probe write. A probe that is forwarded to the failed leader never gets a
+ * response, but it does not delay later probes.
  */
 const PROBE_TIMEOUT_MS = 10_000;
 

@@ -17,7 +17,10 @@ import { recoveryText, runCrashes } from "./crash-run.ts";
 import { runPauses } from "./pause-run.ts";
 import { runStorageSoak } from "./storage-soak.ts";
 
-/** The guaranteed limit with default timeouts: docs/spec/reliability.md 7. */
+/**
+ * The guaranteed 99th percentile of the recovery time with the default timeouts:
+ * docs/spec/reliability.md 7.
+ */
 const RECOVERY_P99_LIMIT_MS = 2500;
 
 async function main(): Promise<void> {

@@ -21,7 +21,10 @@ import {
 } from "./cluster-programs.ts";
 import { runRecorded } from "./recorded-run.ts";
 
-/** More than the 5,000 log entries that both servers retain after a snapshot. */
+/**
+ * Number of entries that a stopped member misses. This exceeds the 5,000 log entries that Go etcd
+ * and Kvorum both retain after a snapshot.
+ */
 const MISSED_ENTRIES = 6000;
 const FLAGS: readonly string[] = ["--snapshot-count", "300"];
 
@@ -136,8 +139,8 @@ async function sameMembers(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Returns a Go-to-Kvorum and a Kvorum-to-Go pair. Uses the requested `kinds`, even if all members
- * actually run Go etcd.
+ * Returns two sender/receiver pairs: Go etcd to Kvorum, and Kvorum to Go etcd. Members are
+ * classified by `kinds`, even if all of them actually run Go etcd.
  */
 function directions(
   cluster: Cluster,

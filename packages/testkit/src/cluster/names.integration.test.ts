@@ -19,7 +19,7 @@ const NAMES = ["m1", "m2", "m3"];
 /** Index of the namespace that the second member moves to. */
 const NEW_PLACE = 3;
 const NO_MEMBER = 4;
-/** Long enough for both sides to drop their connections. */
+/** A pause that is long enough for both ends of a peer connection to drop it. */
 const PAUSE_MS = 6_000;
 const LATE_MS = 1_000;
 

@@ -26,7 +26,7 @@ let networksMade = 0;
 export class NamespaceNetwork {
   readonly membersCount: number;
   readonly #bridge: string;
-  /** Part of the names of the bridge, the namespaces and the links. */
+  /** A tag that is included in the names of the bridge, the namespaces and the links. */
   readonly #tag: string;
   readonly #subnet: string;
   /** Whether each directed link drops all packets, indexed by [to][from]. */
@@ -114,8 +114,8 @@ export class NamespaceNetwork {
   }
 
   /**
-   * Lets each member reach only its two neighbors, so that members see different, overlapping
-   * majorities.
+   * Restricts each member to its two neighbors in a ring, so that members see different,
+   * overlapping majorities.
    */
   cutToRing(): void {
     const count = this.membersCount;
@@ -226,7 +226,7 @@ export class NamespaceNetwork {
   }
 }
 
-/** Returns a /24 block of the test range that no interface uses. */
+/** Returns an unused /24 subnet of 198.18.0.0/15, the range that is reserved for testing. */
 function freeSubnet(): string {
   const taken = run("ip", ["-4", "-oneline", "address", "show"]);
   // Start at a PID-based offset, so that concurrent runs pick different blocks.

@@ -42,7 +42,10 @@ const SHORTEST_MS = 1000;
  * work.
  */
 const REST_MS = 40;
-/** Pauses per cluster. Keeps each history small enough to be checked as a whole. */
+/**
+ * Number of pauses after which a new cluster is started. This keeps each history small enough to be
+ * checked as a whole.
+ */
 const PAUSES_OF_A_CLUSTER = 8;
 /** Number of requests that a majority must serve while the other members are paused. */
 const CONCURRENT_RESPONSES = 20;
@@ -86,7 +89,10 @@ export async function runPauses(options: PauseRunOptions): Promise<PauseRunResul
   return totals;
 }
 
-/** Picks the members to pause: one member in four of six rounds, otherwise two or all. */
+/**
+ * Picks the members to pause. Four in six rounds pause one member, and the other rounds pause two
+ * members or all of them.
+ */
 function chooseVictims(cluster: Cluster, random: SeededRandom): ClusterMember[] {
   const members = [...cluster.up];
   const roll = random.below(6);
@@ -99,8 +105,8 @@ function chooseVictims(cluster: Cluster, random: SeededRandom): ClusterMember[] 
 }
 
 /**
- * Pauses `victims`, and resolves with the time from resuming the last one to the next committed
- * write.
+ * Pauses and resumes `victims`. Resolves with the time between resuming the last victim and the
+ * next committed write.
  */
 async function pauseMembers(
   cluster: Cluster,

@@ -21,7 +21,10 @@ const services: Record<Method, string> = {
   LeaseTimeToLive: "Lease",
 };
 
-/** A client-generated status. Any code that is not in the status table would work. */
+/**
+ * The gRPC status that the client itself reports for a timeout. Any code that is not in the status
+ * table would also work.
+ */
 const DEADLINE_EXCEEDED = 4;
 const SORT_BY_VALUE = 4;
 

@@ -45,9 +45,9 @@ const defaultProfiles: readonly WorkloadProfile[] = [
   "listAppend",
 ];
 /**
- * Minimum number of successful requests in a valid run. With fewer, the faults were not injected
- * under real load. The limit is a count rather than a rate, because a rate depends as much on the
- * host as on the load.
+ * Minimum number of successful requests in a valid run. A run with fewer requests did not inject
+ * its faults under real load. The limit is a count rather than a rate, because the rate depends
+ * heavily on the speed of the host.
  */
 const MIN_COMPLETED_REQUESTS = 200;
 

@@ -1,9 +1,9 @@
 /**
  * A watch on one member that survives the member's restarts and records every response in the
  * history. Like a client library, it resumes where it left off whenever its stream closes. If the
- * next revision has been compacted, it continues after the compaction as a new watch.
+ * next revision has been compacted, a new watch is started just above the compact revision.
  *
- * Each watch has a dedicated stream, so stream-wide progress responses apply to it.
+ * Each watch has a dedicated stream, so stream-wide progress responses apply to that watch.
  */
 
 import { etcdserverpb } from "@kvorum/proto";
@@ -35,14 +35,14 @@ export class RecordedWatch {
   #nextRevision: number;
   #stream: RawStream | null = null;
   /**
-   * All events up to this revision have been received, according to events or progress
-   * notifications.
+   * The revision up to which all events are known to have been received. Both events and progress
+   * notifications advance it.
    */
   #seenRevision = 0;
   #isRunning = true;
   /**
-   * Set once the watch is known to be complete. The history then treats it as still open after the
-   * harness stops it.
+   * Set once the watch is known to have received every event. From then on, the history treats the
+   * watch as open even after the harness stops it.
    */
   #staysOpen = false;
   #onProgress: (() => void) | null = null;
@@ -179,9 +179,10 @@ export class RecordedWatch {
   }
 
   /**
-   * Whether the current segment may be missing deletions. The Go etcd used in tests (3.4.23)
-   * removes deletions at the compact revision itself, yet serves a watch from that revision without
-   * an error. Called before the first events of a segment are recorded.
+   * Whether the current segment may be missing delete events. The Go etcd used in tests (3.4.23)
+   * removes tombstones at the compact revision, but still serves a watch that starts at that
+   * revision without reporting an error. This method is called before the first events of a segment
+   * are recorded.
    */
   #mayLackDeletions({ segments }: Watch): boolean {
     const { request, receipts } = segments.at(-1)!;
@@ -193,7 +194,7 @@ export class RecordedWatch {
     );
   }
 
-  /** Continues as a new watch after the requested revision was compacted. */
+  /** Starts a new watch above `compactRevision`, because the requested revision was compacted. */
   #goOnBehind(compactRevision: number): void {
     this.#watch = null;
     // A tombstone at the compact revision may have been removed, so start after it.

@@ -16,7 +16,10 @@ export interface Usage {
 /** Minimum number of samples needed to distinguish growth from warm-up. */
 export const MIN_SAMPLES = 12;
 const GROWTH_FACTOR = 1.15;
-/** Allows for one extra snapshot in flight or a delayed garbage collection. */
+/**
+ * Tolerated growth in MiB. It allows for one extra snapshot in flight or a delayed garbage
+ * collection.
+ */
 const SLACK_MIB: Usage = { diskMib: 16, memoryMib: 24 };
 
 export function measureUsage(member: ClusterMember): Usage {

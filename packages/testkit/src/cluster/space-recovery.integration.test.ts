@@ -54,7 +54,10 @@ async function rewriteKeys(member: ClusterMember, bytes: number, delayMs: number
   }
 }
 
-/** Writes until the file of `member` exceeds `share` of the quota. */
+/**
+ * Writes through `writer` until the store file of `member` exceeds the fraction `share` of the
+ * quota.
+ */
 async function fill(writer: ClusterMember, member: ClusterMember, share: number): Promise<void> {
   for (let count = 0; (await member.status()).dbSize <= share * QUOTA_BYTES; count++) {
     assert.ok(await put(writer, count));

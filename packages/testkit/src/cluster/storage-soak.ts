@@ -47,7 +47,10 @@ export interface StorageSoakResult {
   readonly checkedLevels: boolean;
 }
 
-/** Keys of 2 to 4 kB, like Kubernetes objects. Each takes one overflow page. */
+/**
+ * Number of keys. Each has a value of 2 to 4 kB, like a Kubernetes object, and occupies one
+ * overflow page.
+ */
 const KEYS = 3000;
 const RANGE = { key: Buffer.from("pods/"), rangeEnd: Buffer.from("pods0") };
 const PUTS_PER_TXN = 100;
@@ -55,14 +58,17 @@ const SLOW_BYTES_PER_SECOND = 1 << 20;
 /** How long a stalled reader waits. One additional reader stalls for the whole run. */
 const STALL_MS = 90_000;
 /**
- * Enough puts that a suspended follower misses more entries than the leader retains or has in
- * flight.
+ * Number of puts sent while a follower is suspended. It exceeds the number of entries that the
+ * leader retains or has in flight.
  */
 const MISSED_PUTS = 1500;
 const FLAGS = ["--snapshot-count=200", "--snapshot-catchup-entries=100"];
 
 const TRANSIENT = [GRPC_UNAVAILABLE, GRPC_DEADLINE_EXCEEDED];
-/** A server may also cancel a reader that has stalled. */
+/**
+ * The statuses allowed for a stalled reader. In addition to transient errors, the server may cancel
+ * the read.
+ */
 const STALLED = [...TRANSIENT, GRPC_CANCELED, GRPC_RESOURCE_EXHAUSTED];
 
 /** @throws Error that names the seed, the round and the violation. */
@@ -155,8 +161,8 @@ class StorageSoak {
   }
 
   /**
-   * Suspends the follower, and thereby its readers, until it is so far behind that it must install
-   * a snapshot.
+   * Suspends the follower until it is so far behind that it must install a snapshot. Clients that
+   * read from the follower stall during that time.
    */
   async #forceSnapshot(follower: ClusterMember): Promise<void> {
     const installedCount = (): number => follower.output.split('"applied snapshot"').length;
@@ -203,7 +209,10 @@ class StorageSoak {
     await pause(member === this.#steady ? 500 : 50);
   }
 
-  /** A slow reader must get its response, unless its member's store may have been replaced. */
+  /**
+   * Reads a response slowly. The read must succeed unless the member's store may have been
+   * replaced.
+   */
   async #readSlowly(member: ClusterMember): Promise<void> {
     const kind = this.#random.pick(READ_KINDS);
     const slow = throttle(SLOW_BYTES_PER_SECOND);
@@ -285,8 +294,8 @@ class StorageSoak {
 }
 
 /**
- * RangeStream reads page by page at one revision. As in etcd, it can fail if that revision is
- * compacted during the read.
+ * Returns the statuses that a compaction can cause for this kind of read. RangeStream reads page by
+ * page at one revision. As in etcd, it can fail if that revision is compacted during the read.
  */
 function compactionStatuses(kind: ReadKind): number[] {
   return kind === "KV/RangeStream" ? [GRPC_OUT_OF_RANGE] : [];

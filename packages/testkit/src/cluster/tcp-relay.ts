@@ -144,9 +144,10 @@ class Direction {
   }
 
   /**
-   * Uses destroy() instead of resetAndDestroy(). On a socket that is still connecting or writing,
-   * resetAndDestroy() leaves a libuv request that never completes, and the process spins forever.
-   * The kernel still sends a reset if there are unread bytes.
+   * Aborts the connection with destroy() rather than resetAndDestroy(). On a socket that is still
+   * connecting or writing, resetAndDestroy() leaves a libuv request that never completes, and the
+   * process spins forever. With destroy(), the kernel still sends a TCP reset if there are unread
+   * bytes.
    */
   reset(): void {
     this.#from.destroy();

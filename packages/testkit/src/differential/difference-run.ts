@@ -51,9 +51,9 @@ export interface RunStatistics {
 
 const SETTLE_POLL_MS = 2;
 /**
- * Time allowed for a watcher with a past start revision to catch up. Such watchers are checked
- * every 100 ms. If a watcher has no matching events, the client cannot observe that it has caught
- * up, and compacting before it has caught up would cancel it.
+ * Time allowed for a watcher with a past start revision to catch up. The server syncs such watchers
+ * every 100 ms. A fixed delay is needed because the client cannot tell when a watcher with no
+ * matching events has caught up. Compacting any earlier would cancel the watcher.
  */
 const CATCH_UP_MS = 400;
 const ALL_KEYS = Uint8Array.of(0);
@@ -332,15 +332,17 @@ export class DifferenceRun implements World {
       etcdserverpb.WatchResponse,
     ];
     if (request.startRevision < 0 && this.#appliesIntended) {
-      // If 3.4 also rejects the request, for a different reason, accept either reason.
+      // If etcd 3.4 also rejects the request, but for a different reason, Kvorum may report either
+      // reason.
       if (a.canceled && a.cancelReason === b.cancelReason) return;
       this.#negativeStart(step, b);
       if (a.canceled) return;
     }
     if (request.startRevision < 0 && !a.canceled) {
       if (!this.#appliesIntended) this.#compareControl(step, stream, at);
-      // etcd 3.4 assigns such a watcher an ID and sends undocumented history. Reopen the stream, so
-      // that later IDs match on both servers.
+      // etcd 3.4 assigns an ID to a watcher with a negative start revision and sends it past
+      // events, which is undocumented. Reopen the stream, so that later watch IDs match on both
+      // servers.
       for (const log of stream.logs) log.cancel();
       this.#streams.delete(step.stream);
       return;

@@ -74,7 +74,8 @@ test("decodeReply() normalizes the order of sort ties only", () => {
   assert.equal(text([kv("b", 1), kv("a", 1), kv("c", 2)], false), same);
   assert.notEqual(text([kv("c", 2), kv("b", 1), kv("a", 1)], false), same);
   assert.notEqual(text([kv("a", 1), kv("x", 1), kv("c", 2)], false), same);
-  // If the limit cuts through a group of ties, only the number of tied keys is compared.
+  // If the limit falls within a group of keys that sort equally, only the number of those keys is
+  // compared.
   const cut = text([kv("a", 1), kv("b", 2), kv("c", 2)], true);
   assert.equal(text([kv("a", 1), kv("q", 2), kv("r", 2)], true), cut);
   assert.notEqual(text([kv("a", 1), kv("q", 2), kv("r", 3)], true), cut);

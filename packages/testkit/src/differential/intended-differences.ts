@@ -29,10 +29,10 @@ export interface DifferenceContext {
 /** Intended differences on watch streams. The comparison refers to them by name. */
 export const watchDifferences = {
   /**
-   * The cancel reason for a create request with a negative start revision. etcd 3.4.38, 3.5.24,
-   * 3.6.6 and later reject the request with `created`, `canceled`, watch ID -1 and the "compacted"
-   * error message. Earlier releases replay the history from the beginning, or cancel the watch as
-   * compacted.
+   * The cancel reason for a watch create request with a negative start revision. etcd 3.4.38,
+   * 3.5.24, 3.6.6 and later reject the request. Their response has `created` and `canceled` set,
+   * watch ID -1 and the "compacted" error message. Earlier releases replay the history from the
+   * beginning, or cancel the watch as compacted.
    */
   negativeStartRevision: errorTable.Compacted.text,
   /**
@@ -178,7 +178,10 @@ export function expectedFromKvorum(
   return { reply: expected, applied };
 }
 
-/** Calls `visit` for every range of both branches, nested ones included. */
+/**
+ * Calls `visit` for every range request in both branches of `txn`, including those in nested
+ * transactions.
+ */
 function visitRangeRequests(
   txn: etcdserverpb.TxnRequest,
   visit: (range: etcdserverpb.RangeRequest) => void,

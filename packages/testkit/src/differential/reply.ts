@@ -47,7 +47,10 @@ export function decodeReply(step: Step, reply: RawReply): Reply {
   return { status: reply.status, message: reply.message, response };
 }
 
-/** Calls `visit` for every range of the executed branches, nested ones included. */
+/**
+ * Calls `visit` for every range request that the transaction executed, including those in nested
+ * transactions.
+ */
 export function visitRanges(
   request: etcdserverpb.TxnRequest,
   response: etcdserverpb.TxnResponse,
@@ -88,8 +91,9 @@ export function messageText(message: unknown, identity: Identity): string {
 }
 
 /**
- * Normalizes sort ties. etcd's sort is unstable, so ties can appear in any order, and a limit that
- * cuts through a group of ties can keep any of them.
+ * Normalizes the order of keys that sort equally. etcd's sort is unstable, so such keys can appear
+ * in any order. If the limit falls within a group of such keys, the response can contain any of
+ * them.
  */
 function orderTies(request: etcdserverpb.RangeRequest, response: etcdserverpb.RangeResponse): void {
   const { sortTarget } = request;
@@ -106,7 +110,8 @@ function orderTies(request: etcdserverpb.RangeRequest, response: etcdserverpb.Ra
     let end = start + 1;
     while (end < kvs.length && isTie(kvs[start]!, kvs[end]!)) end++;
     if (end === kvs.length && response.more) {
-      // It is unspecified which ties the limit cut off, so compare only their number.
+      // It is unspecified which of the tied keys fall within the limit, so compare only their
+      // number.
       for (let i = start; i < end; i++) {
         const { version, createRevision, modRevision, value } = kvs[start]!;
         kvs[i] = {

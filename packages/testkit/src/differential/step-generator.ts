@@ -19,7 +19,7 @@ import type { Step } from "./step.ts";
 /** The server state that is visible to the generator. */
 export interface World {
   readonly revision: number;
-  /** -1 before the first compaction. */
+  /** The compact revision, or -1 before the first compaction. */
   readonly compactRevision: number;
   readonly leases: readonly bigint[];
   /** Returns the watch IDs in use on a stream. */
@@ -222,7 +222,8 @@ export class StepGenerator {
     const interval = random.chance(1, 2)
       ? { key: this.#key(), rangeEnd: EMPTY_BYTES }
       : this.#interval();
-    // Emptying the whole store often would leave little to compare.
+    // Rarely delete an open-ended range, because a store that is often emptied leaves little to
+    // compare.
     const { key, rangeEnd } = interval;
     const wide = rangeEnd.length === 1 && rangeEnd[0] === 0 && !random.chance(1, 10);
     return { key, rangeEnd: wide ? EMPTY_BYTES : rangeEnd, prevKv: random.chance(1, 2) };
@@ -279,7 +280,8 @@ export class StepGenerator {
       case 8:
       case 9:
       case 10:
-        // Rarely set a revision, because in a write transaction it can fail the whole transaction.
+        // Set a revision only rarely, because an invalid revision makes a whole write transaction
+        // fail.
         return {
           requestRange: {
             ...this.#range(environment, true),
@@ -372,8 +374,8 @@ export class StepGenerator {
     if (random.chance(1, 4)) {
       return call("Maintenance/Alarm", etcdserverpb.encodeAlarmRequest({}));
     }
-    // etcd 3.4 does not store compaction hashes and rejects the compact revision itself. Skip
-    // negative revisions too: etcd returns the hash of no data for them, which is not useful.
+    // etcd 3.4 does not store compaction hashes, so it rejects a hash request at the compact
+    // revision. Skip negative revisions too, because etcd returns the hash of empty input for them.
     const wanted = random.chance(1, 2) ? 0 : this.#revision(environment);
     const revision = wanted <= environment.compactRevision ? 0 : Math.max(0, wanted);
     return call("Maintenance/HashKV", etcdserverpb.encodeHashKVRequest({ revision }));
@@ -386,8 +388,8 @@ export class StepGenerator {
     switch (random.below(8)) {
       case 0:
       case 1: {
-        // Set the revision, the limit or a filter to an extreme int64 value that no counter can
-        // hold.
+        // Set the revision, the limit or a filter to an extreme int64 value that no real counter
+        // reaches.
         const field = random.pick([3, 4, 10, 11, 12, 13]);
         const extreme = random.pick([
           2n ** 63n - 1n,

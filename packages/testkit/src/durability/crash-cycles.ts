@@ -37,7 +37,10 @@ export interface CrashCyclesResult {
   readonly startMs: { readonly max: number; readonly mean: number };
 }
 
-/** Use a short election timeout, and snapshot often enough that restarts load snapshots. */
+/**
+ * Server flags. They set a short election timeout, and take snapshots often enough that restarts
+ * load one.
+ */
 const FLAGS: readonly string[] = [
   "--heartbeat-interval",
   "10",

@@ -1,7 +1,8 @@
 /**
- * Crash and corruption tests for a single member. They run on Kvorum; KVORUM_TEST_SERVER=reference
- * validates the tests against etcd. KVORUM_CRASH_CYCLES sets the number of kills (default 200, as
- * run for each commit), split between two members with different seeds.
+ * Crash and corruption tests for a single member. They run on Kvorum by default. Set
+ * KVORUM_TEST_SERVER=reference to validate the tests against etcd. KVORUM_CRASH_CYCLES sets the
+ * number of kills, which are split between two members with different seeds. The default of 200 is
+ * run for each commit.
  */
 
 import assert from "node:assert/strict";
@@ -62,8 +63,8 @@ test("the harness detects a member that lost a cycle's writes", { skip }, async 
 
 test("a corrupt WAL is repaired or rejected, never served", { skip }, async () => {
   assert.ok(typeof server !== "string");
-  // etcd loses acknowledged writes if a bit flip makes a length field point past the end of the
-  // file, because it treats that as a torn tail. So test etcd only with real torn tails.
+  // If a bit flip makes a length field point past the end of the file, etcd treats the record as a
+  // torn tail and loses acknowledged writes. etcd is therefore tested only with real torn tails.
   const flippedCases = server.isKvorum ? 20 : 0;
   const result = await runWalDamage({
     command: server,

@@ -18,7 +18,10 @@ interface StoredRecord {
 }
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** An operation found in the history was applied, so its comparison succeeded. */
+/**
+ * The response assumed for a transaction that is found in the history. The transaction was applied,
+ * so its comparison must have succeeded.
+ */
 const SUCCEEDED = { ...etcdserverpb.createTxnResponse(), succeeded: true };
 
 export class KvModel {

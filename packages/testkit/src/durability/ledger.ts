@@ -53,7 +53,7 @@ export class Ledger {
   /** Verified revisions, starting at revision 2. */
   readonly #verified: VerifiedRevision[] = [];
   readonly #sightings: Sighting[] = [];
-  /** The next history must reach at least this revision. */
+  /** After the next restart, the member's history must reach at least this revision. */
   #floorRevision = 1;
   /** Index of the first operation whose acknowledgement has not been checked yet. */
   #firstUnchecked = 0;

@@ -32,7 +32,8 @@ export interface Operation {
   readonly sentAfterRevision: number;
   outcome: Outcome;
   /**
-   * The revision at which the operation was acknowledged or found in the history, or 0 if neither.
+   * The revision at which the operation was applied, according to its response or the history. 0 if
+   * no revision is known.
    */
   revision: number;
 }
@@ -86,8 +87,8 @@ export function makeOperation(
 }
 
 /**
- * Returns the ID of the operation that wrote these events, or null if they came from another
- * source.
+ * Returns the ID of the operation that wrote these events, or null if no generated operation wrote
+ * them.
  */
 export function operationOf(events: readonly mvccpb.Event[]): number | null {
   for (const event of events) {

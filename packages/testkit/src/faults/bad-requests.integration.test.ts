@@ -1,8 +1,8 @@
 /**
  * Tests well-formed but nonsensical requests. First sends boundary values in every field of every
- * request, over gRPC and the JSON gateway, and checks them against the table in docs/spec/api.md 3
- * to 7 and 10. Then sends thousands of random requests, after which the member must restart from
- * its log with the same store.
+ * request, over gRPC and the JSON gateway, and checks the responses against the table in
+ * docs/spec/api.md 3 to 7 and 10. Then sends thousands of random requests and restarts the member.
+ * Replaying the log must produce the same store.
  */
 
 import assert from "node:assert/strict";
@@ -291,7 +291,8 @@ const rejections: readonly Row[] = [
     request: { success: [put("none", { value: "", ignore_value: true })] },
     error: "KeyNotFound",
   },
-  // The revision that the transaction would create is still a future revision.
+  // Reading at the revision that the transaction itself would create counts as a read of a future
+  // revision.
   {
     method: "KV/Txn",
     request: { success: [put("x"), range("a", { revision: 7n })] },
@@ -343,7 +344,8 @@ test("boundary values in each field return the documented error and consume no r
 const writings: readonly Row[] = [
   { method: "KV/Txn", request: { success: times(128, (i) => put(`w${i}`)) }, error: null },
   { method: "KV/Txn", request: nested(128), error: null },
-  // An unknown comparison target compares as equal, and an unknown result evaluates to true.
+  // A comparison with an unknown `target` treats its operands as equal. A comparison with an
+  // unknown `result` operator evaluates to true.
   ...[
     compare({ target: 9n, version: 77n }),
     compare({ result: 9n, target: 0n, version: 77n }),
@@ -621,7 +623,7 @@ test("random requests succeed or fail with known errors, and the log replays to 
         }
       }
     };
-    // Calls that only block until their deadline run concurrently.
+    // Some calls just block until their deadline, so run those concurrently.
     const lanes = isLongCall(method) ? LONG_CALLS_AT_ONCE : 1;
     await Promise.all(Array.from({ length: lanes }, sendSome));
     assert.notEqual(member.pid, null, `${method.path}:\n${member.output.slice(-3000)}`);
@@ -638,8 +640,8 @@ test("random requests succeed or fail with known errors, and the log replays to 
 });
 
 /**
- * Whether a call may block: locks and elections wait to acquire, and streams wait for more
- * messages.
+ * Whether a call may block. Lock and election calls wait for the lock or the leadership, and
+ * streams wait for more messages.
  */
 function isLongCall(method: MethodDescriptor): boolean {
   return method.serverStreaming || method.path.startsWith("/v3");
@@ -685,7 +687,7 @@ async function endAllLeases(): Promise<void> {
   const { leases } = await client.invoke<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases", {});
   for (const { ID } of leases) {
     const { status, message } = await client.call(revoke.path, revoke.request.encode({ ID }));
-    // Random leases are short, so some expire before they are revoked.
+    // The randomly generated leases have short TTLs, so some expire before they are revoked.
     if (status !== GrpcStatus.NotFound) assert.equal(status, GrpcStatus.OK, message);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Flips a bit in a stored value while the member is stopped. However a client reads the value, the
- * member must not serve it, and must exit with an error that names the record and the file.
- * Guarantee P10.
+ * Flips a bit in a stored value while the member is stopped. The member must not serve the corrupt
+ * value on any read path, and must exit with an error that names the record and the file. Guarantee
+ * P10.
  */
 
 import assert from "node:assert/strict";
@@ -48,8 +48,8 @@ const ways: readonly (readonly [
       ),
   ],
   ["the gateway", (_client, port) => post(port)],
-  // This case must be last: its entry stays in the log, so every later startup fails until the file
-  // is repaired.
+  // This case must be last. The put stays in the Raft log, so every later startup fails until the
+  // store file is repaired.
   ["Put with the previous value", (client) => call(client, "KV/Put", { key: KEY, prevKv: true })],
 ];
 

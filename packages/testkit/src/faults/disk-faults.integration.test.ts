@@ -24,7 +24,9 @@ const SEED = 20_261_120;
 const END_LIMIT_MS = 1_000;
 /** Delay before the failed system call returns, so that earlier responses can reach the client. */
 const RETURN_DELAY_MS = 400;
-/** How much of RETURN_DELAY_MS a busy client may need to receive the earlier responses. */
+/**
+ * The part of RETURN_DELAY_MS that is reserved for a busy client to receive the earlier responses.
+ */
 const CLIENT_LAG_LIMIT_MS = 200;
 
 const command = kvorumServer();
@@ -152,8 +154,8 @@ test("a data directory from an interrupted bootstrap cannot be used by a differe
 const restartFaults: readonly FaultPlan[] = [
   { calls: "pread64", effect: "error=EIO:when=1", paths: [log] },
   { calls: "fdatasync", effect: "error=EIO:when=1" },
-  // Fail every write, because a single failure is tolerated. The member must be able to start on a
-  // full disk so that keys can be deleted.
+  // Fail every write, because the member tolerates a single failure. It does so because it must be
+  // able to start on a full disk, so that keys can be deleted.
   { calls: "pwrite64", effect: "error=ENOSPC:when=1+" },
   { calls: "rename", effect: "error=EIO:when=1" },
 ];
@@ -212,7 +214,8 @@ async function strike(
   endedMs: number;
   fault: { enteredMs: number; returnedMs: number; clientLagMs: number };
 }> {
-  // A delayed return blocks only the calling thread, and the store syncs on a dedicated thread.
+  // Delay only WAL syncs. A delayed system call blocks only the calling thread, and the store syncs
+  // on a dedicated thread.
   const delayMs = file === log && calls === "fdatasync" ? RETURN_DELAY_MS : 0;
   const delay = delayMs === 0 ? "" : `:delay_exit=${delayMs * 1000}`;
   const lag = new LoopLag();

@@ -1,7 +1,7 @@
 /**
- * A well-behaved client that runs during an attack. It puts, reads back and watches a few dozen
- * times per second over long-lived connections, and checks every response. A wrong or missing
- * response is recorded and thrown by the next verify().
+ * A well-behaved client that runs during an attack. A few dozen times per second, it puts a key,
+ * reads the key back and waits for the watch event. It uses long-lived connections and checks every
+ * response. If a response is wrong or missing, the next verify() call throws.
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";

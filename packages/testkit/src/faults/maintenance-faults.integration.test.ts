@@ -22,7 +22,7 @@ import { RecordedLoad } from "./recorded-load.ts";
 import { type FaultPlan, SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 1_618;
-/** Size of the first WAL segment; a member preallocates no more than this at startup. */
+/** Size of the first WAL segment, which is the most that a member preallocates at startup. */
 const SEGMENT_BYTES = 4_000_000;
 const LARGE_VALUE_BYTES = 1_200_000;
 

@@ -174,8 +174,8 @@ const { DATA, HEADERS, PRIORITY, RST_STREAM, SETTINGS, PING, GOAWAY } = FrameTyp
 const { PUSH_PROMISE, WINDOW_UPDATE, CONTINUATION } = FrameType;
 
 /**
- * The errors that RFC 9113 allows for each frame. A stream error may be treated as a connection
- * error.
+ * Malformed frames, each with the errors that RFC 9113 allows in response. A stream error may be
+ * treated as a connection error.
  */
 const malformedFrames: readonly (readonly [name: string, bytes: Buffer, verdict: RegExp])[] = [
   ["DATA on stream 0", frame(DATA, 0, 0, "x"), goes(PROTOCOL_ERROR)],

@@ -38,7 +38,7 @@ const { skip } = target;
 interface Call {
   readonly name: string;
   readonly fields?: readonly HeaderField[];
-  /** Defaults to a valid Range request. */
+  /** The request body. Defaults to a valid Range request. */
   readonly data?: Uint8Array;
   /** Whether the client half-closes the stream. Defaults to true. */
   readonly ends?: boolean;
@@ -377,7 +377,7 @@ test("a malformed message to any method fails with Internal and has no effect", 
   await target.unharmed();
 });
 
-/** Whether this build does not implement `method`. Such methods are skipped. */
+/** Whether `method` is unimplemented in this build. Such methods are skipped. */
 async function isAbsent(client: RawClient, method: Method): Promise<boolean> {
   const { status, message } = await client.call(method.path, Buffer.from([0xff]), {
     timeoutMs: 5_000,

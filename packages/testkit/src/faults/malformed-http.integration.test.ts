@@ -25,7 +25,8 @@ const target = new AttackedMember({
 const { skip } = target;
 
 /**
- * Sends one request on a new connection and returns everything received until the server closes it.
+ * Sends one request on a new connection and returns everything received until the server closes the
+ * connection.
  */
 async function exchange(text: string | Uint8Array, port = target.clientPort): Promise<string> {
   using attacker = await Attacker.connect(port);

@@ -45,7 +45,7 @@ test("while accept() fails, a member serves existing clients, and later accepts 
 test("connections over the descriptor limit are closed, and existing ones are served", {
   skip,
 }, async () => {
-  // 150 descriptors are reserved for files and peers.
+  // The member reserves 150 of these file descriptors for files and peer connections.
   const limit = 230;
   await using member = await MemberProcess.start({
     command: {

@@ -1,7 +1,8 @@
 /**
  * A workload of writers, a reader and a watcher that records every request and response in a
- * ledger. If the member exits under this load, the ledger is used after the restart to check that
- * no acknowledged write is lost, no revision is reused, and everything observed still holds.
+ * ledger. If the member exits under this load, the ledger is checked after the restart. No
+ * acknowledged write may be lost, no revision may be reused, and every value that a client observed
+ * must still be in the history.
  */
 
 import { bytesToLatin1, type SeededRandom } from "@kvorum/base";

@@ -23,7 +23,7 @@ import { RecordedLoad } from "./recorded-load.ts";
 import { SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 90_125;
-/** Shutdown time limit if there is no open stream to wait for. */
+/** Time limit for a shutdown that does not have to wait for an open stream. */
 const QUICK_STOP_LIMIT_MS = 3_000;
 /**
  * Shutdown grace period: 5 s plus two election timeouts. Requests still open after it are aborted.
@@ -37,7 +37,10 @@ type Signal = "SIGTERM" | "SIGINT";
 
 interface Stop {
   readonly name: string;
-  /** The first signal triggers the shutdown; the others are sent while it is in progress. */
+  /**
+   * The signals to send. The first triggers the shutdown, and the others are sent during the
+   * shutdown.
+   */
   readonly signals: readonly [Signal, ...Signal[]];
   readonly watches: boolean;
   readonly limitMs: number;

@@ -1,7 +1,7 @@
 /**
- * A disk with slow fsyncs. No write is acknowledged before its fsync returns. Reads, health checks
- * and ticks continue, because the fsyncs move to the thread pool. See docs/spec/reliability.md 4
- * (slow disk).
+ * Tests a member on a disk with slow fsyncs. No write is acknowledged before its fsync returns.
+ * Reads, health checks and ticks continue, because the member moves slow fsyncs to the thread pool.
+ * See docs/spec/reliability.md 4 (slow disk).
  */
 
 import assert from "node:assert/strict";
@@ -25,7 +25,7 @@ const STORE = "member/snap/kvorum.mdb";
 /** Limit on the 90th-percentile probe latency. Allows for other load on the host. */
 const PROBE_LIMIT_MS = 80;
 const LEASE_TTL_SECONDS = 2;
-/** strace delays a call slightly less than requested. */
+/** Tolerance for strace, which delays a call slightly less than requested. */
 const TIMER_SLACK_MS = 5;
 
 const command = kvorumServer();

@@ -2,9 +2,9 @@
  * Injects errors and delays into the system calls of a running member by attaching `strace` to it.
  * See docs/spec/reliability.md 6.
  *
- * Only calls on the given files are affected, so that a WAL fault does not hit the store or a
- * socket. strace counts `when=` per thread, so a first-call fault fires on any thread that makes
- * the call. The tracer exits when it is detached or when the member exits.
+ * Only calls on the given files are affected, so that a WAL fault does not affect the store or a
+ * socket. strace counts calls for `when=` per thread, so `when=1` injects the fault into the first
+ * matching call of every thread. The tracer exits when it is detached or when the member exits.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -115,9 +115,9 @@ export class SystemCallFaults {
 }
 
 /**
- * Wraps a command so that faults can be injected from its first system call. The plan is read from
- * a file at each start and can be changed or cleared between starts. The member remains a direct
- * child of this process.
+ * Wraps a command so that faults can be injected from the moment the process starts. The fault plan
+ * is read from a file at each start, so it can be changed or cleared between starts. The member
+ * remains a direct child of this process.
  */
 export class StartFaults {
   readonly command: ServerCommand;

@@ -10,7 +10,10 @@ import { workloadProfiles } from "./workload.ts";
 const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
 /** Number of histories into which each violation is injected. */
 const ENOUGH = 3;
-/** Maximum number of seeds to try. Some violations can be injected into only a few histories. */
+/**
+ * Maximum number of seeds to try. Several seeds are needed because some violations cannot be
+ * injected into most histories.
+ */
 const MOST_SEEDS = 80;
 const ALL = { deliveredThrough: 1_000_000 };
 

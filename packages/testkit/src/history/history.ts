@@ -76,7 +76,10 @@ export interface OperationOf<M extends Method> {
   outcome: Outcome;
   /** The response. Non-null if and only if the outcome is `done`. */
   answer: Messages[M]["answer"] | null;
-  /** The code of the error that the operation failed with, if it is in the error table. */
+  /**
+   * The code of the error that the operation failed with, or null if there is no error or the error
+   * is not in the error table.
+   */
   errorCode: ErrorCode | null;
   /**
    * Human-readable cause of failure: the error message or the harness's action. Empty on success.
@@ -94,9 +97,9 @@ export interface WatchReceipt {
 }
 
 /**
- * One watcher on one stream of one member, from its create request until the watcher is canceled or
- * the stream closes. A stream-wide progress response (watch ID -1) is recorded for every watcher on
- * the stream.
+ * One watcher on one stream of one member. The segment starts with the create request and ends when
+ * the watcher is canceled or the stream closes. A stream-wide progress response (watch ID -1) is
+ * recorded for every watcher on the stream.
  */
 export interface WatchSegment {
   readonly member: string;
@@ -115,7 +118,7 @@ export interface Watch {
   /** Index in History.watches. */
   readonly id: number;
   readonly client: number;
-  /** Never empty; each resumption adds a segment. */
+  /** The watch's segments. There is always at least one, and each resumption adds another. */
   readonly segments: WatchSegment[];
 }
 

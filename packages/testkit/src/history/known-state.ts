@@ -1,7 +1,7 @@
 /**
- * The current state of a replay, to the extent that the history determines it. Holds the reference
- * model and the set of "unsure" keys, which an unknown revision may have changed. A key stays
- * unsure until a response or event reveals its value.
+ * The store's state during a replay, as far as it can be derived from the history. Holds the
+ * reference model and the set of "unsure" keys. A key is unsure if a revision with unknown events
+ * may have changed it. It stays unsure until a response or event reveals its value.
  */
 
 import type { etcdserverpb, mvccpb } from "@kvorum/proto";
@@ -68,7 +68,8 @@ export class KnownState {
 
   /** Applies the known events of a revision. */
   adopt(revision: number, events: readonly LoggedEvent[]): void {
-    // Take the previous values from this state, not from the source of the events.
+    // Take the previous values from the replayed state, not from the log or watch that reported the
+    // events.
     const settled = events.map((event): LoggedEvent => {
       const previous = this.model.get(event.name) ?? null;
       return { type: event.type, name: event.name, kv: event.kv, previous };
@@ -80,8 +81,8 @@ export class KnownState {
   }
 
   /**
-   * Records an unknown revision that may have changed the keys in `names`. `shown` holds the only
-   * key-value pairs that are known for that revision.
+   * Records a revision whose events are unknown and which may have changed the keys in `names`.
+   * `shown` holds the key-value pairs that are known for that revision.
    */
   leaveOpen(names: ReadonlySet<string>, shown: ReadonlyMap<string, mvccpb.KeyValue>): void {
     this.unsettledCount++;
@@ -140,7 +141,8 @@ export class KnownState {
   }
 
   /**
-   * Adds to `names` every key that `operation` could change in the current state, on any branch.
+   * Adds to `names` every key that `operation` could change in the current state. For a
+   * transaction, both branches are considered.
    */
   addReach(operation: Operation, names: Set<string>): void {
     visitReach(operation, {

@@ -1,12 +1,13 @@
 /**
- * Checks P7: a lease never expires before its TTL has elapsed since its last renewal, as seen by
- * the client. The server renews the lease no earlier than the time of the call, so an expiry
- * observed before call time + TTL is too early. Also checks that keep-alive and grant responses
- * report the granted TTL, and that a lease cannot be renewed or have keys attached after it was
- * revoked or seen to expire.
+ * Checks P7: from the client's point of view, a lease never expires before its TTL has elapsed
+ * since its last renewal. The server cannot renew a lease before the client sends the request, so
+ * an expiry observed before the send time plus the TTL is too early. Also checks that keep-alive
+ * and grant responses report the granted TTL. Once a lease has been revoked or seen to expire, it
+ * must not be renewed and no keys may be attached to it.
  *
- * Times are measured by the client. If a server's clock may run faster, set `fastestServerClock`.
- * revision-order-checker.ts checks that a lease's keys are deleted in a single revision.
+ * Times are measured by the client. If a server's clock may run faster than the client's, set
+ * `fastestServerClock`. revision-order-checker.ts checks that a lease's keys are deleted in a
+ * single revision.
  */
 
 import type { EventLog } from "./event-log.ts";
@@ -149,8 +150,8 @@ function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): vo
 }
 
 /**
- * Checks that no key is attached to a lease that was never granted, or that expired or was revoked
- * at a lower revision.
+ * Checks that no put attaches a key to a lease that was never granted, or to a lease that expired
+ * or was revoked before the put's revision.
  */
 function checkKeys(
   history: History,
@@ -174,7 +175,7 @@ function checkKeys(
   for (let r = 1; r <= report.log.lastRevision; r++) {
     for (const { type, kv, name, previous } of report.log.at(r) ?? []) {
       if (type !== PUT || kv.lease === 0n) continue;
-      // A put that keeps the key's current lease does not have to specify it.
+      // A put can keep the key's current lease without specifying the lease ID.
       if (previous?.lease === kv.lease) continue;
       const lease = leases.get(kv.lease);
       const author = report.authors.get(r);

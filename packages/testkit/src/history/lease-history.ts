@@ -1,6 +1,7 @@
 /**
  * Groups operations by lease and computes the earliest time at which a lease may expire. The server
- * renews a lease no earlier than the time of the call, so the bound is call time + TTL (P7).
+ * cannot renew a lease before the client sends the request, so the earliest expiry is the send time
+ * plus the TTL (P7).
  */
 
 import type { History, OperationOf } from "./history.ts";
@@ -56,8 +57,9 @@ export function leaseHistories(history: History): Map<bigint, LeaseHistory> {
 }
 
 /**
- * Returns the earliest time at which the lease was allowed to expire, given that a client found it
- * gone at `seenMs`. If a revocation had been sent by then, any time is allowed.
+ * Returns the earliest time at which the lease was allowed to expire. `seenMs` is the time at which
+ * a client observed that the lease no longer existed. If a revoke request had been sent by then,
+ * any time is allowed.
  */
 export function earliestEnd(
   lease: LeaseHistory,

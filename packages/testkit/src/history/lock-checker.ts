@@ -38,7 +38,7 @@ export function checkLocks(
     const guards = operation.request.compare.filter(isGuard);
     if (guards.length === 0) continue;
     if (operation.answer !== null && !operation.answer.succeeded) continue;
-    // Without a response, infer the branch from the puts in the log.
+    // If the transaction got no response, infer which branch it took from the puts in the log.
     if (operation.answer === null && !tookSuccess(operation.request, report.log, revision))
       continue;
     for (const guard of guards) {
@@ -46,7 +46,8 @@ export function checkLocks(
       const wanted = Number(guard.createRevision ?? 0n);
       const owner = createRevisionBefore(ownerships.get(name) ?? [], revision);
       if (owner.createRevision === wanted) continue;
-      // The key's creation is unknown and may predate the history.
+      // The log does not show the creation of the key, which may have happened before the history
+      // started.
       if (owner.from === 0 && wanted > 0 && report.log.at(wanted) === undefined) continue;
       // After the first unknown revision, the key's state may be a guess.
       if (unsettled[revision]! > 0) continue;

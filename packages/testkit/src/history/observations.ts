@@ -1,7 +1,7 @@
 /**
  * What the clients had collectively observed at each point of a history: the highest revision, the
- * acknowledged compactions, and the compactions that may have happened. Built in one pass over the
- * total order, so each "before this call" query is an array lookup.
+ * acknowledged compactions, and the compactions that may have happened. These are precomputed in
+ * one pass over the history, so finding what was known before a given call takes one array lookup.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -49,8 +49,8 @@ export class Observations {
     const compactFloors = new Float64Array(size + 1);
     const compactCeilings = new Float64Array(size + 1);
     const firstSeenMs = new Float64Array(maxRevision + 2).fill(Number.POSITIVE_INFINITY);
-    // First record each position's own contribution, shifted by one: position s applies to s + 1
-    // and later.
+    // First record each observation at the position that follows it, because an observation at
+    // position s only affects positions s + 1 and later.
     for (const operation of history.operations) {
       if (operation.method === "Compact" && operation.outcome !== "refused") {
         compactCeilings[operation.calledAt + 1] = operation.request.revision;
@@ -120,7 +120,10 @@ export class Observations {
     return this.#compactCeilings[sequence]!;
   }
 
-  /** Returns when a client first observed `revision` or later, or Infinity if none did. */
+  /**
+   * Returns the time at which a client first observed `revision` or a higher revision, or Infinity
+   * if no client did.
+   */
   firstSeenMs(revision: number): number {
     return this.#firstSeenMs[revision] ?? Number.POSITIVE_INFINITY;
   }

@@ -1,8 +1,8 @@
 /**
  * Real-time checks that do not depend on the store's contents. A response's revision must be at
  * least the highest revision observed before the call, and the revision of a mutation must be
- * strictly higher (P2). If a request is rejected because of its revision, the history must justify
- * the rejection (P13).
+ * strictly higher (P2). If a request is rejected because its revision is compacted or in the
+ * future, the rejection must be consistent with the history (P13).
  */
 
 import type { Operation } from "./history.ts";

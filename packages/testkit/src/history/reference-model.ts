@@ -37,7 +37,7 @@ export interface Evaluation {
 }
 
 export interface ModelOptions {
-  /** Return the lease in keys_only ranges, as servers before 3.7 do. Defaults to false. */
+  /** Whether keys_only ranges return the lease, as servers before 3.7 do. Defaults to false. */
   readonly keysOnlyKeepsLease?: boolean;
 }
 
@@ -113,9 +113,10 @@ export class ReferenceModel {
   }
 
   /**
-   * Applies a mutation as the next revision, or evaluates a read at the current one. Historical
-   * ranges inside a transaction take their results from `given`, the response being checked. With
-   * `trustsBranch`, the transaction's branch is also taken from `given`.
+   * Applies a mutation as the next revision, or evaluates a read at the current revision. `given`
+   * is the response being checked. Ranges inside a transaction that read a past revision take their
+   * results from `given`. If `trustsBranch` is set, the transaction also takes the branch that
+   * `given` reports.
    */
   evaluate(call: Call, given: object | null, trustsBranch = false): Evaluation {
     const revision = this.revision + 1;

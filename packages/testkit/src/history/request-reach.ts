@@ -48,7 +48,7 @@ function visitTxn(request: etcdserverpb.TxnRequest, visitor: ReachVisitor): void
   }
 }
 
-/** Whether the request may change keys, in some state. */
+/** Whether there is any store state in which the request would change keys. */
 export function canWrite(call: Call): boolean {
   switch (call.method) {
     case "Put":
@@ -72,7 +72,10 @@ function txnCanWrite({ success, failure }: etcdserverpb.TxnRequest): boolean {
   return false;
 }
 
-/** Whether the response shows that keys were changed. A LeaseRevoke response never does. */
+/**
+ * Whether the response shows that keys were changed. Always false for LeaseRevoke, whose response
+ * does not report the deleted keys.
+ */
 export function didWrite(operation: Operation): boolean {
   if (operation.answer === null) return false;
   switch (operation.method) {

@@ -155,8 +155,8 @@ export function kvDifference(due: mvccpb.KeyValue, given: mvccpb.KeyValue): stri
 }
 
 /**
- * Compares the type and the current key-value pair of two events. The caller compares the previous
- * values, because only it knows whether they were requested.
+ * Compares the type and the current key-value pair of two events. Previous values are left to the
+ * caller, which knows whether the watch requested them.
  */
 export function eventDifference(due: LoggedEvent, given: LoggedEvent): string | null {
   if (due.type !== given.type) return `${eventText(given)}, due ${eventText(due)}`;

@@ -1,7 +1,7 @@
 /**
- * Indexes the responses of a history by the revision at which they are checked. For a mutation,
- * this is the revision that it claims to have created; each revision may be claimed only once (P4).
- * For other responses, it is the revision whose state they show.
+ * Indexes the responses of a history by the revision at which they are checked. A mutation is
+ * checked at the revision that it reports having created, and no two mutations may report the same
+ * revision (P4). Any other response is checked at the revision whose state it shows.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -26,8 +26,8 @@ export class ResponsePositions {
   /** Element r is the acknowledged operation that created revision r, or NONE. */
   readonly #claims: Int32Array;
   /**
-   * Linked lists of the operations to check against the state at revision r. Heads are indexed by
-   * r, links by operation ID.
+   * For each revision, a linked list of the operations to check against the state at that revision.
+   * The list heads are indexed by revision, and the links by operation ID.
    */
   readonly #firstResponse: Int32Array;
   readonly #nextResponse: Int32Array;
@@ -67,8 +67,8 @@ export class ResponsePositions {
   }
 
   /**
-   * Returns the ranges inside transactions that explicitly read `revision` instead of the
-   * transaction's own state.
+   * Returns the range requests inside transactions that explicitly specify `revision` instead of
+   * reading the current state.
    */
   pastReadsAt(revision: number): readonly ObservedRange[] {
     return this.#pastReads.get(revision) ?? [];

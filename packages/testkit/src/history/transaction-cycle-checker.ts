@@ -43,8 +43,8 @@ export function checkTransactionCycles(transactions: readonly ListTransaction[])
   };
   const lists = longestLists(transactions, add);
   const writers = writersOf(transactions);
-  // A transaction with an unknown outcome is known to have committed if one of its items was read.
-  // Its own reads are considered only in that case.
+  // A transaction with an unknown outcome must have committed if any read returned an item that it
+  // appended. Only then are the transaction's own reads considered.
   const seen = new Set<number>();
   for (const [key, { items }] of lists) {
     for (const item of items) {
@@ -79,8 +79,8 @@ interface KnownList {
 }
 
 /**
- * Returns the longest observed state of each list, and checks that every other read is a prefix of
- * it.
+ * Returns the longest observed state of each list, and checks that every other read of that list is
+ * a prefix of the longest state.
  */
 function longestLists(
   transactions: readonly ListTransaction[],
@@ -90,7 +90,7 @@ function longestLists(
   for (const { id, reads, appends, outcome } of transactions) {
     if (outcome !== "committed") continue;
     for (const { key, items } of reads) {
-      // A committed append also reveals its own item.
+      // A committed append shows that the list also contained the appended item.
       const own = appends.find((each) => each.key === key);
       const whole = own === undefined ? items : [...items, own.item];
       if (new Set(whole).size !== whole.length) {
@@ -186,7 +186,8 @@ function realTime(nodes: readonly ListTransaction[], graph: DependencyGraph): vo
 
 class DependencyGraph {
   /**
-   * Adjacency lists, indexed by node. The nodes after the transactions represent points in time.
+   * Adjacency lists, indexed by node. The first nodes are the transactions, and the remaining nodes
+   * represent points in time.
    */
   readonly targets: number[][] = [];
   readonly #kinds: EdgeKind[][] = [];
@@ -234,9 +235,9 @@ class DependencyGraph {
 }
 
 /**
- * Extracts the list transactions from a history of the `listAppend` profile. An append is guarded
- * by a comparison, which implies that the transaction read the list being extended, even if no
- * response arrived.
+ * Extracts the list transactions from a history of the `listAppend` profile. Each append is guarded
+ * by a comparison on the list that it extends. The comparison counts as a read of that list, even
+ * if no response arrived.
  */
 export function listTransactions(history: History): ListTransaction[] {
   const transactions: ListTransaction[] = [];

@@ -1,7 +1,7 @@
 /**
  * Attributes unacknowledged revisions to requests. A request with an unknown outcome takes effect
- * at most once, at any revision above the highest revision observed before the request was sent
- * (P13). Several requests may explain a revision, so attribution is a bipartite matching. If a
+ * at most once. Its revision must be higher than every revision observed before the request was
+ * sent (P13). Several requests may explain a revision, so attribution is a bipartite matching. If a
  * later revision needs a request that is matched to an earlier revision, the earlier revision is
  * reassigned.
  */
@@ -52,9 +52,9 @@ export class EffectIndex {
   }
 
   /**
-   * Yields the IDs below `end` of requests that may have produced `events`. The latest come first,
-   * because most requests take effect soon. `lease` is the lease that the first key was attached
-   * to.
+   * Yields the IDs below `end` of requests that may have produced `events`. The most recent
+   * requests come first, because most requests take effect soon after they are sent. `lease` is the
+   * lease that the key of the first event was attached to.
    */
   *candidates(events: readonly LoggedEvent[], lease: bigint, end: number): Generator<number> {
     const put = events.find((event) => event.type === PUT);

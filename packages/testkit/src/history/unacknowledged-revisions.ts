@@ -164,8 +164,9 @@ export class UnacknowledgedRevisions {
   }
 
   /**
-   * Permanently matches a revision that contains a put to the request that wrote it. Values are
-   * unique, so this match is certain, whereas the match for a deletion may still change.
+   * Permanently matches a revision that contains a put to the request that wrote it. The match is
+   * certain because every put writes a unique value. A revision that only deletes keys may still be
+   * matched to another request later.
    */
   #placeAuthor(events: readonly LoggedEvent[], alternatives: readonly number[]): void {
     if (events.some(({ type }) => type !== DELETE) && alternatives.length === 1) {
@@ -178,8 +179,8 @@ export class UnacknowledgedRevisions {
   }
 
   /**
-   * Whether `lease` could have expired at revision `r`: its TTL had elapsed and no later put uses
-   * it.
+   * Whether `lease` could have expired at revision `r`. This requires that its TTL had elapsed and
+   * that no later put uses the lease.
    */
   #mayHaveEnded(lease: bigint, r: number): boolean {
     const history = this.#leases.get(lease);

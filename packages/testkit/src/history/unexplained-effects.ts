@@ -1,7 +1,7 @@
 /**
- * Diagnoses a revision that cannot be explained by any request with an unknown outcome. The cause
- * may be a revision gap, a duplicate effect, an effect that precedes its call, an effect of a
- * rejected request, or a partial deletion of a lease's keys.
+ * Diagnoses a revision that no request with an unknown outcome can explain. The cause may be a
+ * revision gap, a request that took effect twice or before it was sent, a rejected request that
+ * took effect, or a partial deletion of a lease's keys.
  */
 
 import type { Operation } from "./history.ts";

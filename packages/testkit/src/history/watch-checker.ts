@@ -1,13 +1,14 @@
 /**
- * Checks every clause of P5 for every watch against the events of all revisions: ordered, unique,
- * reliable, atomic (a revision arrives in one response), resumable and bookmarkable. Filters,
- * content and previous values must be correct. No event or progress notification may be older than
- * the requested start, and a cancellation for compaction must be justified. See docs/spec/api.md 4.
+ * Checks every watch against the events of all revisions. Covers every clause of P5: ordered,
+ * unique, reliable, atomic (a revision arrives in one response), resumable and bookmarkable.
+ * Filters, content and previous values must be correct. No event or progress notification may be
+ * older than the requested start revision. A watch may be canceled as compacted only if the history
+ * contains a compaction that explains it. See docs/spec/api.md 4.
  *
- * Only the harness knows which events an open watch should have received by the end of a run. It
- * waits for them and then passes `deliveredThrough`. Revisions with unknown content are not
- * compared. A watch from revision 0 starts at its member's current revision and must receive every
- * event after the revision in its created response.
+ * Only the harness knows which events an open watch should have received by the end of a run. The
+ * harness waits for those events and then passes `deliveredThrough`. Revisions with unknown content
+ * are not compared. A watch from revision 0 starts at its member's current revision and must
+ * receive every event after the revision in its created response.
  */
 
 import type { EventLog } from "./event-log.ts";
@@ -270,8 +271,8 @@ class SegmentCheck {
   }
 
   /**
-   * Whether the revision continues in a later response. The violation is then reported for that
-   * response.
+   * Whether more events of `revision` arrive in a later response. If so, the violation is reported
+   * when that later response is checked.
    */
   #splitsNext(revision: number, receipt: WatchReceipt): boolean {
     const { receipts } = this.#segment;

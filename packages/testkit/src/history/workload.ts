@@ -220,8 +220,8 @@ export class WorkloadClient {
       );
     }
     if (roll < 30) return step(this.#read());
-    // Create, update or delete the object if it is unchanged since it was last seen. Otherwise read
-    // it.
+    // Create, update or delete the key if it has not changed since this client last saw it. If it
+    // has changed, read it.
     const name = this.#key();
     const key = latin1ToBytes(name);
     const seen = this.#seen.get(name) ?? 0;
@@ -267,8 +267,8 @@ export class WorkloadClient {
           failure: [requestOp({ range: { key } })],
         });
       }
-      // Release the lock by deleting the key or revoking the lease, or abandon it until the lease
-      // expires.
+      // Release the lock by deleting its key or revoking its lease, or abandon the lock and let the
+      // lease expire.
       this.#lock = null;
       if (roll < 50) {
         return txn({
@@ -546,8 +546,8 @@ export class WorkloadClient {
       if (outcome === "done") attempt.isGranted = true;
       else this.#lockAttempt = null;
     } else if (outcome !== "refused") {
-      // If the grant got no response, the lease may still exist. Later requests that use the lease
-      // will reveal whether it exists.
+      // Even if the grant got no response, the lease may have been created. Later requests that use
+      // the lease will reveal whether it exists.
       this.#leases.push(response?.ID ?? requested);
       if (this.#leases.length > 4) this.#leases.shift();
     }
@@ -644,8 +644,8 @@ function requestOp(op: {
 }
 
 /**
- * Whether the next page can start after the last key, which requires the default order and no
- * filters.
+ * Whether pagination can continue after the last key of the response. This requires the default
+ * sort order and no filters.
  */
 export function isPlainPage(request: etcdserverpb.RangeRequest): boolean {
   return (

@@ -1,6 +1,7 @@
 /**
  * Tests the server with `@grpc/grpc-js`, using messages loaded from this repository's .proto files.
- * It provides independent implementations of HTTP/2 and HPACK (Node's nghttp2) and of protobuf.
+ * This client has independent implementations of protobuf, and of HTTP/2 and HPACK (Node's
+ * nghttp2).
  */
 
 import assert from "node:assert/strict";
@@ -236,8 +237,8 @@ test("Lock and Election are mutually exclusive, and Observe streams leader chang
     const observe = (client as unknown as { Observe: (request: Message) => Stream }).Observe;
     const leaders = observe.call(client, { name });
     const seen = take(leaders, 2);
-    // This call follows Observe on the same connection, so by now Observe has seen the first
-    // leader.
+    // This call is sent after Observe on the same connection. When it completes, Observe has
+    // therefore seen the first leader.
     await unary(client, "Leader", { name });
     await unary(client, "Proclaim", { leader: won["leader"], value: bytes("two") });
     const values = (await seen).map((reply) => String((reply["kv"] as Message)["value"]));

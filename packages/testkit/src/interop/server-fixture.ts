@@ -1,7 +1,7 @@
 /**
- * A member shared by the interoperability tests of one file. It runs Kvorum, if built, or the
- * server named by KVORUM_TEST_SERVER. If no server is available, the tests are skipped with a
- * reason.
+ * A member shared by the interoperability tests of one file. It runs the server named by
+ * KVORUM_TEST_SERVER, or the built Kvorum by default. If no server is available, the tests are
+ * skipped with a reason.
  */
 
 import { MemberProcess } from "../process/member-process.ts";

@@ -1,8 +1,8 @@
 /**
- * Runs one member as a child process on free ports in a dedicated directory. Startup is detected
- * through /health. The member can be stopped with SIGTERM or SIGKILL and restarted on the same
- * data. Its output is included in startup errors. It goes to a file next to the data rather than to
- * a pipe, so that a busy harness never blocks the member's logging.
+ * Runs one member as a child process on free ports in a dedicated directory. Readiness is detected
+ * by polling /health. The member can be stopped with SIGTERM or SIGKILL and restarted on the same
+ * data. Startup errors include the member's output. The output is written to a file next to the
+ * data rather than to a pipe, so that a busy harness never blocks the member's logging.
  *
  * Signals are sent only to the spawned process, through its handle. All running children are killed
  * when this process exits, so that a failed test does not leak processes.
@@ -36,8 +36,8 @@ export interface MemberOptions {
 
 const HEALTH_POLL_MS = 10;
 /**
- * Poll interval as a fraction of the elapsed startup time, so that polling does not take CPU time
- * from a slow start.
+ * Poll interval as a fraction of the time since the process was spawned. The interval grows so that
+ * polling does not take CPU time away from a member that starts slowly.
  */
 const HEALTH_POLL_SHARE = 0.02;
 

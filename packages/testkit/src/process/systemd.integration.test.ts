@@ -1,7 +1,7 @@
 /**
- * Runs the release's unit file, as shipped, under a real systemd: Type=notify, an unprivileged user
- * and a dedicated directory. systemd runs in separate namespaces with a private cgroup hierarchy
- * and loads no other units.
+ * Runs the release's unmodified unit file under a real systemd. The unit uses Type=notify, an
+ * unprivileged user and a dedicated directory. systemd runs in separate namespaces with a private
+ * cgroup hierarchy and loads no other units.
  */
 
 import assert from "node:assert/strict";
@@ -39,7 +39,7 @@ exec unshare --cgroup --mount --pid --fork --kill-child --mount-proc --net --uts
   sh -ec "$boot" sh "$@"
 `;
 
-/** Generous timeout that only a hang exceeds. */
+/** A generous timeout that is exceeded only if the test hangs. */
 const LIMIT_MS = 1_800_000;
 
 /**

@@ -2,7 +2,10 @@
 
 import { availableParallelism, loadavg } from "node:os";
 
-/** Timeout for waiting on an event. Only a hang exceeds it, however busy the host is. */
+/**
+ * Timeout for waiting on an event. It is long enough that, even on a busy host, it expires only if
+ * something hangs.
+ */
 export const HANG_LIMIT_MS = 180_000;
 
 /** Load per CPU that the tests themselves cause. */

@@ -2,10 +2,10 @@
  * HPACK (RFC 7541) for a test client: a full decoder for response headers, and an encoder for
  * request headers that indexes each field once, as real clients do.
  *
- * It is independent of `@kvorum/http2`, so that a bug there is not masked by the same bug here. A
- * header block that does not modify the dynamic table decodes to the same fields until the table
- * changes. Recent blocks are therefore cached, and a load generator needs only a byte comparison
- * per response.
+ * This module is independent of `@kvorum/http2`, so that the client cannot hide a server bug by
+ * sharing it. A header block that does not modify the dynamic table decodes to the same fields
+ * until the table changes. Recent blocks are therefore cached, and a load generator needs only a
+ * byte comparison per response.
  */
 
 import { assert, bytesToLatin1 } from "@kvorum/base";
@@ -227,7 +227,8 @@ export class HpackEncoder {
   }
 
   /**
-   * Number of insertions into the dynamic table. An encoded block stays valid until this changes.
+   * Number of insertions into the dynamic table. An encoded header block can be reused until this
+   * number changes.
    */
   get insertsCount(): number {
     return this.#insertsCount;

@@ -1,7 +1,8 @@
 /**
- * Installs the npm package as users do: into empty directories outside the checkout, from the
- * release tarball and from a git URL, using only packages from the registry. Then starts a cluster
- * with its commands, and compiles and runs its libraries from ESM and CommonJS.
+ * Installs the npm package as users do, both from the release tarball and from a git URL. Each
+ * installation uses an empty directory outside the checkout and takes all dependencies from the
+ * registry. The tests then start a cluster with the installed commands, and compile and run
+ * programs that use the libraries from ESM and CommonJS.
  */
 
 import assert from "node:assert/strict";
@@ -200,7 +201,7 @@ const clientTarball = once(() => {
   return run(process.execPath, [release, "client", "--out", directory.path], "/").trim();
 });
 
-/** Passes a client of the test server to a recipe of kvorum-client. */
+/** A program that passes a client created by the test server to a recipe from kvorum-client. */
 const BOTH_PACKAGES = join(repositoryRoot, "packages/testkit/testdata/both-packages.mts");
 
 test("kvorum-client is small, self-contained and can be bundled in both formats", () => {
@@ -278,7 +279,7 @@ for (const manager of ["pnpm", "yarn"]) {
     const registry = run("npm", ["config", "get", "registry"], project).trim();
     const ca = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
     const environment = ca === undefined ? {} : { NODE_EXTRA_CA_CERTS: ca };
-    // yarn caches a local tarball by its name and version.
+    // Use a private cache for yarn, which caches a local tarball by its name and version only.
     const cache = manager === "yarn" ? ["--cache-folder", join(project, ".cache")] : [];
     const args = ["add", "--registry", registry, ...cache, tarball(), clientTarball()];
     run(commandOf(projectWithTools(), manager), args, project, environment);
@@ -332,7 +333,8 @@ test("without koffi a member still serves, and a flag that needs koffi reports w
 const noRepository = existsSync(join(repositoryRoot, ".git")) ? false : "this is no git checkout";
 
 test("a git URL installs the same package", { skip: skipWithout("git") || noRepository }, () => {
-  // npm clones the repository three times and does not need the history.
+  // Use a shallow clone, because npm clones the repository three times and does not need the
+  // history.
   const repository = join(directory.path, "kvorum.git");
   const shallow = ["--quiet", "--bare", "--depth=1"];
   run("git", ["clone", ...shallow, `file://${repositoryRoot}`, repository], "/");

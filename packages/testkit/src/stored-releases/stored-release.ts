@@ -1,7 +1,10 @@
 /**
- * Helpers for the data directories of past releases in fixtures/releases. Each release has a
- * directory with an archive of a cleanly stopped member, an archive of a member that was killed
- * with auth enabled, a saved snapshot, and their expected contents.
+ * Helpers for the data directories of past releases in fixtures/releases. The directory of each
+ * release contains:
+ * - the data of a member that was stopped cleanly, as an archive
+ * - the data of a member that was killed with auth enabled, as an archive
+ * - a saved snapshot
+ * - the expected contents of these files
  */
 
 import { spawnSync } from "node:child_process";

@@ -46,7 +46,10 @@ function etcdctlAccepts(t: TestContext, program: string, one: BuiltCase): Promis
   });
 }
 
-/** Resolves with the ports of a Go member, or null if it rejects its files. */
+/**
+ * Starts a Go etcd member and resolves with its ports, or with null if it rejects the certificate
+ * files.
+ */
 async function startGo(
   t: TestContext,
   files: Parameters<typeof writeCaseFiles>[1],

@@ -27,9 +27,9 @@ const skipKvorum = missing || skipWithoutPrograms(kvorums);
 let directory: TemporaryDirectory;
 let authority: OpensslCa;
 let memberPair: CertificateFiles;
-/** Issued by the same CA for an address that no member has. */
+/** A certificate and key from the same CA, issued for an address that no member has. */
 let awayPair: CertificateFiles;
-/** Issued by the same CA with a different common name. */
+/** A certificate and key from the same CA, issued for a different common name. */
 let otherPair: CertificateFiles;
 
 before(() => {

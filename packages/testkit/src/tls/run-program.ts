@@ -9,8 +9,8 @@ export interface Output {
 }
 
 /**
- * Runs a command and resolves even if it exits with an error. The code is -1 if it does not exit
- * within 20 s.
+ * Runs a command and resolves even if the command fails. The exit code is reported as -1 if the
+ * command does not exit within 20 s.
  */
 export function runProgram(
   argv: readonly [string, ...string[]],

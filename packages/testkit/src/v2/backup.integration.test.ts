@@ -1,6 +1,7 @@
 /**
- * Checks that an `etcdctl backup` of a running or stopped member can start a new cluster, on Kvorum
- * or Go etcd, with all previously acknowledged writes.
+ * Checks that a new Kvorum or Go etcd cluster can be started from an `etcdctl backup` of a running
+ * or stopped member. The new cluster must contain every write that was acknowledged before the
+ * backup.
  */
 
 import assert from "node:assert/strict";

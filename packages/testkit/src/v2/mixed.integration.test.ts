@@ -70,7 +70,8 @@ async function stateOf({ clientUrl }: ClusterMember): Promise<string> {
   // Start at a past index, so that the watch returns a recorded key change without waiting.
   const path = `/v2/keys/?wait=true&recursive=true&waitIndex=${Math.max(1, index - 900)}`;
   const event = await send(clientUrl, { method: "GET", path });
-  // Go reports the TTL that remained when it applied the event, which can be negative.
+  // Ignore TTLs. Go etcd reports the TTL that remained when it applied the event, which can be
+  // negative.
   return `${index} ${body} ${event.body}`.replace(/"ttl":-?\d+,/g, "");
 }
 

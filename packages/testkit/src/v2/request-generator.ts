@@ -1,7 +1,7 @@
 /**
- * Generates random v2 API requests from a seed. It uses few keys, so that requests collide, and
- * every parameter, even in meaningless combinations. Some requests manage accounts or carry
- * credentials.
+ * Generates random v2 API requests from a seed. The generator uses few keys, so that requests
+ * collide. It covers every parameter, even in meaningless combinations. Some requests manage
+ * accounts or carry credentials.
  */
 
 import type { SeededRandom } from "@kvorum/base";

@@ -7,7 +7,10 @@ import type { Etcd } from "@kvorum/library";
 import { leasepb } from "@kvorum/proto";
 import { finishSteps, readKeyspaceImage } from "@kvorum/store";
 
-/** Leases with lower IDs expire by themselves at an unknown time. HashKV covers their keys. */
+/**
+ * Leases with IDs below this value expire at an unpredictable time. Their keys are still checked
+ * through HashKV.
+ */
 export const FIRST_LASTING_LEASE = 1_000_000n;
 
 export interface ObservedState {
@@ -36,7 +39,10 @@ const v2Line = (
   expiresMs: number | null,
 ) => `${key}=${value} ${created} ${modified} ${expiresMs}`;
 
-/** `etcd` must have `url` as its only endpoint. Only keys may have changed since `revision`. */
+/**
+ * Reads a member's state at `revision`. `etcd` must have `url` as its only endpoint, and nothing
+ * except keys may have changed since `revision`.
+ */
 export async function observeMember(
   { client }: Etcd,
   url: string,

@@ -45,7 +45,10 @@ export class RandomLoad {
     etcd.close();
   }
 
-  /** Runs `count` steps on `members`. Each step is a few random writes and a put whose state is recorded. */
+  /**
+   * Runs `count` steps on `members`. Each step makes a few random writes, then makes a put and
+   * records the resulting state.
+   */
   async run(count: number, members: readonly ClusterMember[] = this.#cluster.up): Promise<void> {
     for (const goal = this.states.size + count; this.states.size < goal; ) {
       const member = members[this.#random.below(members.length)]!;

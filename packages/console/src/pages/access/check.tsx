@@ -116,8 +116,8 @@ export function Check({ users }: { users: readonly CheckedUser[] }) {
 function Results({ user: { grants }, span }: { user: CheckedUser; span: Span }) {
   const resultOf = ({ needs }: Action): Coverage => {
     if (needs.every((need) => coverageOf(grants, need, span) === "all")) return "all";
-    // If the action is allowed on any key, it is also allowed on the first key of the span or of a
-    // permission. Only those keys need to be checked.
+    // Only the first key of the span and the first key of each permission need to be checked. If
+    // the action is allowed on any key, it is also allowed on one of these keys.
     const firstKeys = [span, ...grants].map(({ from }) => spanOfKey(from));
     const allows = (key: Span) => needs.every((need) => coverageOf(grants, need, key) === "all");
     return firstKeys.some((key) => overlaps(key, span) && allows(key)) ? "some" : "none";

@@ -15,7 +15,10 @@ interface StoredPermission {
 
 export interface Grant extends Permission {
   readonly role: string;
-  /** Identifies the permission when it is revoked. Null for the access that the root role implies. */
+  /**
+   * The stored permission, which is needed to revoke this grant. Null for the implicit access of
+   * the root role.
+   */
   readonly stored: StoredPermission | null;
 }
 
@@ -75,7 +78,7 @@ export async function readDirectory(signal: AbortSignal): Promise<Directory> {
  */
 const BATCH_NAMES = 50;
 
-/** Skips the names that have been deleted since they were listed. */
+/** Calls `read` for each name. Skips users or roles that were deleted after they were listed. */
 async function readEach<Item>(
   names: readonly string[],
   read: (name: string) => Promise<Item>,

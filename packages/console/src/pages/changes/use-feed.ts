@@ -30,7 +30,10 @@ export interface Feed {
   restart(): void;
 }
 
-/** Pausing closes the stream, and resuming continues after the last revision, so nothing is missed. */
+/**
+ * Streams the changes under `prefix`. Pausing closes the stream. Resuming continues after the last
+ * received revision, so no change is missed.
+ */
 export function useFeed(prefix: string, isPaused: boolean): Feed {
   const [, render] = useState({});
   const [restarts, setRestarts] = useState(0);

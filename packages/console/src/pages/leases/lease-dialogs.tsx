@@ -68,7 +68,7 @@ export function LeaseDialog({ id }: { id: string }) {
     LEASE_ID.test(id)
       ? get<Lease>(`leases/${id}`, { keys }, signal)
       : Promise.reject(new Error("A lease ID has up to 16 hexadecimal digits"));
-  // The keys are read once, because there may be very many.
+  // The attached keys are read only once, because a lease may have very many keys.
   const details = useResource(
     async (signal) => {
       const lease = await readLease(true, signal);

@@ -17,7 +17,7 @@ import { usePaging } from "./paging.tsx";
 
 interface Participant {
   readonly key: string;
-  /** Absent if the value is long. `size` is then set. */
+  /** Omitted if the value is long, in which case `size` is set instead. */
   readonly value?: string;
   readonly size?: number;
   readonly lease: string;

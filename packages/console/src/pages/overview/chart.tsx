@@ -14,7 +14,7 @@ export interface Line {
 export interface ChartProps {
   title: string;
   description: string;
-  /** At most two, because there are two colors. */
+  /** At most two lines, because the chart has only two colors. */
   lines: readonly Line[];
   samples: readonly Sample[];
   format(value: number): string;
@@ -88,8 +88,8 @@ function optionsOf(
   element: HTMLElement,
   onHover: (index: number | null) => void,
 ): uPlot.Options {
-  // A canvas cannot use CSS variables, so the stylesheet assigns the colors to ordinary properties,
-  // whose computed values are read here.
+  // A canvas cannot use CSS variables. The stylesheet therefore assigns the colors to ordinary
+  // properties, and this code reads their computed values.
   const style = getComputedStyle(element);
   const colors = [() => style.outlineColor, () => style.textDecorationColor];
   const axis = {
@@ -136,7 +136,7 @@ function optionsOf(
         stroke: colors[index]!,
         ...(index === 0 && { fill: () => colors[0]!().replace(")", ", 0.1)") }),
         width: 1.75,
-        // A value between two gaps has no line, so it needs a point.
+        // No line is drawn for a value between two gaps, so draw it as a point.
         points: { show: false, size: 4, fill: colors[index]!, filter: isolatedPoints },
       })),
     ],

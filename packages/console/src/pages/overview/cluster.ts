@@ -42,7 +42,7 @@ export interface Cluster {
 
 export const nameOf = ({ name, id }: Member): string => name || id;
 
-/** The gateway's JSON has IDs in decimal. */
+/** Converts a hexadecimal ID to the decimal format that the gateway's JSON uses. */
 export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
 
 export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1;
@@ -56,7 +56,7 @@ export function failureTolerance(members: readonly Member[]): number {
   return voters.filter(({ reachable }) => reachable).length - quorumOf(voters.length);
 }
 
-/** The committed entries that a member has not applied yet. */
+/** Returns the number of committed entries that a member has not applied yet. */
 export function lagOf({ members }: Cluster, { appliedIndex }: MemberStatus): number {
   const committed = Math.max(...members.map(({ status }) => status?.committedIndex ?? 0));
   return Math.max(0, committed - appliedIndex);

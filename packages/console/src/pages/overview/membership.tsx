@@ -42,7 +42,7 @@ function Name({ member }: { member: Member }) {
   );
 }
 
-/** States the quorum after a change. */
+/** Shows the quorum that the cluster will have after a membership change. */
 function QuorumAfter({ members }: { members: readonly Member[] }) {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   const tolerance = failureTolerance(members);

@@ -2,7 +2,10 @@
 
 export interface Durations {
   readonly seconds: number;
-  /** Upper bounds in seconds. `counts` has one more element, for longer durations. */
+  /**
+   * The upper bounds of the buckets, in seconds. `counts` has one extra element for durations above
+   * the last bound.
+   */
   readonly bounds: readonly number[];
   readonly counts: readonly number[];
 }

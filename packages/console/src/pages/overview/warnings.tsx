@@ -95,7 +95,10 @@ function Step(props: { button: string; run(): void; children: ComponentChildren 
   );
 }
 
-/** A corruption alarm has member ID 0 if no majority of the hashes agrees. */
+/**
+ * Returns the names of the members that the alarms refer to. A corruption alarm has member ID 0 if
+ * no majority of members has the same hash.
+ */
 function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string {
   const nameFor = ({ member }: Alarm) =>
     member === "0" ? "the whole cluster" : members.find(({ id }) => id === member)?.name || member;

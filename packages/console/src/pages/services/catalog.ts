@@ -63,7 +63,10 @@ export const REFRESH = { refreshMs: 2000 };
 /** Lists are truncated to this many rows. The user can find the remaining rows with the filter. */
 export const MAX_ROWS = 200;
 
-/** The ID of a plain listing may contain slashes. */
+/**
+ * Encodes a name as one URL path segment. Slashes are escaped, because the ID of a plain listing
+ * may contain them.
+ */
 export const segment = (name: string): string => percentEncode(name).replaceAll("/", "%2F");
 
 export const servicePath = (service: string): string => `services/${segment(service)}`;

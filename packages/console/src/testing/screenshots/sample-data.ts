@@ -92,7 +92,7 @@ export async function loadSampleData(fixture: ConsoleCluster): Promise<void> {
   }
 }
 
-/** A lock or, if the waiters have values, an election. */
+/** Adds a lock queue. If the waiters have values, the queue is an election instead. */
 async function addQueue(fixture: ConsoleCluster, name: string, values: readonly string[]) {
   for (const value of values) {
     const { lease } = await fixture.api<{ lease: string }>("POST", "leases?ttl=1h");

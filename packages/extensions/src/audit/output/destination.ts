@@ -7,12 +7,12 @@ import type { Clock } from "@kvorum/base";
 import { RotatingFile, type RotationSettings } from "@kvorum/telemetry";
 
 export interface Destination {
-  /** Resolves with the number of bytes written, which may be fewer than given. */
+  /** Resolves with the number of bytes written, which may be less than the length of `bytes`. */
   append(bytes: Uint8Array, startsLine: boolean): Promise<number>;
   close(): void;
 }
 
-/** Keys and user names are confidential. */
+/** Only the owner may access the log, because keys and user names are confidential. */
 const FILE_MODE = 0o600;
 const NEWLINE = Uint8Array.of(0x0a);
 

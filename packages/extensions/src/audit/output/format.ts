@@ -10,7 +10,10 @@ import type { AuditEvent, KeyAccess, Operation, Transaction } from "../event.ts"
 import { MAX_AGENT_CHARS, MAX_KEY_BYTES, MAX_OPERATIONS } from "../limits.ts";
 
 const NEEDS_ESCAPE = /[^ !#-[\]-~]/;
-/** JSON allows these unescaped, but some tools treat them as line breaks or terminal commands. */
+/**
+ * Characters that JSON allows unescaped, but that some tools treat as line breaks or terminal
+ * commands.
+ */
 const UNPRINTABLE = /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 function quoted(text: string): string {

@@ -78,7 +78,10 @@ export class LogWriter {
     return this.#flushing;
   }
 
-  /** Makes a last attempt to write. Records that remain in `pendingBytes` are lost. */
+  /**
+   * Makes a final attempt to write the pending records. Any records that are still pending
+   * afterwards are lost.
+   */
   async close(): Promise<void> {
     do await this.flush();
     while (this.pendingBytes > 0 && !this.isFailing);

@@ -16,7 +16,7 @@ export interface Filter {
   readonly isFailed?: boolean | undefined;
 }
 
-/** A position that stays valid when its file is rotated. */
+/** A position in the log. It stays valid when the log file is rotated. */
 export interface Cursor {
   readonly inode: string;
   readonly offset: number;

@@ -1,4 +1,7 @@
-/** Parses a policy file. Anything unknown is an error, because a typo could silence the log. */
+/**
+ * Parses a policy file. Unknown fields and values are errors, because a typo could otherwise
+ * disable logging.
+ */
 
 import { createRequire } from "node:module";
 import { bytesToLatin1, decodeTextFile, utf8ToBytes, ValueError } from "@kvorum/base";
@@ -31,7 +34,8 @@ function parseYaml(text: string): unknown {
   // Loaded lazily, because most members have no policy file.
   const { parse } = createRequire(import.meta.url)("yaml") as typeof yaml;
   try {
-    // The failsafe schema keeps every scalar a string: the user 007 is not the number 7.
+    // The failsafe schema parses every scalar as a string, so that the user name 007 does not
+    // become the number 7.
     return parse(text, { schema: "failsafe", mapAsMap: true, logLevel: "error" });
   } catch (error) {
     throw new ValueError((error as Error).message.split("\n")[0]!.replace(/:$/, ""));

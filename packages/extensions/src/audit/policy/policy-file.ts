@@ -19,9 +19,10 @@ export class PolicyFile {
   }
 
   /**
-   * Returns null if the file is unchanged. It compares contents, because a modification time misses
-   * quick edits and replaced symbolic links.
-   * @throws ValueError once for each invalid or unreadable state of the file.
+   * Returns the new policy, or null if the file is unchanged. Compares the file's contents, because
+   * checking the modification time would miss quick edits and replaced symbolic links.
+   * @throws ValueError if the file is invalid or unreadable. The error is thrown only once until
+   *   the file's state changes.
    */
   async readIfChanged(): Promise<Policy | null> {
     const content = await readFile(this.#path).catch(goErrorText);
@@ -40,7 +41,10 @@ export class PolicyFile {
   }
 }
 
-/** The key is the file's text without surrounding whitespace. @throws ValueError */
+/**
+ * Reads the HMAC key, which is the file's text without surrounding whitespace.
+ * @throws ValueError
+ */
 export async function readHmacKey(path: string): Promise<Buffer> {
   const advice = "generate it with 'openssl rand -hex 32'";
   let key: Buffer;

@@ -84,7 +84,9 @@ function matchesKeys({ prefixes, level }: Rule, { key, rangeEnd }: KeyAccess): b
   });
 }
 
-/** The first key after those with the prefix, or "\0" if there is none. */
+/**
+ * Returns the smallest key greater than all keys with this prefix, or "\0" if no such key exists.
+ */
 export function prefixEnd(prefix: ByteText): ByteText {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === "\xff") length--;

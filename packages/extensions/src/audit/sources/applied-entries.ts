@@ -74,7 +74,10 @@ export function appliedListener(auditor: Auditor, logsAll: boolean): AppliedList
   };
 }
 
-/** An entry does not record how its user was authenticated. */
+/**
+ * Sets the principal of a Raft entry's event. An entry does not record how its user was
+ * authenticated.
+ */
 function entryEvent(event: AuditEvent, user: string, isAutomatic: boolean): AuditEvent {
   event.principal = isAutomatic ? SYSTEM_PRINCIPAL : { user, auth: "none" };
   return event;

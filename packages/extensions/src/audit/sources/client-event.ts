@@ -20,8 +20,8 @@ export function clientEvent(
 }
 
 /**
- * Returns the user name in an HTTP Basic header, or "". Credentials without a colon yield "",
- * because they may be a secret.
+ * Returns the user name in an HTTP Basic header, or "" if there is none. Also returns "" for
+ * credentials without a colon, because the whole string may be a secret.
  */
 export function basicUser(authorization: string | undefined): string {
   const encoded = /^basic +(\S+)$/i.exec(authorization ?? "")?.[1] ?? "";

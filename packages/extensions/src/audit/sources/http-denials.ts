@@ -9,7 +9,7 @@ import { basicUser } from "./client-event.ts";
 
 export function denialListener(auditor: Auditor): DenialListener {
   return ({ api, exchange, httpStatus, principal }) => {
-    // The query may contain a value or a token.
+    // Omit the query string, because it may contain a value or a token.
     const method = `${exchange.method} ${parseTarget(exchange.target)?.path ?? ""}`;
     const isRead = exchange.method === "GET" || exchange.method === "HEAD";
     const event = new AuditEvent(api, method, isRead ? "read" : "write");

@@ -109,7 +109,10 @@ function formOf(texts: readonly ByteText[]): Form | null {
   }
 }
 
-/** In v2, 403 is not a denial: it reports errors such as "Not a file". */
+/**
+ * Maps an HTTP status to a gRPC status. In the v2 API, 403 reports errors such as "Not a file", so
+ * it is not treated as a denial.
+ */
 function statusOf(httpStatus: number): number {
   if (httpStatus < 400) return GrpcStatus.OK;
   if (httpStatus >= 500) return GrpcStatus.Unavailable;

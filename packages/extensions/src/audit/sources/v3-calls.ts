@@ -14,7 +14,10 @@ import { clientEvent, UNAVAILABLE_MESSAGE } from "./client-event.ts";
 import { type MethodSpec, methodSpec, setRange } from "./v3-requests.ts";
 import { ignoreDecodeError, readResponse, setError, setWatchError } from "./v3-results.ts";
 
-/** The responses of these methods are not read: they are streams, contain a token or add nothing. */
+/**
+ * Methods whose responses are not inspected, because the responses are streams, contain a token or
+ * add no information to the record.
+ */
 const UNREAD_RESPONSES = new Set([
   "Authenticate",
   "LeaseKeepAlive",
@@ -23,7 +26,10 @@ const UNREAD_RESPONSES = new Set([
   "RangeStream",
   "Snapshot",
 ]);
-/** These methods propose several entries, so one applied entry does not mean that they succeeded. */
+/**
+ * Methods that propose several Raft entries. One applied entry does not mean that such a call
+ * succeeded.
+ */
 const COMPOSED = new Set(["Lock", "Campaign"]);
 
 interface Route {
@@ -86,7 +92,8 @@ class CallObserver implements RequestObserver {
     } catch (error) {
       ignoreDecodeError(error);
     }
-    // The size of an auth request would reveal the length of a password.
+    // Record the size only for writes, because the size of an auth request would reveal the length
+    // of a password.
     if (event.verb === "write") event.bytes = message.length;
     this.#isSelected = event.claimedUser !== "" || this.#auditor.policy.selects(event);
     this.#isRejected = this.#auditor.rejects(event);
@@ -127,7 +134,10 @@ class CallObserver implements RequestObserver {
 class WatchObserver implements RequestObserver {
   readonly #auditor: Auditor;
   readonly #request: InterceptedRequest;
-  /** The server responds to create requests in order. */
+  /**
+   * The events of create requests that await a response. The server responds to create requests in
+   * order.
+   */
   readonly #pending: AuditEvent[] = [];
 
   constructor(auditor: Auditor, request: InterceptedRequest) {

@@ -1,4 +1,7 @@
-/** Copies the fields that may be logged from each v3 request. Anything not named here is never logged. */
+/**
+ * Copies the loggable fields of each v3 request to its event. Fields that this file does not list
+ * are never logged.
+ */
 
 import { bytesToLatin1, withoutUrlPasswords } from "@kvorum/base";
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
@@ -25,8 +28,8 @@ function method<Request>(
 
 const READ: MethodSpec = { verb: "read" };
 /**
- * The spec of admin methods. It is also the default for methods missing from the table, so that
- * they are logged.
+ * The spec of admin methods. It is also the default, so that methods missing from the table are
+ * still logged.
  */
 const ADMIN: MethodSpec = { verb: "admin" };
 

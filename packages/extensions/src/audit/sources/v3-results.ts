@@ -21,7 +21,10 @@ const errors = new Map<
   ]),
 );
 
-/** Only the server's fixed messages are logged, because any other could quote the request. */
+/**
+ * Records an error in the event. Only the server's fixed error messages are logged, because any
+ * other message could quote the request.
+ */
 export function setError(event: AuditEvent, status: number, message: string): void {
   const known = errors.get(message);
   event.status = status;
@@ -75,8 +78,8 @@ const RANGE_TAG = 0x0a;
 const DELETE_TAG = 0x1a;
 
 /**
- * An absent field normally means zero, but the field may instead be in the other part of the
- * response.
+ * Sets the count from a response field. An absent field normally means zero, but a count that is
+ * already set is kept, because the field may be in the other part of the response.
  */
 function setCount(access: KeyAccess, fields: Uint8Array, field: number): void {
   access.count = varintField(fields, field) ?? Math.max(access.count, 0);

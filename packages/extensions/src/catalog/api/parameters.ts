@@ -11,7 +11,10 @@ export function text(description: string): Parameter<string> {
   };
 }
 
-/** Decodes a variable of the path. @throws Problem */
+/**
+ * Decodes a path variable as UTF-8.
+ * @throws Problem
+ */
 export function textOf(variable: Buffer | undefined): string {
   if (variable === undefined || !isUtf8(variable)) throw badRequest("names must be UTF-8 text");
   return variable.toString();

@@ -94,8 +94,8 @@ export class VisibleCatalog {
   }
 
   /**
-   * If the caller may read the listing but not the definition, the result contains only the data in
-   * the listing.
+   * Returns the part of an instance that the caller may read. If the caller may read the listing
+   * but not the definition, the result contains only the data in the listing.
    */
   instance(instance: Instance): Instance | null {
     const { definition, listing, foreignListing } = instance.keys;

@@ -46,8 +46,8 @@ export function writeRoutes(prefix: string): Route[] {
     calls: Calls,
     work: (writer: CatalogWriter) => Promise<void>,
   ): Promise<Reply> {
-    // Check these first, because the client library would retry on an invalid token and would wait
-    // for a leader.
+    // Check the credentials and the quorum first, because the client library would retry on an
+    // invalid token and would wait for a leader.
     await accessOf(calls);
     await linearize(calls);
     const etcd = clientOfCaller(calls.host, calls.caller);

@@ -15,8 +15,8 @@ interface Entry extends Network {
 }
 
 /**
- * Addresses that reach the member's host or its cloud credentials. A wider entry, such as
- * 0.0.0.0/0, does not allow them.
+ * Addresses that give access to the member's host or its cloud credentials. An allow list entry for
+ * a wider network, such as 0.0.0.0/0, does not allow these addresses.
  */
 const RESTRICTED: readonly (readonly [kind: string, network: string])[] = [
   ["a loopback", "127.0.0.0/8"],

@@ -28,7 +28,10 @@ export interface ProbeEnvironment {
 }
 
 const USER_AGENT = `kvorum-health-check/${KVORUM_VERSION}`;
-/** A response body is read and discarded up to these limits, so that the target sees no reset. */
+/**
+ * A response body is read and discarded up to these limits, so that the target does not see a
+ * connection reset.
+ */
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_BODY_WAIT_MS = 100;
 
@@ -146,7 +149,10 @@ function codeOf(error: Error): string {
   return (rootCause(error) as NodeJS.ErrnoException).code ?? "";
 }
 
-/** connectTls() caches its context by the identity of the settings. */
+/**
+ * The TLS settings of each check. They are reused because connectTls() caches its TLS context per
+ * settings object.
+ */
 const tlsSettings = new WeakMap<NetworkCheck, TlsSettings>();
 
 /**
@@ -221,7 +227,7 @@ async function probeGrpc(check: GrpcCheck, { ip, target, signal }: Attempt): Pro
   try {
     const path = "/grpc.health.v1.Health/Check";
     const response = await channel.unary(path, healthRequest(check.service), { signal });
-    // HealthCheckResponse has one field: 1, an enum.
+    // HealthCheckResponse has a single enum field, with field number 1.
     const status = SERVING_STATUSES[response[0] === 0x08 ? response[1]! : 0] ?? "UNKNOWN";
     return { state: status === "SERVING" ? "passing" : "critical", reason: status };
   } catch (error) {
@@ -234,7 +240,10 @@ async function probeGrpc(check: GrpcCheck, { ip, target, signal }: Attempt): Pro
   }
 }
 
-/** HealthCheckRequest has one field: 1, a string. Its length is below 2^14. */
+/**
+ * Encodes a HealthCheckRequest, which has a single string field, with field number 1. The string is
+ * shorter than 2^14 bytes.
+ */
 function healthRequest(service: string): Uint8Array {
   const name = Buffer.from(service);
   const length = name.length < 128 ? [name.length] : [(name.length & 127) | 128, name.length >> 7];

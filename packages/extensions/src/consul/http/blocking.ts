@@ -20,7 +20,10 @@ export class BlockingQueries {
     this.#timers = timers;
   }
 
-  /** Returns the first state whose index exceeds `?index`, or the current one after `?wait`. */
+  /**
+   * Returns the first state whose index exceeds `?index`. If `?wait` elapses first, returns the
+   * current state.
+   */
   async run<State extends { readonly index: number }>(
     { calls, query, signal }: ConsulRequest,
     watched: Watched<State>,

@@ -3,7 +3,7 @@
 import { parseBool, parseDuration, ValueError } from "@kvorum/base";
 import { httpError, unsupported } from "../errors.ts";
 
-/** Clients add these to any request. `near` only affects the order of results. */
+/** Parameters that clients may add to any request. `near` only affects the order of results. */
 const COMMON = ["dc", "token", "index", "wait", "stale", "cached", "consistent", "near", "pretty"];
 /**
  * Parameters of unsupported features, each mapped to the value that disables the feature. An empty
@@ -19,8 +19,8 @@ const NEUTRAL_VALUES = new Map([
 
 export class Query extends URLSearchParams {
   /**
-   * @throws Problem if a parameter is neither common nor in `names`, so that no parameter is
-   *   silently ignored.
+   * Rejects unknown parameters, so that no parameter is silently ignored.
+   * @throws Problem if a parameter is not listed in `COMMON` or `names`.
    */
   rejectOthers(names: readonly string[]): void {
     for (const [name, value] of this) {

@@ -8,7 +8,7 @@ export interface Route {
   readonly method: "GET" | "PUT" | "DELETE";
   /** The path below `/v1/`. If it ends with a slash, the remainder of the path is the `target`. */
   readonly path: string;
-  /** The query parameters besides the common ones. */
+  /** The query parameters that this route accepts in addition to the common parameters. */
   readonly parameters?: readonly string[];
   /** Whether `dc` may name an imported data center. */
   readonly readsImports?: boolean;

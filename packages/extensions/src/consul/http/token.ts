@@ -1,4 +1,7 @@
-/** Consul clients cannot renew a token, so a token is `user:password` of an etcd user. */
+/**
+ * A Consul token is the `user:password` of an etcd user, because Consul clients cannot renew a
+ * token.
+ */
 
 import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import type { Caller } from "../../plain-api/data/calls.ts";
@@ -9,7 +12,11 @@ import {
 } from "../../plain-api/http/credentials.ts";
 import type { Query } from "./query.ts";
 
-/** Tokens are ignored while auth is off, as in Consul. @throws Problem for a wrong token. */
+/**
+ * Identifies the caller from the request's token. As in Consul, tokens are ignored while auth is
+ * disabled.
+ * @throws Problem if the token is invalid.
+ */
 export async function identify(
   host: ExtensionHost,
   exchange: HttpExchange,

@@ -1,6 +1,7 @@
 /**
- * The instances that were registered through this API. Consul's IDs are unique only within a node,
- * so the client's address is the node, and the catalog's ID is `<ID>@<node>`.
+ * Indexes the instances that were registered through the Consul API. Consul's service IDs are
+ * unique only within a node. The client's address is used as the node name, and the ID in the
+ * catalog is `<ID>@<node>`.
  */
 
 import type { CatalogView, Instance } from "@kvorum/catalog";
@@ -12,7 +13,10 @@ export const CONSUL_EXTRA = { consul: true } as const;
 export const isConsulInstance = ({ definition }: Instance): boolean =>
   definition?.extra["consul"] === true;
 
-/** The ID that the client chose. An imported instance has no definition, but keeps its node. */
+/**
+ * Returns the service ID that the client chose. This also works for an imported instance, which has
+ * no definition but keeps its node name.
+ */
 export function serviceIdOf({ id, node }: Instance): string {
   return node !== "" && id.endsWith(`@${node}`) ? id.slice(0, -node.length - 1) : id;
 }
@@ -41,8 +45,8 @@ export class AgentIndex {
   }
 
   /**
-   * Returns the instances with this service ID. There are several only while the ID is moving to
-   * another service.
+   * Returns the instances with this service ID. There is more than one instance only while the ID
+   * is being moved to another service.
    */
   withServiceId(clientHost: string, id: string): Instance[] {
     return [...this.#byServiceId.get(`${this.#scope(clientHost)}/${id}`)];

@@ -7,7 +7,10 @@ import { parseDuration, ValueError } from "@kvorum/base";
 import { isObject } from "@kvorum/catalog";
 import { httpError, unsupported } from "../errors.ts";
 
-/** Consul also accepts the snake case of its configuration files. */
+/**
+ * Normalizes a field name. Consul also accepts the snake_case names that its configuration files
+ * use.
+ */
 const normalize = (name: string): string => name.toLowerCase().replaceAll("_", "");
 
 const isZero = (value: unknown): boolean => !value || (Array.isArray(value) && value.length === 0);

@@ -25,10 +25,16 @@ export interface ConsulCheck {
 
 type CheckFields = Pick<ConsulCheck, "CheckID" | "Name" | "Status"> & Partial<ConsulCheck>;
 
-/** An instance without a node is shown on a node that is named after its host. */
+/**
+ * Returns the node name of an instance. If the instance has no node, its host is used as the node
+ * name.
+ */
 export const nodeNameOf = ({ host, node }: Instance): string => node || host;
 
-/** A UUID that every member derives from the node's name. Traefik identifies instances by it. */
+/**
+ * Derives a UUID from the node's name, so that every member returns the same ID. Traefik uses this
+ * ID to identify instances.
+ */
 export function nodeIdOf(datacenter: string, node: string): string {
   const hex = createHash("sha256").update(`${datacenter}/${node}`).digest("hex");
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
@@ -151,7 +157,7 @@ export class Presenter {
     const isOut = instance.state === "critical" || instance.drain !== null;
     if (isOut && !shown.some(({ Status }) => Status === "critical")) {
       // The instance is unlisted because of flap damping or because of a node that the caller may
-      // not read. Clients must still avoid it.
+      // not read. Add a critical check, so that clients still avoid the instance.
       all.push({
         CheckID: `_service_unlisted:${ServiceID}`,
         Name: "Service Unlisted",

@@ -1,4 +1,4 @@
-/** Converts Consul's service and check registrations to the catalog's terms. */
+/** Converts Consul's service and check registrations to the catalog's data model. */
 
 import {
   type CheckInput,

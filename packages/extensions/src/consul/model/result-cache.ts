@@ -1,7 +1,8 @@
 /**
- * Gives each catalog result the index of its last change. The catalog has one revision per service
- * and one per data center, so a result keeps its index for as long as it renders to the same JSON.
- * Queries for the same result also share the work of rendering it.
+ * Assigns each catalog result the index of its last change. The catalog has only one revision per
+ * service and one per data center. The cache therefore compares the rendered JSON, and a result
+ * keeps its index until its JSON changes. Queries for the same result also share the work of
+ * rendering it.
  */
 
 import { MAX_CACHED_RESULT_BYTES, MAX_CACHED_RESULTS } from "../limits.ts";

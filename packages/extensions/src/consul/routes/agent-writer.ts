@@ -124,8 +124,9 @@ export class AgentWriter {
   }
 
   /**
-   * `CatalogWriter.deregister` deletes only the listing if the caller may not delete the definition. The
-   * checker would list the instance again, so such a request must be denied instead.
+   * Deletes an instance. If the caller may not delete the definition, the request is denied.
+   * `CatalogWriter.deregister` would delete only the listing in that case, and the checker would
+   * list the instance again.
    */
   async #delete(instance: Instance): Promise<void> {
     if (instance.definition === null) {
@@ -178,7 +179,10 @@ export class AgentWriter {
   }
 }
 
-/** Adds checks to those of `base`, replacing any with the same ID. The shortest deregistration delay applies. */
+/**
+ * Adds checks to the checks of `base`, replacing existing checks that have the same ID. The
+ * shortest deregistration delay applies.
+ */
 function withChecks(base: Definition | null, added: readonly CheckRegistration[]) {
   const kept = (base?.checks ?? []).filter(({ id }) => !added.some(({ check }) => check.id === id));
   const delaysMs = added

@@ -1,4 +1,7 @@
-/** Reads the in-memory catalog for a request, with its consistency, permissions and blocking. */
+/**
+ * Reads the in-memory catalog for a request. Applies the request's consistency mode and
+ * permissions, and handles blocking queries.
+ */
 
 import type { CatalogView, Datacenter, Services } from "@kvorum/catalog";
 import type { CatalogFollower } from "@kvorum/library/catalog";
@@ -41,7 +44,10 @@ export class CatalogReader {
     return catchUp(this.#follower, calls, {});
   }
 
-  /** Lists are filtered instead of denied, because Spring's health indicator sends no token. */
+  /**
+   * Returns the catalog that the caller may read. Lists are filtered by permission instead of being
+   * denied, because Spring's health indicator sends no token.
+   */
   async open({ calls, isAnonymous }: ConsulRequest, stale: boolean): Promise<VisibleCatalog> {
     // Auth may have been disabled while a blocking query waited.
     if (!isAnonymous || !this.#host.replica.isAuthEnabled)
@@ -56,7 +62,8 @@ export class CatalogReader {
     const key = JSON.stringify([name, calls.caller.identity ?? null, isAnonymous, ...query.key]);
     const { body, index } = await this.#blocking.run<Result & ResultVersion>(request, {
       read: async () => {
-        // Read first, so that a result is never cached under a later auth state than its own.
+        // Read the auth tag first, so that a result is never cached under a newer auth state than
+        // the state it was rendered with.
         const authTag = this.#authTag();
         const presenter = new Presenter(await this.open(request, request.query.isStale), name);
         const datacenter = this.#datacenter(name);
@@ -91,7 +98,7 @@ export class CatalogReader {
   }
 
   #version({ services }: Datacenter, { service }: CatalogQuery, authTag: string): ResultVersion {
-    // A change of a node also changes the revision of each service on it.
+    // A change to a node also changes the revision of every service on that node.
     const revisions =
       service === undefined
         ? [services.revision, this.view.nodesRevision]

@@ -79,8 +79,10 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
 }
 
 /**
- * Stops reading at `MAX_KV_LIST_BYTES`. The limit of a Range call is not enough, because it applies to
- * each interval separately, and only after the response has been built. @throws Problem
+ * Checks the size of a listing, and stops reading at `MAX_KV_LIST_BYTES`. The limit of a Range call
+ * is not enough, because it applies to each interval separately, and only after the response has
+ * been built.
+ * @throws Problem
  */
 function* checkListSize(
   calls: Calls,
@@ -129,8 +131,8 @@ function* newestChange(
 }
 
 /**
- * No watch data is sent to the client, so the watch needs no permission check. The next read checks
- * permissions.
+ * Waits for the next change in `interval`. The watch needs no permission check, because its data is
+ * not sent to the client. The next read checks permissions.
  */
 async function nextChange(
   calls: Calls,

@@ -25,7 +25,7 @@ export async function startWithDns(t: TestContext, flags: readonly string[] = []
   return { ...member, port, query, resolvesTo };
 }
 
-/** Sends the query again each second. Rejects if nothing listens on the port. */
+/** Sends a UDP query and retries it every second. Rejects if nothing listens on the port. */
 export async function queryUdp(port: number, line: string): Promise<Response> {
   const socket = createSocket("udp4");
   socket.connect(port, "127.0.0.1");

@@ -1,6 +1,7 @@
 /**
- * Serves DNS over TCP (RFC 7766). Pipelined queries are answered in order, on the member's shared
- * time budget. A connection is not read while its responses are unsent, which bounds its memory.
+ * Serves DNS over TCP (RFC 7766). Pipelined queries are handled in order, within the member's
+ * shared time budget. Reading from a connection is paused while it has unsent responses, which
+ * bounds the memory used per connection.
  */
 
 import { once } from "node:events";
@@ -19,7 +20,10 @@ export interface TcpListenerOptions extends ListenerOptions {
   readonly isAllowed: (clientAddress: string) => boolean;
 }
 
-/** The connections of all TCP listeners. Idle connections cannot lock out a new client. */
+/**
+ * Tracks the connections of all TCP listeners. Evicts idle connections so that they cannot lock out
+ * a new client.
+ */
 export class TcpConnections {
   /** The client address of each connection, least recently used first. */
   readonly #clients = new Map<Socket, string>();
@@ -60,7 +64,7 @@ export class TcpConnections {
 /** @throws the system error, such as EADDRINUSE. */
 export async function listenTcp(options: TcpListenerOptions): Promise<Listener> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-    // The close event that follows an error is sufficient.
+    // Ignore the error, because the close event that follows it is sufficient.
     socket.on("error", () => {});
     const client = socket.remoteAddress;
     // Reject disallowed clients before counting their connections, so that they cannot evict the
@@ -135,7 +139,10 @@ function serve(socket: Socket, client: string, options: TcpListenerOptions): voi
   socket.once("close", () => idleTimer.cancel());
 }
 
-/** Returns exactly `length` bytes, or null. After a half-close, `read` returns a shorter remainder. */
+/**
+ * Returns exactly `length` bytes, or null if they are not available. The length is checked because
+ * `socket.read` may return fewer bytes after a half-close.
+ */
 function read(socket: Socket, length: number): Buffer | null {
   const bytes = socket.read(length) as Buffer | null;
   return bytes?.length === length ? bytes : null;

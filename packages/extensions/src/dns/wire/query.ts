@@ -1,4 +1,7 @@
-/** Parses and validates a query (RFC 1035, 4.1; RFC 6891 for EDNS0). No input makes it throw. */
+/**
+ * Parses and validates a query (RFC 1035, 4.1; RFC 6891 for EDNS0). The parser never throws,
+ * whatever the input.
+ */
 
 import { type DecodedPacket, decode } from "dns-packet";
 import { MAX_QUERY_BYTES, MAX_QUERY_RECORDS } from "../limits.ts";
@@ -15,7 +18,7 @@ export interface Question {
   /** A mnemonic such as `SRV`. */
   readonly type: string;
   readonly isInternetClass: boolean;
-  /** The offset after the question in the message. */
+  /** The offset in the message at which the question ends. */
   readonly end: number;
 }
 
@@ -30,7 +33,10 @@ export type Query = { readonly message: Buffer; readonly edns: Edns | null } & (
   | { readonly error: "FORMERR" | "NOTIMP" | "BADVERS"; readonly question: Question | null }
 );
 
-/** Returns null if the message must get no reply: it has no header, or it is itself a response. */
+/**
+ * Parses a query. Returns null if the message has no header or is itself a response. The server
+ * must not reply to such a message.
+ */
 export function parseQuery(message: Buffer): Query | null {
   if (message.length < HEADER_BYTES || (message[2]! & QR_BIT) !== 0) return null;
   const isStandard = (message[2]! & OPCODE_BITS) === 0;
@@ -65,7 +71,10 @@ function decodeBounded(message: Buffer): DecodedPacket | null {
   }
 }
 
-/** Reads the labels again, because the library joins them with dots and decodes them as UTF-8. */
+/**
+ * Returns the question. Reads the labels from the raw message, because dns-packet joins them with
+ * dots and decodes them as UTF-8.
+ */
 function questionOf(message: Buffer, packet: DecodedPacket): Question | null {
   const question = packet.questions?.[0];
   if (question === undefined) return null;

@@ -14,7 +14,7 @@ const SRV_WEIGHT_OFFSET = DATA_OFFSET + 2;
 const SRV_TARGET_OFFSET = DATA_OFFSET + 6;
 const MAX_NAME_LENGTH = 253;
 const MAX_STRING_BYTES = 255;
-/** Leaves space for the rest of a message. */
+/** The maximum size of a TXT record's text. It leaves space for the rest of the message. */
 const MAX_TEXT_BYTES = 64_000;
 
 export interface DnsRecord {
@@ -51,7 +51,8 @@ export function addressType(host: string): "A" | "AAAA" | null {
 /** @param address - must have an `addressType`. */
 export function addressRecord(address: string, ttl: number): DnsRecord {
   const type = addressType(address)!;
-  // dns-packet misplaces the groups if `::` stands for a single one, which the canonical format avoids.
+  // Convert the address to its canonical format, because dns-packet misplaces the groups of an IPv6
+  // address in which `::` stands for a single group.
   const data = type === "A" ? address : new URL(`http://[${address}]`).hostname.slice(1, -1);
   return record({ name: ".", type, ttl, data });
 }
@@ -82,7 +83,10 @@ export function withWeight({ bytes, target }: DnsRecord, weight: number): DnsRec
   return { bytes: copy, target };
 }
 
-/** Splits a long text into several strings. Returns null if no message could hold it. */
+/**
+ * Builds a TXT record, splitting long text into several strings. Returns null if the text is too
+ * long for a DNS message.
+ */
 export function txtRecord(text: string, ttl: number): DnsRecord | null {
   const bytes = Buffer.from(text);
   if (bytes.length > MAX_TEXT_BYTES) return null;

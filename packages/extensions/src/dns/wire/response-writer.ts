@@ -1,6 +1,7 @@
 /**
  * Assembles a response from encoded records, in section order and within a size limit. The question
- * is copied from the query byte for byte, so that resolvers that randomize its case accept it.
+ * is copied from the query byte for byte, because resolvers that randomize the case of the name
+ * accept only an exact match.
  */
 
 import { MAX_TCP_BYTES, MAX_UDP_BYTES } from "../limits.ts";
@@ -27,7 +28,7 @@ export type Section = keyof typeof countOffsets;
 const QR = 0x8000;
 const AA = 0x0400;
 const TC = 0x0200;
-/** The opcode, RD and CD. */
+/** The header bits that are copied from the query: the opcode, RD and CD. */
 const COPIED_FLAGS = 0x7910;
 const POINTER = 0xc000;
 const MAX_POINTER_OFFSET = 0x3fff;

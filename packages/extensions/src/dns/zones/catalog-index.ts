@@ -44,7 +44,10 @@ export class CatalogIndex {
     return instance === undefined ? null : { address: instance.host, metadata: {} };
   }
 
-  /** Returns the labels below the domain that resolve to a known address, or null. */
+  /**
+   * Returns the name that resolves to `address`, relative to the domain. Returns null if the
+   * address is unknown.
+   */
   nameOfAddress(address: string): string | null {
     const key = addressKey(address);
     const local = this.view.layout.datacenter;

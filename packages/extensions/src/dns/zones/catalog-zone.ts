@@ -30,7 +30,10 @@ const ANY_TAG = "";
 interface ServiceRecords {
   /** Endpoints by lowercased tag. ANY_TAG maps to all endpoints. */
   readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>;
-  /** Built on first use. Only tags that exist are cached, so queries cannot make it grow. */
+  /**
+   * Record sets by tag, built on first use. Only existing tags are cached, so queries for arbitrary
+   * tags cannot grow the cache.
+   */
   readonly sets: Map<string, RecordSets>;
 }
 
@@ -39,7 +42,10 @@ export class CatalogZone implements Zone {
   readonly #index: CatalogIndex;
   readonly #ttl: number;
   readonly #services = new Map<string, ServiceRecords>();
-  /** Instances are immutable, so a change encodes only the instance that changed. */
+  /**
+   * The encoded endpoint of each instance. Instances are immutable, so only the changed instance is
+   * encoded again after a change.
+   */
   readonly #endpoints = new WeakMap<Instance, Endpoint | null>();
 
   constructor(index: CatalogIndex, options: Omit<ApexOptions, "nameServer">) {
@@ -108,8 +114,9 @@ export class CatalogZone implements Zone {
   }
 
   /**
-   * A data center whose import has expired may still have instances, so the name cannot be reported
-   * as nonexistent while such a data center exists.
+   * Looks up a service with failover across data centers. While any data center's import has
+   * expired, the name cannot be reported as nonexistent, because that data center may still have
+   * instances.
    */
   #failover(service: string, tag: string): Lookup {
     let fallback: Lookup = "NXDOMAIN";

@@ -8,7 +8,7 @@ export interface Endpoint {
   readonly hostKey: string;
   readonly hostType: "A" | "AAAA" | "CNAME";
   readonly hostRecord: DnsRecord;
-  /** Null if the endpoint has no name that could be the target. */
+  /** The SRV record. Null if the endpoint has no name that can be used as the SRV target. */
   readonly srv: DnsRecord | null;
   readonly port: number;
 }

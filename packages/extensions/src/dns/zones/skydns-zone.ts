@@ -48,7 +48,10 @@ export class SkydnsZone implements Zone {
     this.path = `/skydns/${this.apex.labels.toReversed().join("/")}`;
   }
 
-  /** Sets a key, or deletes it if `value` is null. @throws Error if the value is invalid; the key is then deleted. */
+  /**
+   * Sets a key, or deletes it if `value` is null.
+   * @throws Error if the value is invalid. The key is deleted in that case.
+   */
   set(key: string, value: string | null): void {
     if (key !== this.path && !key.startsWith(`${this.path}/`)) return;
     const segments = key.slice(this.path.length).split("/").slice(1);

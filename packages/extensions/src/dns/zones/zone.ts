@@ -14,7 +14,7 @@ export interface RecordSets {
   get(type: string): DnsRecord[] | undefined;
 }
 
-/** A name that exists only because names below it do. It yields NODATA (RFC 8020). */
+/** A name that has no records but has names below it. A query for it yields NODATA (RFC 8020). */
 export const EMPTY_NON_TERMINAL: RecordSets = new Map();
 
 export type Lookup = RecordSets | "NXDOMAIN" | "SERVFAIL";

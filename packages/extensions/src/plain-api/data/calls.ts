@@ -28,7 +28,7 @@ export interface CallOptions {
 export class Calls {
   readonly host: ExtensionHost;
   readonly caller: Caller;
-  /** The store's revision according to the last response; 0 before the first. */
+  /** The store's revision from the most recent response, or 0 before the first response. */
   revision = 0;
   readonly #open = new Set<LocalStream>();
   #canceled: Problem | null = null;
@@ -67,7 +67,10 @@ export class Calls {
     }
   }
 
-  /** Opens a call. Pass it to `responses`, which also closes it. @throws Problem if canceled. */
+  /**
+   * Opens a call. Pass the returned stream to `responses`, which also closes the stream.
+   * @throws Problem if the request has been canceled.
+   */
   open(
     path: string,
     options: CallOptions & Pick<LocalCaller, "admit" | "identity"> = {},
@@ -101,7 +104,7 @@ export class Calls {
     }
   }
 
-  /** Makes the calls in progress, and all later ones, fail with `reason`. */
+  /** Makes all in-flight and future calls fail with `reason`. */
   cancel(reason: Problem): void {
     this.#canceled ??= reason;
     this.#abort?.abort();

@@ -1,8 +1,8 @@
 /**
- * Follows the changes of up to MAX_WATCH_PREFIXES intervals in revision order.
+ * Watches up to MAX_WATCH_PREFIXES key intervals and reports their changes in revision order.
  *
- * Separate watchers could deliver the parts of one revision at different times. Several intervals are
- * therefore followed by one system watcher that covers them all, and filtered here.
+ * Separate watchers could deliver the changes of one revision at different times. The feed
+ * therefore uses a single system watcher that covers all intervals, and filters the events itself.
  */
 
 import { watchMethod } from "@kvorum/client";
@@ -21,7 +21,10 @@ import { contains, type Interval, toRequest } from "./ranges.ts";
 import { accessOf, openView } from "./read-view.ts";
 
 export interface FeedOptions extends ChangeOptions {
-  /** Sorted and disjoint. The caller must have opened a view of them. */
+  /**
+   * The intervals to watch, sorted and disjoint. The caller must have authorized them with
+   * `openView`.
+   */
   readonly intervals: readonly Interval[];
   /** Report the changes after this revision. */
   readonly after: number;
@@ -34,12 +37,12 @@ export interface ResponseMemory {
   hold(bytes: number): boolean;
 }
 
-/** The changes of one revision. With no changes, it only reports progress up to `revision`. */
+/** The changes of one revision. An item without changes only reports progress up to `revision`. */
 export interface FeedItem {
   readonly revision: number;
   /** Each change as serialized JSON. */
   readonly changes: readonly string[];
-  /** The next item continues this revision. */
+  /** Whether the next item contains more changes of the same revision. */
   readonly more: boolean;
 }
 
@@ -80,7 +83,10 @@ export class ChangeFeed {
     this.#calls.host.timers.after(PROGRESS_RETRY_MS, () => this.finish());
   }
 
-  /** Yields a batch for each response of the watcher, starting with an empty one. @throws Problem */
+  /**
+   * Yields an empty batch first, and then one batch for each watch response.
+   * @throws Problem
+   */
   async *batches(): AsyncGenerator<readonly FeedItem[], void, void> {
     try {
       yield* this.#follow();

@@ -132,7 +132,8 @@ export async function findQueues<Participant>(
 async function readPermission(calls: Calls): Promise<((key: string) => boolean) | null> {
   await linearize(calls);
   const readable = await permittedParts(calls, ALL_KEYS);
-  // Only a Range call rejects a JWT that predates a password change, and reaches the audit log.
+  // Make a Range call, because only a Range call rejects a JWT that predates a password change. The
+  // call is also visible to the audit log.
   await openView(calls, readable, { stale: true });
   if (readable[0] === ALL_KEYS) return null;
   return (key) => readable.some((interval) => contains(interval, bytesOf(key)));
@@ -142,7 +143,7 @@ async function readPermission(calls: Calls): Promise<((key: string) => boolean) 
 class Smallest<Key extends string | number | bigint, Value> {
   readonly #capacity: number;
   #entries = new Map<Key, Value>();
-  /** Keys above this one can no longer be among the smallest. */
+  /** Keys greater than this bound can no longer be among the smallest keys. */
   #bound: Key | null = null;
 
   constructor(capacity: number) {

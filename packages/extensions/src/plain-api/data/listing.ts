@@ -10,7 +10,10 @@ import { type Interval, intersect, keyAfter, ofPrefix } from "./ranges.ts";
 import { checkReadable } from "./read-view.ts";
 
 export interface PageRequest extends EntryOptions {
-  /** Sorted and disjoint. The caller must have opened a view of them. */
+  /**
+   * The intervals to list, sorted and disjoint. The caller must have authorized them with
+   * `openView`.
+   */
   readonly intervals: readonly Interval[];
   readonly revision: number;
   /** The first key that the page may contain. */

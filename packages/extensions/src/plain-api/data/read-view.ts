@@ -1,7 +1,7 @@
 /**
- * Authorizes a read of the key index. Listings and histories read the index directly, so each first
- * makes a real Range call. That call checks permissions, runs the interceptors and determines the
- * revision.
+ * Authorizes a read of the key index. Listing and history requests read the index directly, so they
+ * first make a regular Range call. That call checks permissions, runs the interceptors and
+ * determines the revision.
  */
 
 import { kv } from "@kvorum/client";
@@ -31,9 +31,9 @@ export function isStaleRead({ host }: Calls, { stale, maxStale }: Consistency): 
 }
 
 /**
- * Opens a read view. The Range calls use the current revision, because the index can then count
- * whole leaves. At an older revision, the index would have to visit every key in each leaf that has
- * changed since.
+ * Opens a read view. The Range calls use the current revision, so that the index can count keys per
+ * leaf. At an older revision, the index would have to visit every key in each leaf that has changed
+ * since that revision.
  * @throws Problem
  */
 export async function openView(
@@ -99,7 +99,10 @@ export async function requireRoot(calls: Calls): Promise<void> {
   if (access?.isRoot === false) throw new Problem("PermissionDenied", "the root role is required");
 }
 
-/** Rethrows `error`, adding the oldest readable revision if it is a Compacted error. */
+/**
+ * If `error` is a Compacted problem, returns a copy that includes the oldest readable revision.
+ * Returns any other error unchanged.
+ */
 export function withHorizon(calls: Calls, error: unknown): unknown {
   const compactedAt = calls.host.replica.compactRevision;
   return isProblem(error, "Compacted") ? error.with({ compactedAt }) : error;

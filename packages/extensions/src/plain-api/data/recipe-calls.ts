@@ -7,8 +7,9 @@ import { Problem } from "../problems.ts";
 import type { Calls } from "./calls.ts";
 
 /**
- * @param calls - for writes, which must not be abandoned halfway.
- * @param waiting - for reads and watches. Canceling it ends the wait and withdraws the waiter.
+ * @param calls - used for writes, which must not be canceled while in flight.
+ * @param waiting - used for reads and watches. Canceling these calls stops the wait and removes the
+ *   waiter from the queue.
  */
 export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
   return {

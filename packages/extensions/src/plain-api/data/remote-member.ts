@@ -1,6 +1,7 @@
 /**
- * Calls another member at its client URLs, as the caller. Status, defragmentation and leadership
- * transfer apply to the member that receives them, and a browser can reach only one member.
+ * Calls another member at its client URLs, on behalf of the caller. This is needed because status,
+ * defragmentation and leadership transfer requests apply to the member that receives them, and a
+ * browser can reach only one member.
  */
 
 import { readFile } from "node:fs/promises";
@@ -49,7 +50,10 @@ export async function callMember<Response>(
   }
 }
 
-/** Tries the URLs in order. The member's ID is checked, because many members advertise `localhost`. */
+/**
+ * Connects to a member, trying its URLs in order. Verifies the member's ID, because many members
+ * advertise `localhost`.
+ */
 async function connect(calls: Calls, member: pb.Member) {
   calls.throwIfCanceled();
   const metadata = await credentialsOf(calls);
@@ -95,7 +99,7 @@ async function credentialsOf(calls: Calls): Promise<CallMetadata> {
 /** The files are read for each connection, so that they can be rotated. */
 async function readTls({ clientTls }: ServerConfig): Promise<TlsOptions> {
   const { certFile, clientCertFile, clientKeyFile, keyFile, trustedCaFile } = clientTls;
-  // Without a CA, members request no client certificates.
+  // If no CA is configured, members do not request client certificates.
   if (trustedCaFile === "") return {};
   const ca = await readFile(trustedCaFile);
   const [cert, key] = clientCertFile === "" ? [certFile, keyFile] : [clientCertFile, clientKeyFile];

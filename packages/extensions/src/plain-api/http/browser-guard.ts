@@ -67,8 +67,8 @@ export class BrowserGuard {
   }
 
   /**
-   * After DNS rebinding, a page's requests have no Origin header, so this check also applies to
-   * reads.
+   * Checks the Host header. This check also applies to reads, because a page's requests have no
+   * Origin header after DNS rebinding.
    */
   #checkHost(exchange: HttpExchange, host: string): void {
     if (host === this.#lastAllowedHost) return;

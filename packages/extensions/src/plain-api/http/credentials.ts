@@ -1,11 +1,15 @@
-/** Determines who sends a request. Wrong credentials never fall through to the next method. */
+/**
+ * Identifies the sender of a request. Invalid credentials never cause a fallback to the next
+ * authentication method.
+ */
 
 import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import type { Caller } from "../data/calls.ts";
 import { Problem } from "../problems.ts";
 
 /**
- * Identifies the sender. A token is only forwarded here, and the services verify it on each call.
+ * Identifies the sender. This function does not verify a token. It forwards the token to the
+ * services, which verify it on each call.
  * @throws Problem
  */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
@@ -51,7 +55,11 @@ export function certificateIdentity(host: ExtensionHost, exchange: HttpExchange)
   return user === null ? undefined : { user, auth: "certificate" as const };
 }
 
-/** @param pair - `user:password`. A correct pair is cached. @throws Problem */
+/**
+ * Verifies a user name and password, and caches a successful result.
+ * @param pair - `user:password`.
+ * @throws Problem
+ */
 export async function verifyUserPassword(
   host: ExtensionHost,
   exchange: HttpExchange,

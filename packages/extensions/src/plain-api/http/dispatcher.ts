@@ -157,7 +157,8 @@ export class Dispatcher {
       exchange.destroy();
     } else {
       const { status } = problem;
-      // Offering Basic would make browsers prompt for a password and then replay it.
+      // Do not offer Basic authentication, because browsers would prompt for a password and then
+      // resend it automatically.
       if (status === 401) exchange.setHeader("WWW-Authenticate", "Bearer");
       if (status === 429 || status === 503) exchange.setHeader("Retry-After", "1");
       send(exchange, output, {

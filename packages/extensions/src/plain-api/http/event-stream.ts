@@ -13,8 +13,9 @@ export function beginEventStream(
   // Keeps nginx from buffering the stream.
   exchange.setHeader("X-Accel-Buffering", "no");
   output.begin("text/event-stream", revision);
-  // By the HTML standard, each stream starts with an empty ID. Without this line, a stream that fails
-  // before its first ID would make a strict client lose its position.
+  // Resend the client's last event ID, because the HTML standard starts each stream with an empty
+  // ID. Otherwise, a strict client would lose its position if the stream failed before sending its
+  // first ID.
   const position = /^\d+$/.exec(exchange.header("last-event-id") ?? "")?.[0];
   exchange.write(
     `${position === undefined ? "" : `id: ${position}\n`}retry: ${RECONNECT_DELAY_MS}\n\n`,

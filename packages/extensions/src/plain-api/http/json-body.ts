@@ -1,4 +1,7 @@
-/** Reads JSON request bodies strictly: an unknown field or a wrong type is an error that names its path. */
+/**
+ * Parses JSON request bodies strictly. An unknown field or a wrong type causes an error that names
+ * the field's path.
+ */
 
 import { isUtf8 } from "node:buffer";
 import { parseLeaseId } from "../data/encoding.ts";
@@ -19,7 +22,10 @@ export function parseJsonBody(body: Buffer): unknown {
 
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** A JSON object. Each getter returns undefined for an absent field, and throws a Problem for a bad one. */
+/**
+ * A JSON object. Each getter returns undefined if the field is absent, and throws a Problem if the
+ * field is invalid.
+ */
 export class JsonFields {
   readonly path: string;
   readonly #object: { readonly [name: string]: unknown };
@@ -86,7 +92,7 @@ export class JsonFields {
     );
   }
 
-  /** Null stands for no lease, and yields 0. */
+  /** Reads a lease ID. A JSON null means no lease and is returned as 0. */
   leaseId(name: string): bigint | undefined {
     return this.#get(name, "a lease ID in hexadecimal, or null", (value) =>
       value === null

@@ -11,7 +11,7 @@ import {
 } from "../limits.ts";
 import { Slots } from "./slots.ts";
 
-/** How often the reservations of responses that have been read are released. */
+/** How often memory reservations are released for responses that clients have finished reading. */
 const SWEEP_INTERVAL_MS = 1000;
 
 /** The memory and the connections that all requests share. */
@@ -41,7 +41,8 @@ export class OutputBudget {
    * another client may be disconnected.
    */
   reserve(output: ResponseOutput, bytes: number): void {
-    // Capped, so that a client can receive a revision that is larger than the whole budget.
+    // Cap the reservation, so that a client can receive a revision that is larger than the whole
+    // budget.
     const share = Math.min(bytes, this.#maxUnsentBytes / 2);
     if (this.#unsent.heldBytes + share > this.#maxUnsentBytes) this.#sweep();
     this.#holders.add(output);
@@ -97,7 +98,7 @@ export class ResponseOutput {
     return !this.#isGone && this.#heldBytes + this.#exchange.bufferedBytes > 0;
   }
 
-  /** Called by the budget when it needs this response's memory. */
+  /** Evicts this response. The budget calls this method when it needs the response's memory. */
   giveWay(): void {
     this.#isEvicted = true;
     // A response that has not started fails at its next `hold`, with a problem document.

@@ -11,7 +11,10 @@ export interface Parameter<Value> {
   /** Completes the sentence "x must be ...". */
   readonly expected: string;
   readonly maxCount?: number;
-  /** Returns undefined if the values are invalid. There is one value unless `maxCount` is set. */
+  /**
+   * Parses the parameter's values, or returns undefined if they are invalid. `values` has exactly
+   * one element unless `maxCount` is set.
+   */
   parse(values: readonly Buffer[]): Value | undefined;
 }
 

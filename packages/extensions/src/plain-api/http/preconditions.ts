@@ -88,7 +88,8 @@ export async function writeConditionally(
         : ifMatch.length === 0
           ? [[modRevision(LESS, 0)]]
           : ifMatch.map((tag) => [modRevision(EQUAL, tag)]);
-  // Comparisons are joined by AND, so each further alternative goes into the failure branch.
+  // The comparisons of a transaction are joined by AND. To express OR, each further alternative is
+  // nested in the failure branch.
   const { requestTxn } = alternatives.reduceRight<Init<pb.RequestOp>>(
     (otherwise, compare) => ({
       requestTxn: { compare: [...required, ...compare], success: [write], failure: [otherwise] },

@@ -30,8 +30,8 @@ export interface Route<Declared extends Parameters = Parameters> {
   /** Whether the route is allowed in read-only mode. By default, only GET routes are allowed. */
   readonly isAllowedReadOnly?: boolean;
   /**
-   * The response can wait indefinitely. It is canceled at shutdown or if the client closes its side
-   * of the connection.
+   * Returns whether the response may wait indefinitely. Such a response is canceled at shutdown, or
+   * when the client closes its side of the connection.
    */
   readonly isLongLived?: (query: Query<Declared>) => boolean;
   /** The response is an event stream, so transient problems are sent as events. */

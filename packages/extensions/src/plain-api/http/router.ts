@@ -15,8 +15,9 @@ const replaceableVariable = ({ path }: Route): string | undefined =>
   /\{(key|name)\+}$/.exec(path)?.[1];
 
 /**
- * Returns the variant of a route that takes its path variable as a query parameter, or null. Clients
- * and proxies rewrite `.` and `..` in a path, so some keys can only be named that way.
+ * Returns the variant of a route that takes its path variable as a query parameter, or null if the
+ * route has no such variant. Some keys can only be passed as a query parameter, because clients and
+ * proxies rewrite `.` and `..` in a path.
  */
 export function queryVariant(route: Route): Route | null {
   const variable = replaceableVariable(route);

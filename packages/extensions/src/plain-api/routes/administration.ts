@@ -1,4 +1,7 @@
-/** /rpc and /snapshot: members, users and maintenance, under this API's rules for callers and browsers. */
+/**
+ * /rpc and /snapshot: member, user and maintenance operations. The plain API's authentication and
+ * browser checks apply to them.
+ */
 
 import type { Method } from "@kvorum/client";
 import * as pb from "@kvorum/proto/etcdserverpb";

@@ -75,8 +75,8 @@ export function routesOf(host: ExtensionHost): readonly Route[] {
 }
 
 /**
- * A Bearer token is verified only by a call to the member, and a feature's route may respond
- * without making such a call.
+ * Wraps a feature's route so that the caller is verified first. A Bearer token is verified only by
+ * a call to the member, and the route might respond without making such a call.
  */
 function withVerifiedCaller(added: Route): Route {
   if (added.isPublic === true) return added;

@@ -58,7 +58,7 @@ export const acquire = route({
   async handle({ target: name, query, calls }) {
     if (query.ttl !== undefined && query.lease !== undefined)
       throw badRequest("give ttl or lease, not both");
-    // Writes are not canceled halfway, so that a key is never left behind unnoticed.
+    // Do not cancel writes in flight, because a canceled write could leave a key behind unnoticed.
     const writes = calls.detached();
     const lease =
       query.lease === undefined

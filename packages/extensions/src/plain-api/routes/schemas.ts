@@ -26,7 +26,9 @@ export function strictObject(required: Properties, optional: Properties = {}): J
   return { ...object(required, optional), additionalProperties: false };
 }
 
-/** The two spellings of a field that holds bytes. */
+/**
+ * The two variants of a field that holds bytes: a text field, and a field with the suffix `Base64`.
+ */
 export const bytes = (name: string): Properties => ({ [name]: string, [`${name}Base64`]: base64 });
 export const bytesList = (name: string): Properties => ({
   [name]: array(string),

@@ -113,7 +113,7 @@ async function sendSnapshot(
   revision: number,
   options: EntryOptions,
 ): Promise<void> {
-  // Clearing the ID makes an interrupted snapshot start over.
+  // Clear the event ID, so that an interrupted snapshot restarts from the beginning.
   await output.write(event("reset", JSON.stringify({ revision }), ""));
   for (let start: Uint8Array | null = ALL_KEYS.start; start !== null; ) {
     // A slow client must not keep reading after its permission has been revoked.

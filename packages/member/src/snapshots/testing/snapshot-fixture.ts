@@ -1,4 +1,4 @@
-/** An in-memory member disk with a store, for tests of snapshot transfer. */
+/** An in-memory member disk with a store, for snapshot transfer tests. */
 
 import { type Timers, utf8ToBytes } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";

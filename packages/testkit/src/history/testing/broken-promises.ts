@@ -1,7 +1,7 @@
 /**
- * Edits that make a valid history violate a guarantee, each with the kinds of violation that the
- * checkers must report. `apply` modifies the history in place and returns false if the edit is not
- * applicable to it.
+ * Edits that make a valid history violate a guarantee. Each edit lists the kinds of violation that
+ * the checkers must report. `apply` modifies the history in place, or returns false if the edit
+ * cannot be applied to that history.
  */
 
 import type { SeededRandom } from "@kvorum/base";

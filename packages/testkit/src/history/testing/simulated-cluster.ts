@@ -92,8 +92,8 @@ class Simulation {
     }
     do {
       this.#runQueue();
-      // A watch that is canceled by compaction during this loop is resumed, and must then be served
-      // too.
+      // If a compaction cancels a watch during this loop, the watch is resumed, and the new watcher
+      // must also catch up.
       for (const watcher of [...this.#watchers]) this.#catchUp(watcher);
     } while (!this.#queue.isEmpty);
     if (this.#options.hasLogs ?? true) this.#recordLogs();

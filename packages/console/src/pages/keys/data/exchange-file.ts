@@ -25,8 +25,8 @@ export function formatExport(entries: readonly FullEntry[], revision: number): s
 }
 
 /**
- * Reads an export, or the output of `etcdctl get -w json` or `consul kv export`.
- * @throws Error that names the cause and the entry.
+ * Parses a console export, or the output of `etcdctl get -w json` or `consul kv export`.
+ * @throws Error if the file is invalid. The message names the cause and the entry.
  */
 export function parseImport(bytes: Uint8Array): ImportedEntry[] {
   const document = parseDocument(bytes);

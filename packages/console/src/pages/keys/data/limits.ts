@@ -1,4 +1,4 @@
-/** Limits of the Keys page. docs/console.md lists the ones that users can reach. */
+/** Limits of the Keys page. docs/console.md lists the limits that users may run into. */
 
 /** How often the page checks whether the store has changed. */
 export const POLL_INTERVAL_MS = 3000;
@@ -7,7 +7,10 @@ export const TREE_PAGE_ITEMS = 300;
 /** Keys per request of a search, an export or a size scan. */
 export const SCAN_PAGE_KEYS = 2000;
 
-/** A search pauses after this many keys or matches, until the user continues it. */
+/**
+ * A search pauses after it has scanned this many keys or found this many matches. The user can then
+ * resume it.
+ */
 export const SEARCH_KEYS = 100_000;
 export const SEARCH_MATCHES = 1000;
 /** A search skips values that are longer than this. */
@@ -18,9 +21,9 @@ export const SEARCH_VALUE_BYTES = 64 << 10;
  */
 export const USAGE_KEYS = 10_000;
 
-/** Imports, exports and bulk changes are held in the browser's memory. */
+/** Size limits for imports, exports and bulk changes, which are held in the browser's memory. */
 export const BULK_KEYS = 50_000;
 export const BULK_BYTES = 64 << 20;
-/** The size of one transaction. It is halved if the member's limits are lower. */
+/** The maximum size of one transaction. The size is halved if it exceeds the member's limits. */
 export const BATCH_ITEMS = 64;
 export const BATCH_BYTES = 512 << 10;

@@ -90,7 +90,10 @@ export async function* scan(query: Query, signal?: AbortSignal): AsyncGenerator<
 
 export const sizeOf = ({ size, value = "" }: Entry): number => size ?? byteLength(value);
 
-/** Reads all keys with a prefix. @throws Error if they exceed the limits of a bulk operation. */
+/**
+ * Reads all keys with a prefix.
+ * @throws Error if the keys exceed the size limits of a bulk operation.
+ */
 export async function readAll(prefix: string, revision: number | undefined, signal?: AbortSignal) {
   const entries: FullEntry[] = [];
   let bytes = 0;

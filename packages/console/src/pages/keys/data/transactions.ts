@@ -46,9 +46,9 @@ export async function readKeys(keys: readonly string[], signal: AbortSignal): Pr
 }
 
 /**
- * Applies steps in order, each on the condition that its keys are unchanged.
- * @param onApplied - called after each transaction with the steps that undo it, even if a later
- *   transaction fails.
+ * Applies the steps in order. A step is applied only if its keys are unchanged.
+ * @param onApplied - called after each transaction, even if a later transaction fails. It receives
+ *   the steps that undo the transaction.
  */
 export function applySteps(
   steps: readonly Step[],

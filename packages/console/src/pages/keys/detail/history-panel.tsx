@@ -1,4 +1,4 @@
-/** The stored revisions of a key, and the difference between any two. */
+/** Shows the stored revisions of a key, and the diff between any two revisions. */
 
 import { FolderClock, History, RotateCcw } from "lucide";
 import { useState } from "preact/hooks";
@@ -91,8 +91,8 @@ function Comparison(props: {
 }) {
   const { name, to } = props;
   const from = revisionParam("from");
-  // Read from the history. Unlike a read at a revision, it also includes the version that survived
-  // a compaction.
+  // Read the values from the key's history. Unlike a read at a revision, the history also includes
+  // the version that a compaction retained.
   const pair = useResource(
     async (signal) => {
       const read = async (revision: number, limit: number) =>

@@ -48,7 +48,7 @@ function undo(steps: readonly Step[]): void {
   });
 }
 
-/** Returns why the changes must not be applied, or null. */
+/** Returns the reason why the changes must not be applied, or null if they may be applied. */
 function obstacleTo(changes: readonly PlannedChange[]): string | null {
   const denied = changes.find(({ key }) => !canWrite(key));
   if (denied) return `You have no permission to write ${denied.key}`;

@@ -28,7 +28,7 @@ export function restoreKey(key: string, revision: number): void {
   });
 }
 
-/** @param options.keepsNewer - only recreates missing keys, which undoes a deletion. */
+/** @param options.keepsNewer - if true, only missing keys are recreated. This undoes a deletion. */
 export function restorePrefix(prefix: string, revision: number, { keepsNewer = false } = {}): void {
   openPlanDialog({
     title: (

@@ -12,7 +12,10 @@ export interface TreeNode {
 }
 
 export interface TreeRow extends Omit<TreeNode, "kind"> {
-  /** `earlier` and `more` stand for the children before and after the window. */
+  /**
+   * An `earlier` row is a placeholder for the children before the loaded window, and a `more` row
+   * for the children after it.
+   */
   readonly kind: TreeNode["kind"] | "earlier" | "more";
   readonly parent: string;
   readonly depth: number;
@@ -22,14 +25,14 @@ interface Level {
   nodes: readonly TreeNode[];
   /** The first key of the window. The empty string means the start of the level. */
   start: string;
-  /** The window ends before this key, or at the end of the level if null. */
+  /** The exclusive end key of the window. Null if the window extends to the end of the level. */
   end: string | null;
   /**
    * Whether the level needs several pages. A paged level keeps key order, whereas a small level
    * lists prefixes first.
    */
   isPaged: boolean;
-  /** The revision and the start of the latest read. */
+  /** The revision and the start key of the latest read. */
   lastRead: { readonly revision: number; readonly from: string };
   /** Reads of one level run in sequence, so that an older page never replaces a newer one. */
   queue: Promise<void>;

@@ -15,7 +15,7 @@ export const ROW_HEIGHT = 30;
 
 /**
  * At phone width, the detail pane replaces the tree. The details of a prefix therefore open only
- * from its icon.
+ * when the user taps the prefix's icon.
  */
 const isPhone = () => matchMedia("(width <= 760px)").matches;
 

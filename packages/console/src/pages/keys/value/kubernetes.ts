@@ -1,7 +1,8 @@
 /**
- * Reads the type and metadata of the objects that a Kubernetes API server stores. Built-in types are
- * protobuf after the prefix "k8s\0", and custom resources are JSON. The field numbers are those of
- * k8s.io/apimachinery (runtime.Unknown, ObjectMeta) and k8s.io/api (Secret, ConfigMap).
+ * Reads the type and metadata of the objects that a Kubernetes API server stores. Built-in types
+ * are stored as the prefix "k8s\0" followed by protobuf, and custom resources are stored as JSON.
+ * The field numbers come from k8s.io/apimachinery (runtime.Unknown, ObjectMeta) and k8s.io/api
+ * (Secret, ConfigMap).
  */
 
 import { fromBase64, fromBytes, toBytes } from "../../../text/bytes.ts";
@@ -86,12 +87,12 @@ function fromProtobuf(bytes: Uint8Array): KubernetesObject {
   };
 }
 
-/** A protobuf message with the two wire types that these objects use. */
+/** A decoded protobuf message. Supports only the two wire types that Kubernetes objects use. */
 class Message {
   readonly #numbers = new Map<number, number>();
   readonly #chunks: [field: number, bytes: Uint8Array][] = [];
 
-  /** @throws Error if the bytes are not such a message. */
+  /** @throws Error if the bytes are not a protobuf message with supported wire types. */
   constructor(bytes: Uint8Array) {
     let at = 0;
     const varint = (): number => {

@@ -53,7 +53,10 @@ export function diffValues(before: string, after: string): DiffLine[] {
   });
 }
 
-/** Applies the changes from `base` to `mine` onto `theirs`. Returns null if they overlap. */
+/**
+ * Three-way merge: applies the changes between `base` and `mine` to `theirs`. Returns null if the
+ * changes of the two sides overlap.
+ */
 export function merge(base: string, mine: string, theirs: string): string | null {
   if ([base, mine, theirs].some(isBinary)) return null;
   const patch = structuredPatch("", "", base, mine, "", "", {

@@ -1,6 +1,6 @@
 import { useResource } from "../../../api/hooks.ts";
 
-/** Parsing a longer value would block the page. */
+/** Values longer than this are not parsed, because parsing would block the page. */
 const MAX_CHARACTERS = 128 << 10;
 
 /**

@@ -13,7 +13,7 @@ import { Editor } from "./editor.tsx";
 import { detectFormat, type Format, fromHex, indentJson, jsonError, toHex } from "./formats.ts";
 import { useYaml } from "./use-yaml.ts";
 
-/** Above any usual --max-request-bytes. The member enforces its own limit. */
+/** This limit is higher than any typical --max-request-bytes. The member enforces its own limit. */
 const MAX_FILE_BYTES = 16 << 20;
 
 export const FORMAT_TABS = [
