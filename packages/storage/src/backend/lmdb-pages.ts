@@ -171,6 +171,8 @@ export class LmdbPages {
 
   /** Descends from the root to the leaf that would contain the key. */
   #findLeaf(key: Uint8Array): boolean {
+    // An empty tree has no root page.
+    if (this.#depth === 0) return false;
     let page = this.#root;
     this.#branchNodes = 0;
     for (let depth = this.#depth; depth > 1; depth--) {

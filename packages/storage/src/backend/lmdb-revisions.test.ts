@@ -126,3 +126,13 @@ test("the store's file is not replaced while it is lent to a reader", async (con
   assert.deepEqual(await site.tell({ read: [2] }), ["record 2"]);
   await site.tell({ close: true });
 });
+
+test("bulk reads find nothing in a store whose first records are not committed yet", (context) => {
+  const { backend } = new Site(context);
+  backend.putRevision(2, 0, false, Buffer.from("record"));
+  // Several lookups, because pages are read only after two misses close to each other.
+  const lengths = backend.copyCommitted((copies) =>
+    [2, 2, 3, 4].map((main) => copies.find(main, 0)),
+  );
+  assert.deepEqual(lengths, [-1, -1, -1, -1]);
+});
