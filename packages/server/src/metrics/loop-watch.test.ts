@@ -16,7 +16,7 @@ test("watchLoop() splits timer lateness into recorded causes, CPU wait time and 
     files: { read: () => `77 ${waitedMs * 1e6} 3\n`, count: () => 0 },
   });
   time.advance(250);
-  assert.deepEqual(longest.children(), []);
+  assert.equal(holds.notedMs, 0);
 
   lateMs += 200;
   waitedMs += 50;

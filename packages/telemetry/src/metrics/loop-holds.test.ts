@@ -14,3 +14,10 @@ test("note() records event-loop stalls of 10 ms or more by cause, and tracks the
   assert.equal(longest.child("range").value, 0.25);
   assert.equal(holds.notedMs, 290);
 });
+
+test("every cause reports a longest stall of 0 before the first stall", () => {
+  const longest = new Labelled(["cause"], () => new Gauge());
+  new LoopHolds(new Labelled(["cause"], () => new Histogram([0.1])), longest);
+  assert.equal(longest.children().length, 7);
+  assert.equal(longest.child("other").value, 0);
+});

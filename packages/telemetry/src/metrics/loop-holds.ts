@@ -6,19 +6,22 @@
 
 import type { Gauge, Histogram, Labelled } from "./instruments.ts";
 
-export type HoldCause =
+const HOLD_CAUSES = [
   /** Committed entries were applied. */
-  | "apply"
+  "apply",
   /** A range was read and its response built. */
-  | "range"
+  "range",
   /** A time slice of compaction, hashing or another long-running job. */
-  | "job"
+  "job",
   /** The WAL was synced on the event loop. */
-  | "wal_fsync"
-  | "garbage_collection"
+  "wal_fsync",
+  "garbage_collection",
   /** The CPUs were busy with other work. */
-  | "no_processor"
-  | "other";
+  "no_processor",
+  "other",
+] as const;
+
+export type HoldCause = (typeof HOLD_CAUSES)[number];
 
 /**
  * If the event loop is blocked for less than this time, the delay is harmless and is not recorded.
@@ -35,6 +38,8 @@ export class LoopHolds {
   constructor(durations: Labelled<Histogram>, longest: Labelled<Gauge>) {
     this.#durations = durations;
     this.#longest = longest;
+    // Without these series, a member that never stalled would look like one that is not scraped.
+    for (const cause of HOLD_CAUSES) longest.child(cause).set(0);
   }
 
   note(cause: HoldCause, durationMs: number): void {
