@@ -181,6 +181,13 @@ groups:
           severity: critical
         annotations:
           summary: "No member of {{ $labels.job }} runs the checks of {{ $value }} instances, so their state is frozen."
+      - alert: KvorumCatalogIncomplete
+        expr: kvorum_catalog_incomplete > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} ignores service instances because the catalog is too large. Run kvorum usage."
       - alert: KvorumCheckerResigning
         expr: increase(kvorum_catalog_resignations_total[15m]) > 2
         labels:

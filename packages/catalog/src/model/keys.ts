@@ -1,5 +1,7 @@
 /** The key layout of the catalog. */
 
+import { MAX_KEY_LENGTH } from "./limits.ts";
+
 export const DEFAULT_LISTING_PREFIX = "services/";
 export const DEFAULT_DATACENTER = "dc1";
 
@@ -110,6 +112,7 @@ export type ParsedKey =
  * because `ServiceRegistry` lists the instances of `api/v2` under `api` as well.
  */
 export function parseKey(layout: CatalogLayout, key: string): ParsedKey | null {
+  if (key.length > MAX_KEY_LENGTH) return null;
   if (key.startsWith(CATALOG_ROOT)) return parseRootKey(key.slice(CATALOG_ROOT.length));
   const prefix = [layout.prefix, ...layout.readPrefixes].find((one) => key.startsWith(one));
   const name = prefix === undefined ? null : parseInstanceName(key.slice(prefix.length));

@@ -13,6 +13,8 @@ export const MAX_TEXT_LENGTH = 2048;
 export const MAX_WEIGHT = 65_535;
 /** A stored value above this size is treated as unreadable and is not parsed. */
 export const MAX_VALUE_BYTES = 256 * 1024;
+/** A longer key is not part of the catalog. */
+export const MAX_KEY_LENGTH = 2048;
 /** Longer reasons are truncated. */
 export const MAX_REASON_LENGTH = 512;
 
@@ -26,7 +28,19 @@ export const MAX_THRESHOLD = 100;
 export const DEFAULT_DEREGISTER_AFTER_MS = 72 * 3_600_000;
 
 /**
- * How many deleted services keep an individual revision. Services deleted earlier share a single
+ * How many deleted local services keep an individual revision. Services deleted earlier share a single
  * revision; see `ServiceTable`.
  */
 export const MAX_DELETED_SERVICES = 10_000;
+
+/**
+ * Returns the limits on the estimated memory of a view; see `KeyBudget`.
+ *
+ * @param heapBytes - the heap limit of the process. The default is the largest default of Node.js.
+ */
+export function memoryLimits(heapBytes = 4 * 2 ** 30) {
+  return { scopeBytes: heapBytes / 32, totalBytes: heapBytes / 8, instanceKeys: 128 };
+}
+
+/** The minimum time between two loads of a view that has skipped keys. */
+export const RELOAD_INTERVAL_MS = 30_000;

@@ -113,6 +113,8 @@ export function catalogWarnings(view: CatalogView): string[] {
     const subject = unchecked === 1 ? "1 instance is" : `${unchecked} instances are`;
     warnings.push(`${subject} not being checked, because no live member has ${flag}`);
   }
+  if (view.isIncomplete)
+    warnings.push("the catalog exceeds its memory limits, so some of its keys are ignored");
   const layouts = [...view.checkers.values()].map(
     ({ value }) => `${value.datacenter}/${value.prefix}`,
   );

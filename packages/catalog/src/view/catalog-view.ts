@@ -8,7 +8,7 @@ import { worstState } from "../model/assessment.ts";
 import { type Drain, decodeDefinition, readDrain } from "../model/definition.ts";
 import { invalid } from "../model/fields.ts";
 import { type CatalogLayout, type InstanceName, type ParsedKey, parseKey } from "../model/keys.ts";
-import { MAX_VALUE_BYTES } from "../model/limits.ts";
+import { MAX_DELETED_SERVICES, MAX_VALUE_BYTES, memoryLimits } from "../model/limits.ts";
 import { decodeListing } from "../model/listing.ts";
 import {
   type CheckerRecord,
@@ -30,6 +30,7 @@ import {
   type NodeFacts,
   type Stored,
 } from "./instance.ts";
+import { KeyBudget, type MemoryLimits } from "./key-budget.ts";
 import { type Services, ServiceTable } from "./service-table.ts";
 
 export interface KeyUpdate {
@@ -75,7 +76,8 @@ class Batch {
 
 export class CatalogView {
   readonly layout: CatalogLayout;
-  readonly #local = new ServiceTable();
+  readonly #local = new ServiceTable(MAX_DELETED_SERVICES);
+  /** The data centers that have at least one copied listing. */
   readonly #remote = new Map<string, ServiceTable>();
   readonly #instanceKeys = new Map<string, InstanceKeys>();
   /**
@@ -90,13 +92,26 @@ export class CatalogView {
   readonly #imports = new Map<string, ImportRecord>();
   readonly #liveImports = new Map<string, true>();
   readonly #unreadable = new Map<string, string>();
-  readonly #keyRevisions = new Map<string, number>();
+  readonly #budget: KeyBudget;
   readonly #listeners = new Set<(change: CatalogChange) => void>();
   #loadedRevision = 0;
   #nodesRevision = 1;
+  /** The revision of a data center that is not in `#remote`. */
+  #remoteFloor = 1;
 
-  constructor(layout: CatalogLayout) {
+  constructor(layout: CatalogLayout, limits: MemoryLimits = memoryLimits()) {
     this.layout = layout;
+    this.#budget = new KeyBudget(limits);
+  }
+
+  /** True if the view omits keys because of its memory limits. */
+  get isIncomplete(): boolean {
+    return this.#budget.isIncomplete;
+  }
+
+  /** True if keys that the view omits may fit now. Only a new load can add them. */
+  get needsReload(): boolean {
+    return this.#budget.needsReload;
   }
 
   /**
@@ -118,7 +133,8 @@ export class CatalogView {
       return { name, isLocal: true, isAvailable: true, services: this.#local };
     if (!this.#imports.has(name)) return null;
     const isAvailable = this.#liveImports.has(name);
-    return { name, isLocal: false, isAvailable, services: this.#table(name) };
+    const services = this.#remote.get(name) ?? this.#newRemoteTable();
+    return { name, isLocal: false, isAvailable, services };
   }
 
   /** The local data center, then the imports in failover order. */
@@ -189,10 +205,10 @@ export class CatalogView {
 
   /**
    * Returns the revision of the last write to a catalog key, even if its value is unreadable.
-   * Returns 0 if the key does not exist.
+   * Returns 0 if the key does not exist or the view omits it.
    */
   revisionOfKey(key: string): number {
-    return this.#keyRevisions.get(key) ?? 0;
+    return this.#budget.revisionOf(key) ?? 0;
   }
 
   /**
@@ -221,9 +237,14 @@ export class CatalogView {
       this.#notify({ instances, nodes: [...batch.nodes], checkersChanged, importsChanged });
   }
 
+  /** Starts a read of all keys, which also reconsiders the keys that the view omits. */
+  startLoad(): void {
+    this.#budget.startLoad();
+  }
+
   /** Completes a read of all keys at `revision`. Keys that are not in `found` are deleted. */
   finishLoad(found: ReadonlySet<string>, revision: number): void {
-    const missing = [...this.#keyRevisions.keys()].filter((key) => !found.has(key));
+    const missing = this.#budget.keys().filter((key) => !found.has(key));
     this.apply(
       missing.map((key) => ({ key, entry: null })),
       revision,
@@ -231,6 +252,7 @@ export class CatalogView {
     if (this.isLoaded) return;
     this.#loadedRevision = revision;
     this.#nodesRevision = revision;
+    this.#remoteFloor = revision;
     const tables = [this.#local, ...this.#remote.values()];
     for (const table of tables) table.raiseFloor(revision);
     this.#notify({
@@ -249,24 +271,42 @@ export class CatalogView {
 
   #table(datacenter: string): ServiceTable {
     if (datacenter === this.layout.datacenter) return this.#local;
-    let table = this.#remote.get(datacenter);
-    if (table === undefined) {
-      table = new ServiceTable();
-      if (this.isLoaded) table.raiseFloor(this.#loadedRevision);
-      this.#remote.set(datacenter, table);
-    }
+    const table = this.#remote.get(datacenter) ?? this.#newRemoteTable();
+    this.#remote.set(datacenter, table);
+    return table;
+  }
+
+  /** Remote tables remember no deleted services, because there may be any number of tables. */
+  #newRemoteTable(): ServiceTable {
+    const table = new ServiceTable(0);
+    table.raiseFloor(this.#remoteFloor);
     return table;
   }
 
   #update({ key, entry }: KeyUpdate, batch: Batch): void {
     const parsed = parseKey(this.layout, key);
-    if (parsed === null || this.#keyRevisions.get(key) === entry?.revision) return;
-    setOrDelete(this.#keyRevisions, key, entry?.revision);
+    if (parsed === null) return;
+    if (entry === null) this.#budget.noteDeletion(parsed);
+    if (this.#budget.revisionOf(key) === entry?.revision) return;
+    const removed =
+      entry === null ? [key] : this.#budget.admit(key, parsed, entry.valueBytes, entry.revision);
+    if (removed === null) this.#put(key, parsed, entry!, batch);
+    else for (const one of removed) this.#remove(one, batch);
+  }
+
+  #remove(key: string, batch: Batch): void {
+    const parsed = parseKey(this.layout, key)!;
+    this.#budget.release(key, parsed);
+    this.#unreadable.delete(key);
+    this.#store(parsed, null, batch);
+  }
+
+  #put(key: string, parsed: ParsedKey, entry: NonNullable<KeyUpdate["entry"]>, batch: Batch): void {
     this.#unreadable.delete(key);
     try {
-      if (entry !== null && entry.valueBytes.length > MAX_VALUE_BYTES)
+      if (entry.valueBytes.length > MAX_VALUE_BYTES)
         throw invalid(`the value is larger than ${MAX_VALUE_BYTES} bytes`);
-      const stored = entry && {
+      const stored = {
         key,
         value: bytesToUtf8(entry.valueBytes),
         revision: entry.revision,
@@ -333,7 +373,9 @@ export class CatalogView {
   #rebuild(names: Iterable<FullName>, revision: number): InstanceChange[] {
     const changes: InstanceChange[] = [];
     const touched = new Map<ServiceTable, Set<string>>();
+    const datacenters = new Set<string>();
     for (const name of names) {
+      datacenters.add(name.datacenter);
       const table = this.#table(name.datacenter);
       const keys = this.#instanceKeys.get(pathOf(name))!;
       const previous = table.instance(name.service, name.id);
@@ -346,6 +388,12 @@ export class CatalogView {
       changes.push({ previous, current });
     }
     for (const [table, services] of touched) table.touch(services, revision);
+    for (const name of datacenters) {
+      const table = this.#remote.get(name);
+      if (table?.isEmpty !== true) continue;
+      this.#remoteFloor = Math.max(this.#remoteFloor, table.revision);
+      this.#remote.delete(name);
+    }
     return changes;
   }
 

@@ -1,4 +1,3 @@
-import { MAX_DELETED_SERVICES } from "../model/limits.ts";
 import type { Instance } from "./instance.ts";
 
 interface Service {
@@ -26,6 +25,16 @@ export class ServiceTable {
    */
   #floor = 1;
   #revision = 1;
+  readonly #maxDeleted: number;
+
+  /** @param maxDeleted - how many deleted services keep an individual revision. */
+  constructor(maxDeleted: number) {
+    this.#maxDeleted = maxDeleted;
+  }
+
+  get isEmpty(): boolean {
+    return this.#services.size === 0;
+  }
 
   /** The revision of the last change to any instance. */
   get revision(): number {
@@ -93,13 +102,13 @@ export class ServiceTable {
       this.#deleted.set(name, service.revision);
     }
     for (const [name, deletedAt] of this.#deleted) {
-      if (this.#deleted.size <= MAX_DELETED_SERVICES) break;
+      if (this.#deleted.size <= this.#maxDeleted) break;
       this.#deleted.delete(name);
       this.#floor = Math.max(this.#floor, deletedAt);
     }
   }
 
-  /** Sets every revision to the revision of the first load. Called after that load. */
+  /** Sets every revision to `revision`. Called after the first load, and for a new table. */
   raiseFloor(revision: number): void {
     this.#floor = revision;
     this.#revision = revision;

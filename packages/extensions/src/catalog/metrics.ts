@@ -8,6 +8,7 @@ const table = {
   unchecked: gauge("kvorum_catalog_unchecked_instances", "Instances whose checks no live member runs."),
   checkers: gauge("kvorum_catalog_checkers", "Members that run health checks."),
   unreadable: gauge("kvorum_catalog_unreadable_keys", "Catalog keys that are ignored because their value is invalid."),
+  incomplete: gauge("kvorum_catalog_incomplete", "1 if this member ignores catalog keys because of the catalog's memory limits."),
   expiredImports: gauge("kvorum_catalog_expired_imports", "Imported data centers whose copies have expired or are incomplete."),
   assigned: gauge("kvorum_catalog_assigned_instances", "Instances that this member checks."),
   waitingProbes: gauge("kvorum_catalog_waiting_probes", "Probes that are due but wait for a free slot."),
@@ -37,5 +38,6 @@ export function measureView(metrics: CatalogMetrics, view: CatalogView): void {
   metrics.unchecked.set(uncheckedCount(view));
   metrics.checkers.set(view.checkers.size);
   metrics.unreadable.set(view.unreadable.size);
+  metrics.incomplete.set(Number(view.isIncomplete));
   metrics.expiredImports.set(view.datacenters().filter((one) => !one.isAvailable).length);
 }

@@ -1,4 +1,5 @@
-import { CatalogView } from "@kvorum/catalog";
+import { getHeapStatistics } from "node:v8";
+import { CatalogView, memoryLimits } from "@kvorum/catalog";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { localClient } from "../local-client/local-client.ts";
@@ -16,7 +17,7 @@ export function sharedCatalog(
 ): CatalogFollower {
   const [existing] = host.provided(TOPIC);
   if (existing !== undefined) return existing as CatalogFollower;
-  const view = new CatalogView(layoutOf(host));
+  const view = new CatalogView(layoutOf(host), memoryLimits(getHeapStatistics().heap_size_limit));
   const follower = new CatalogFollower(localClient(host, "system"), view, { serializable: true });
   host.provide(TOPIC, follower);
   host.run("follow the catalog", () => follower.run(host.stopping));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { parseDefinition } from "@kvorum/catalog";
-import { type CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
+import { CatalogView, DEFAULT_LAYOUT, parseDefinition } from "@kvorum/catalog";
+import { CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
 import type { Extension } from "@kvorum/server/extension";
 import { startTestMember, until } from "../testing/test-member.ts";
 import { catalog } from "./extension.ts";
@@ -72,4 +72,21 @@ test("a definition whose key is not valid UTF-8 does not become an instance", as
     view.local.instances("web").map(({ id }) => id),
     ["a"],
   );
+});
+
+test("an instance that exceeded the memory limit appears after another one is deleted", async (t) => {
+  const { etcd } = await startTestMember(t);
+  const limits = { scopeBytes: 2000, totalBytes: 2000, instanceKeys: 4 };
+  const view = new CatalogView(DEFAULT_LAYOUT, limits);
+  const ids = () => view.local.instances("web").map(({ id }) => id);
+  for (const id of ["a", "b"]) await etcd.put(`services/web/${id}`, "a:1");
+  const stop = new AbortController();
+  const running = new CatalogFollower(etcd, view, { reloadIntervalMs: 5 }).run(stop.signal);
+  await until(() => view.isLoaded);
+  assert.deepEqual([ids(), view.isIncomplete], [["a"], true]);
+  await etcd.delete("services/web/a");
+  await until(() => ids().includes("b"));
+  assert.deepEqual([ids(), view.isIncomplete], [["b"], false]);
+  stop.abort();
+  await running;
 });

@@ -1,4 +1,4 @@
-import type { CatalogView, KeyUpdate } from "@kvorum/catalog";
+import { type CatalogView, type KeyUpdate, RELOAD_INTERVAL_MS } from "@kvorum/catalog";
 import { allowManyListeners, pause } from "@kvorum/client";
 import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
@@ -15,6 +15,8 @@ export interface FollowOptions {
    * client that has a single endpoint.
    */
   readonly serializable?: boolean;
+  /** How often to check whether the view needs a reload. */
+  readonly reloadIntervalMs?: number;
 }
 
 interface Feed {
@@ -115,12 +117,22 @@ export class CatalogFollower {
       revision: loaded,
     }));
     try {
-      await Promise.all(this.#feeds.map((feed) => this.#read(feed, stop.signal)));
+      await Promise.race([
+        Promise.all(this.#feeds.map((feed) => this.#read(feed, stop.signal))),
+        this.#untilReloadIsDue(stop.signal),
+      ]);
     } finally {
       stop.abort();
       this.#feeds = [];
       this.#pending = [];
     }
+  }
+
+  /** Also resolves when `signal` is aborted. */
+  async #untilReloadIsDue(signal: AbortSignal): Promise<void> {
+    const { reloadIntervalMs = RELOAD_INTERVAL_MS } = this.#options;
+    do await pause(reloadIntervalMs, signal, this.#store.ports.timers);
+    while (!signal.aborted && !this.view.needsReload);
   }
 
   async #read(feed: Feed, signal: AbortSignal): Promise<void> {

@@ -26,12 +26,13 @@ export async function loadCatalog(
   options: ReadOptions = {},
 ): Promise<number> {
   const { revision } = await store.list({ prefix: prefixes[0]! }, { ...options, limit: 1 });
+  view.startLoad();
   const found = new Set<string>();
   let page: Entry<unknown>[] = [];
   const applyPage = (): void => {
     const updates = toUpdates(page);
-    for (const { key } of updates) found.add(key);
     view.apply(updates, revision);
+    for (const { key } of updates) if (view.revisionOfKey(key) !== 0) found.add(key);
     page = [];
   };
   for (const prefix of prefixes) {

@@ -1,0 +1,147 @@
+/**
+ * Tracks the keys that a view holds, and bounds their memory. The unit of admission is the owner of
+ * a key, such as an instance or a node, because a partially loaded instance would be misread. For
+ * example, a listing without its definition appears to be healthy.
+ *
+ * Each owner belongs to a scope, such as its service. A scope that reaches its limit admits no new
+ * owners until the next load. Its existing owners may still change, so that their health checks keep
+ * working, but an owner that takes the scope above twice the limit is evicted. The same rules apply
+ * to all services together.
+ */
+
+import type { ParsedKey } from "../model/keys.ts";
+import { MAX_VALUE_BYTES } from "../model/limits.ts";
+
+export interface MemoryLimits {
+  readonly scopeBytes: number;
+  readonly totalBytes: number;
+  /** A new heartbeat key is skipped if its instance already has this many keys. */
+  readonly instanceKeys: number;
+}
+
+/** Estimates of the heap that a decoded key needs. */
+const KEY_OVERHEAD_BYTES = 1536;
+const JSON_ELEMENT_BYTES = 32;
+const BYTES_PER_CHARACTER = 2;
+const [COMMA, BRACKET, BRACE] = [0x2c, 0x5b, 0x7b];
+
+/** The scope that contains all services. Other scope names are never empty. */
+const ALL_SERVICES = "";
+
+export class KeyBudget {
+  readonly #limits: MemoryLimits;
+  readonly #keys = new Map<string, { readonly revision: number; readonly bytes: number }>();
+  readonly #keysByOwner = new Map<string, Set<string>>();
+  readonly #bytesByScope = new Map<string, number>();
+  /** The scopes that admit no new owners. */
+  readonly #full = new Set<string>();
+  /** The scopes in which a key has been skipped or evicted since the last load started. */
+  readonly #incomplete = new Set<string>();
+  #needsReload = false;
+
+  constructor(limits: MemoryLimits) {
+    this.#limits = limits;
+  }
+
+  get isIncomplete(): boolean {
+    return this.#incomplete.size > 0;
+  }
+
+  /** True if a key was deleted from an incomplete scope, so that skipped keys may now fit. */
+  get needsReload(): boolean {
+    return this.#needsReload;
+  }
+
+  keys(): string[] {
+    return [...this.#keys.keys()];
+  }
+
+  revisionOf(key: string): number | undefined {
+    return this.#keys.get(key)?.revision;
+  }
+
+  startLoad(): void {
+    this.#full.clear();
+    this.#incomplete.clear();
+    this.#needsReload = false;
+  }
+
+  /**
+   * Records a write. If the key does not fit, records nothing and returns the keys that the caller
+   * must evict, which may be none. Otherwise returns null.
+   */
+  admit(key: string, parsed: ParsedKey, value: Uint8Array, revision: number): string[] | null {
+    const { owner, scopes } = ownerOf(parsed);
+    const held = this.#keysByOwner.get(owner);
+    const previous = this.#keys.get(key);
+    const isNewBeat = parsed.kind === "beat" && previous === undefined;
+    if (isNewBeat && (held?.size ?? 0) >= this.#limits.instanceKeys) {
+      this.#incomplete.add(scopes[0]);
+      return [];
+    }
+    const bytes = estimateBytes(key, value);
+    const addedBytes = bytes - (previous?.bytes ?? 0);
+    const exceeded = scopes.find((scope) => {
+      const limit = scope === ALL_SERVICES ? this.#limits.totalBytes : this.#limits.scopeBytes;
+      const wanted = (this.#bytesByScope.get(scope) ?? 0) + addedBytes;
+      return held === undefined ? this.#full.has(scope) || wanted > limit : wanted > 2 * limit;
+    });
+    if (exceeded !== undefined) {
+      this.#full.add(exceeded);
+      this.#incomplete.add(exceeded);
+      return [...(held ?? [])];
+    }
+    this.#keys.set(key, { revision, bytes });
+    this.#keysByOwner.set(owner, (held ?? new Set<string>()).add(key));
+    this.#charge(scopes, addedBytes);
+    return null;
+  }
+
+  /** Records that a key was deleted from the store, whether or not it was admitted. */
+  noteDeletion(parsed: ParsedKey): void {
+    this.#needsReload ||= ownerOf(parsed).scopes.some((scope) => this.#incomplete.has(scope));
+  }
+
+  /** @param key - must have been admitted. */
+  release(key: string, parsed: ParsedKey): void {
+    const { owner, scopes } = ownerOf(parsed);
+    this.#charge(scopes, -this.#keys.get(key)!.bytes);
+    this.#keys.delete(key);
+    const held = this.#keysByOwner.get(owner)!;
+    held.delete(key);
+    if (held.size === 0) this.#keysByOwner.delete(owner);
+  }
+
+  #charge(scopes: readonly string[], bytes: number): void {
+    for (const scope of scopes) {
+      const sum = (this.#bytesByScope.get(scope) ?? 0) + bytes;
+      if (sum === 0) this.#bytesByScope.delete(scope);
+      else this.#bytesByScope.set(scope, sum);
+    }
+  }
+}
+
+const FOLDERS = {
+  node: "nodes",
+  nodeDrain: "nodes",
+  checker: "checkers",
+  import: "imports",
+  importLive: "imports",
+} as const;
+
+/** Nodes, checkers and imports are exempt from the total, so that services cannot displace them. */
+function ownerOf(key: ParsedKey): { owner: string; scopes: readonly [string, ...string[]] } {
+  if (!("service" in key))
+    return { owner: `${FOLDERS[key.kind]}:${key.name}`, scopes: [FOLDERS[key.kind]] };
+  const scope = `${key.kind === "remote" ? key.datacenter : ""}/${key.service}`;
+  return { owner: `${scope}/${key.id}`, scopes: [scope, ALL_SERVICES] };
+}
+
+/** Counts JSON elements as well as bytes, because `[{},{},…]` takes far more memory than text. */
+function estimateBytes(key: string, value: Uint8Array): number {
+  let bytes = KEY_OVERHEAD_BYTES + BYTES_PER_CHARACTER * key.length;
+  if (value.length > MAX_VALUE_BYTES) return bytes;
+  for (const byte of value)
+    if (byte === COMMA || byte === BRACKET || byte === BRACE) bytes += JSON_ELEMENT_BYTES;
+  return bytes + BYTES_PER_CHARACTER * value.length;
+}
