@@ -181,6 +181,13 @@ groups:
           severity: critical
         annotations:
           summary: "No member of {{ $labels.job }} runs the checks of {{ $value }} instances, so their state is frozen."
+      - alert: KvorumCatalogKeysUnreadable
+        expr: max by (job) (kvorum_catalog_unreadable_keys) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} catalog keys in {{ $labels.job }} are invalid or need a later release. Run kvorum service list."
       - alert: KvorumCatalogIncomplete
         expr: kvorum_catalog_incomplete > 0
         for: 2m

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseDefinition } from "../model/definition.ts";
 import { DEFAULT_LAYOUT } from "../model/keys.ts";
+import { NO_KEYS } from "../view/instance.ts";
 import { assignedChecker } from "./assignment.ts";
 
 const tcp = parseDefinition({ address: "a:1", checks: [{ type: "tcp" }] });
@@ -15,7 +16,7 @@ function assign(ids: string, definition = tcp): (string | null)[] {
     }),
   );
   return Array.from({ length: 3000 }, (_, at) =>
-    assignedChecker({ service: "web", id: String(at), definition }, checkers),
+    assignedChecker({ service: "web", id: String(at), definition, keys: NO_KEYS }, checkers),
   );
 }
 

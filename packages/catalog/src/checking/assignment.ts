@@ -2,19 +2,20 @@
 
 import { isNetworkCheck } from "../model/check.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
-import type { Instance } from "../view/instance.ts";
+import { hasInvalidDefinition, type Instance } from "../view/instance.ts";
 
 /**
  * Returns the ID of the member that checks an instance, or null if no member does. When a checker
  * joins or leaves, only the instances that it gains or loses are reassigned.
  */
 export function assignedChecker(
-  instance: Pick<Instance, "service" | "id" | "definition">,
+  instance: Pick<Instance, "service" | "id" | "definition" | "keys">,
   checkers: CatalogView["checkers"],
 ): string | null {
   const { definition } = instance;
-  if (definition === null || definition.isCheckedByAgent) return null;
-  const needsProbes = definition.checks.some(isNetworkCheck);
+  if (definition === null ? !hasInvalidDefinition(instance) : definition.isCheckedByAgent)
+    return null;
+  const needsProbes = definition?.checks.some(isNetworkCheck) ?? false;
   let best: { readonly id: string; readonly score: number } | null = null;
   for (const [id, { value }] of checkers) {
     if (needsProbes && !value.canProbe) continue;

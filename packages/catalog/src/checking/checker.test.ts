@@ -108,6 +108,38 @@ test("a critical instance is deregistered, but not on the strength of a stale st
   );
 });
 
+const DEFINITION = "kvorum/catalog/services/web/i0/definition";
+
+test("an instance whose definition becomes invalid is unlisted until it is checked again", async () => {
+  for (const value of ["{", '{"address":"a:1","checks":[{"type":"typo"}]}']) {
+    const { cluster } = await startListed(2, 3);
+    const { writeCount } = cluster;
+    cluster.commit([[DEFINITION, value]]);
+    const { state, reasons } = cluster.view.local.instance("web", "i0")!;
+    assert.deepEqual([state, reasons], ["critical", ["the definition is invalid"]]);
+    await cluster.timeUntil(() => !cluster.isListed("i0"), 500);
+    await cluster.time.advanceSettled(10_000);
+    assert.deepEqual([cluster.writeCount - writeCount, cluster.isListed("i1")], [1, true]);
+    cluster.commit([["services/web/i0", "a:1"]]);
+    await cluster.timeUntil(() => !cluster.isListed("i0"), 500);
+
+    cluster.register("i0");
+    assert.equal(cluster.view.local.instance("web", "i0")!.state, "critical");
+    await cluster.timeUntil(() => cluster.isListed("i0"), 500);
+  }
+});
+
+test("an instance whose definition has a later version is left to that release", async () => {
+  const { cluster } = await startListed(1, 3);
+  const { writeCount } = cluster;
+  cluster.commit([[DEFINITION, '{"version":2,"address":"a:1","checks":[{"type":"new"}]}']]);
+  await cluster.time.advanceSettled(30_000);
+  const { isListed, reasons } = cluster.view.local.instance("web", "i0")!;
+  assert.deepEqual([cluster.writeCount, isListed], [writeCount, true]);
+  assert.deepEqual(reasons, ["only a later release can check this instance"]);
+  assert.match(cluster.view.unreadable.get(DEFINITION)!, /version 2; upgrade/);
+});
+
 test("a checker that cannot reach its targets resigns before it unlists any", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { cluster } = await startListed(60, 3, seed);

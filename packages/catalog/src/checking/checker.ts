@@ -1,5 +1,5 @@
 import type { CatalogChange } from "../view/catalog-view.ts";
-import type { Instance } from "../view/instance.ts";
+import { hasInvalidDefinition, type Instance } from "../view/instance.ts";
 import { FairQueue } from "./fair-queue.ts";
 import { InstanceMonitor, type MonitorContext, type MonitorPorts } from "./instance-monitor.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "./limits.ts";
 
 export interface CheckerPorts extends MonitorPorts {
-  /** Whether this checker is responsible for a local instance that has a definition. */
+  /** Whether this checker is responsible for a local instance that has a definition, valid or not. */
   owns(instance: Instance): boolean;
   /**
    * Hands all instances over to the other checkers. If no other checker exists, changes nothing and
@@ -80,7 +80,9 @@ export class Checker {
 
   #assign(path: string, instance: Instance | null): void {
     const monitor = this.#monitors.get(path);
-    if (instance?.definition == null || !this.#ports.owns(instance)) {
+    const needsMonitor =
+      instance !== null && (instance.definition !== null || hasInvalidDefinition(instance));
+    if (!needsMonitor || !this.#ports.owns(instance)) {
       monitor?.stop();
       this.#monitors.delete(path);
     } else if (monitor === undefined)

@@ -76,7 +76,7 @@ export class InstanceMonitor {
   /** "settling" lasts from the end of a write until the view changes or `WRITE_RETRY_MS` has passed. */
   #phase: "idle" | "writing" | "settling" | "stopped" = "idle";
 
-  /** @param instance - must have a definition. */
+  /** @param instance - must have a definition. If it is invalid, the monitor unlists the instance. */
   constructor(instance: Instance, context: MonitorContext) {
     this.#context = context;
     this.#instance = instance;
@@ -101,7 +101,7 @@ export class InstanceMonitor {
 
   update(instance: Instance): void {
     this.#instance = instance;
-    const checks = this.#definition.checks.filter((check) => check.type !== "ttl");
+    const checks = instance.definition?.checks.filter((check) => check.type !== "ttl") ?? [];
     const current = new Set(checks.map((check) => JSON.stringify(check)));
     for (const [id, probed] of this.#probed) {
       if (!current.has(probed.settings)) {
@@ -185,7 +185,24 @@ export class InstanceMonitor {
     });
   }
 
+  /** Also deletes the health, which would be outdated by the time the definition is repaired. */
+  #planUnlisting(): HealthWrite {
+    const { service, id, keys, reasons } = this.#instance;
+    return {
+      service,
+      id,
+      definitionRevision: keys.unreadableDefinition!.revision,
+      healthRevision: this.#context.ports.view.revisionOfKey(healthKey(this.#instance)),
+      lease: null,
+      health: null,
+      listing: null,
+      isExpired: false,
+      reasons,
+    };
+  }
+
   #plan(): HealthWrite | null {
+    if (this.#instance.definition === null) return this.#planUnlisting();
     const { view, clock } = this.#context.ports;
     const { service, id, keys } = this.#instance;
     const definition = this.#definition;

@@ -62,8 +62,23 @@ export function parseDefinition(input: unknown, isCheckedByAgent = false): Defin
   return definition;
 }
 
+/**
+ * The format of stored definitions, and the default of their `version` field. A release must write
+ * a higher version into any definition that earlier releases cannot decode, such as one with a new
+ * type of check. Otherwise members of those releases would unlist the instance as invalid.
+ */
+const DEFINITION_VERSION = 1;
+
+/** A stored definition was written by a later release. */
+export class NewerDefinitionError extends Error {}
+
 export function decodeDefinition(text: string): Definition {
   const fields = new Fields(JSON.parse(text), "");
+  const version = fields.integer("version", 1, Number.MAX_SAFE_INTEGER, DEFINITION_VERSION);
+  if (version > DEFINITION_VERSION)
+    throw new NewerDefinitionError(
+      `the definition has version ${version}; upgrade Kvorum to read it`,
+    );
   const drain = fields.get("drain");
   const definition = {
     ...readFields(fields, false, fields.flag("isCheckedByAgent")),

@@ -5,7 +5,12 @@
 
 import { bytesToUtf8 } from "@kvorum/base";
 import { worstState } from "../model/assessment.ts";
-import { type Drain, decodeDefinition, readDrain } from "../model/definition.ts";
+import {
+  type Drain,
+  decodeDefinition,
+  NewerDefinitionError,
+  readDrain,
+} from "../model/definition.ts";
 import { invalid } from "../model/fields.ts";
 import { type CatalogLayout, type InstanceName, type ParsedKey, parseKey } from "../model/keys.ts";
 import { MAX_DELETED_SERVICES, MAX_VALUE_BYTES, memoryLimits } from "../model/limits.ts";
@@ -303,20 +308,20 @@ export class CatalogView {
 
   #put(key: string, parsed: ParsedKey, entry: NonNullable<KeyUpdate["entry"]>, batch: Batch): void {
     this.#unreadable.delete(key);
+    const { valueBytes, revision, createRevision, lease } = entry;
+    const metadata = { key, revision, createRevision, lease };
     try {
-      if (entry.valueBytes.length > MAX_VALUE_BYTES)
+      if (valueBytes.length > MAX_VALUE_BYTES)
         throw invalid(`the value is larger than ${MAX_VALUE_BYTES} bytes`);
-      const stored = {
-        key,
-        value: bytesToUtf8(entry.valueBytes),
-        revision: entry.revision,
-        createRevision: entry.createRevision,
-        lease: entry.lease,
-      };
-      this.#store(parsed, stored, batch);
+      this.#store(parsed, { ...metadata, value: bytesToUtf8(valueBytes) }, batch);
     } catch (error) {
       this.#unreadable.set(key, (error as Error).message);
       this.#store(parsed, null, batch);
+      if (parsed.kind !== "definition") return;
+      const path = pathOf({ ...parsed, datacenter: this.layout.datacenter });
+      const value = error instanceof NewerDefinitionError ? "newer" : "invalid";
+      const keys = this.#instanceKeys.get(path)!;
+      this.#instanceKeys.set(path, { ...keys, unreadableDefinition: { ...metadata, value } });
     }
   }
 
@@ -380,7 +385,8 @@ export class CatalogView {
       const keys = this.#instanceKeys.get(pathOf(name))!;
       const previous = table.instance(name.service, name.id);
       const current = buildInstance(name, keys, (node) => this.nodeFacts(node));
-      if (current === null && keys.health === null) this.#instanceKeys.delete(pathOf(name));
+      if (current === null && keys.health === null && keys.unreadableDefinition === null)
+        this.#instanceKeys.delete(pathOf(name));
       if (previous === null && current === null) continue;
       table.set(name.service, name.id, current);
       touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
@@ -430,7 +436,8 @@ function withKey(
   key: Exclude<Extract<ParsedKey, InstanceName>, { kind: "beat" }>,
   stored: Stored<string> | null,
 ): InstanceKeys {
-  if (key.kind === "definition") return { ...keys, definition: decoded(stored, decodeDefinition) };
+  if (key.kind === "definition")
+    return { ...keys, definition: decoded(stored, decodeDefinition), unreadableDefinition: null };
   if (key.kind === "health") return { ...keys, health: decoded(stored, decodeHealth) };
   const listing = stored && { ...stored, value: decodeListing(stored.value), text: stored.value };
   const isForeign = key.kind === "listing" && key.isReadOnly;

@@ -1,7 +1,7 @@
 /** The instances and nodes that a `CatalogView` presents. They are immutable; a change replaces them. */
 
 import { formatAddress } from "../model/address.ts";
-import { assess, type InstanceFacts } from "../model/assessment.ts";
+import { type Assessment, assess, type InstanceFacts } from "../model/assessment.ts";
 import type { HealthState } from "../model/check.ts";
 import { type Definition, type Drain, listingOf } from "../model/definition.ts";
 import type { InstanceName } from "../model/keys.ts";
@@ -17,12 +17,25 @@ export interface Stored<Value> {
   readonly lease: bigint | null;
 }
 
+/**
+ * Why a definition is unreadable. Checkers unlist an instance whose definition is "invalid". They
+ * leave a "newer" one alone, because a member or an agent of a later release may be checking it.
+ */
+export type DefinitionProblem = "invalid" | "newer";
+
+const UNREADABLE: Record<DefinitionProblem, Pick<Instance, "state" | "reasons">> = {
+  invalid: { state: "critical", reasons: ["the definition is invalid"] },
+  newer: { state: "passing", reasons: ["only a later release can check this instance"] },
+};
+
 /** The keys of one instance. */
 export interface InstanceKeys {
   readonly listing: (Stored<Listing> & { readonly text: string }) | null;
   /** A listing under one of the read-only prefixes. `listing` takes precedence. */
   readonly foreignListing: Stored<Listing> | null;
   readonly definition: Stored<Definition> | null;
+  /** Set instead of `definition` if the key exists but cannot be decoded. */
+  readonly unreadableDefinition: Stored<DefinitionProblem> | null;
   readonly health: Stored<Health> | null;
   /** The heartbeats of the checks that the definition declares. Other heartbeats are omitted. */
   readonly beats: ReadonlyMap<string, CheckResult>;
@@ -32,6 +45,7 @@ export const NO_KEYS: InstanceKeys = {
   listing: null,
   foreignListing: null,
   definition: null,
+  unreadableDefinition: null,
   health: null,
   beats: new Map(),
 };
@@ -42,13 +56,13 @@ export interface Instance extends InstanceName, Listing {
   readonly address: string;
   /** True if the listing exists, that is, if clients should send traffic to the instance. */
   readonly isListed: boolean;
-  /** Draining does not affect the state. An instance without a definition is always passing. */
+  /** Draining does not affect the state. A plain listing is always passing. */
   readonly state: HealthState;
   /** One status for each of `definition.checks`, in the same order. */
   readonly checks: readonly CheckStatus[];
   /** Why the instance is drained or not passing, most important first. */
   readonly reasons: readonly string[];
-  /** Null for a plain listing and for an imported instance. */
+  /** Null for a plain listing, for an imported instance, and if the definition is unreadable. */
   readonly definition: Definition | null;
   /** The instance's drain, or its node's drain if the instance has none. */
   readonly drain: Drain | null;
@@ -98,7 +112,13 @@ export function buildInstance(
   if (owner === null) return null;
   const definition = keys.definition?.value ?? null;
   const facts = definition && factsOf(keys, definition, nodeFacts(definition.node));
-  const { state = "passing", checks = [], reasons = [] } = facts === null ? {} : assess(facts);
+  const problem = keys.listing && keys.unreadableDefinition?.value;
+  const assessment: Partial<Assessment> = facts
+    ? assess(facts)
+    : problem
+      ? UNREADABLE[problem]
+      : {};
+  const { state = "passing", checks = [], reasons = [] } = assessment;
   const listing = definition === null ? stored!.value : listingOf(definition, state === "warning");
   return {
     datacenter: name.datacenter,
@@ -123,4 +143,9 @@ export function listingOnly(instance: Instance): Instance {
   if (instance.definition === null) return instance;
   const keys = { ...instance.keys, definition: null, health: null, beats: NO_KEYS.beats };
   return buildInstance(instance, keys, () => ({ node: null, nodeDrain: null }))!;
+}
+
+/** Whether a checker must unlist the instance because no release can run its checks. */
+export function hasInvalidDefinition({ keys }: Pick<Instance, "keys">): boolean {
+  return keys.listing !== null && keys.unreadableDefinition?.value === "invalid";
 }
