@@ -108,16 +108,17 @@ export class CatalogWriter {
     }
   }
 
-  /** Deletes all keys of an instance. Returns false if it had none. */
+  /**
+   * Deletes all keys of an instance. Returns false if it had none. The caller needs write permission
+   * on the definition too, because a checker would restore a listing that was deleted on its own.
+   */
   async deregister(name: InstanceName, options: CallOptions = {}): Promise<boolean> {
     checkName("the service name", name.service);
-    // A plain listing may have a slash in its ID, and its owner may have no access to the definitions.
     const listing = listingKey(this.#prefix, name);
+    // Only a plain listing can have a slash in its ID.
+    if (name.id.includes("/")) return await this.#store.delete(listing, options);
     const both = [{ delete: listing }, { delete: { prefix: instancePrefix(name) } }] as const;
-    const outcome = name.id.includes("/")
-      ? null
-      : await unlessDenied(this.#store.transaction({ do: both }, options));
-    if (outcome === null) return await this.#store.delete(listing, options);
+    const outcome = await this.#store.transaction({ do: both }, options);
     return outcome.results.some(({ count }) => count > 0);
   }
 

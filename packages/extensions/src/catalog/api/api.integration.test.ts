@@ -107,7 +107,7 @@ test("a caller sees and changes only what its permissions cover", async (t) => {
   await api.send("PUT /services/db/a", { body: { address: "c:1" } });
   await until(async () => (await etcd.get("services/web/a")) !== null);
   await etcd.auth.addRole("reader");
-  await etcd.auth.allow("reader", "read", { prefix: "services/web/" });
+  await etcd.auth.allow("reader", "read and write", { prefix: "services/web/" });
   await etcd.auth.addUser("bob", "pw");
   await etcd.auth.giveRole("bob", "reader");
   await enableAuth(etcd);
@@ -123,6 +123,7 @@ test("a caller sees and changes only what its permissions cover", async (t) => {
   assert.deepEqual((await api.send("GET /nodes", asBob)).json.nodes, []);
   for (const line of ["DELETE /services/web/a", "PUT /services/web/a/drain", "PUT /nodes/n1/drain"])
     assert.equal((await api.send(line, asBob)).status, 403, line);
+  assert.deepEqual((await api.send("GET /services/web", asBob)).json.instances, instances);
   for (const headers of [{}, { authorization: "Bearer nonsense" }]) {
     assert.equal((await api.send("GET /services", { headers })).status, 401);
     assert.equal((await api.send("DELETE /services/web/a", { headers })).status, 401);

@@ -6,9 +6,7 @@ import {
   type Definition,
   type Instance,
   type InstanceName,
-  instancePrefix,
   isCatalogError,
-  listingKey,
   parseDefinition,
 } from "@kvorum/catalog";
 import type { Etcd } from "@kvorum/library";
@@ -66,13 +64,13 @@ export class AgentWriter {
       };
       await this.#write(name, parseDefinition(input));
       // The ID has moved to another service.
-      for (const other of namesakes) if (!isSame(other)) await this.#delete(other);
+      for (const other of namesakes) if (!isSame(other)) await this.#writer.deregister(other);
     });
   }
 
   deregister(id: string): Promise<void> {
     return this.#retry(async () => {
-      for (const instance of this.#instancesOf(id)) await this.#delete(instance);
+      for (const instance of this.#instancesOf(id)) await this.#writer.deregister(instance);
     });
   }
 
@@ -121,22 +119,6 @@ export class AgentWriter {
         if (!isConflict || count === MAX_WRITE_ATTEMPTS) throw error;
       }
     }
-  }
-
-  /**
-   * Deletes an instance. If the caller may not delete the definition, the request is denied.
-   * `CatalogWriter.deregister` would delete only the listing in that case, and the checker would
-   * list the instance again.
-   */
-  async #delete(instance: Instance): Promise<void> {
-    if (instance.definition === null) {
-      await this.#writer.deregister(instance);
-      return;
-    }
-    const listing = listingKey(this.#reader.view.layout.prefix, instance);
-    await this.#etcd.transaction({
-      do: [{ delete: listing }, { delete: { prefix: instancePrefix(instance) } }],
-    });
   }
 
   #amend(instance: Instance, changes: object): Promise<void> {
