@@ -6,14 +6,18 @@ import { type TestContext, test } from "node:test";
 import { Etcd } from "@kvorum/library";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { clusterFlags, enableAuth, startTestMember, until } from "../testing/test-member.ts";
-import { startWithConsul } from "./testing/consul-member.ts";
+import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 
 const as = (token: string) => ({ headers: { "x-consul-token": token } });
 const alice = as("alice:secret");
 
 /** Alice owns the service `web` and the keys below `app/`, and may read the listings of `db`. */
-async function startWithAuth(t: TestContext, flags: readonly string[] = []) {
-  const member = await startWithConsul(t, flags);
+async function startWithAuth(
+  t: TestContext,
+  flags: readonly string[] = [],
+  start = startWithConsul,
+) {
+  const member = await start(t, flags);
   const { etcd } = member;
   await etcd.put("consul/app/a", "1");
   await etcd.put("consul/secret", "1");
@@ -122,6 +126,39 @@ test("deregistration is denied if the caller may write only the listing", async 
   assert.equal((await send("PUT agent/service/deregister/cache", as("root:pw"))).status, 200);
   for (const prefix of ["services/cache/", "kvorum/catalog/services/cache/"])
     assert.equal(await root.count({ prefix }), 0);
+});
+
+test("a write does not reveal whether an ID that the caller may not read exists", async (t) => {
+  const { ok, register, send } = await startWithAuth(t, [], startWithChecker);
+  const check = { CheckID: "c", TTL: "10m" };
+  const responses = async () => {
+    const all: string[] = [];
+    for (const [path, body] of [
+      ["service/deregister/h"],
+      ["service/maintenance/h?enable=true"],
+      ["check/pass/c"],
+      ["check/update/c", { Status: "passing" }],
+      ["check/deregister/c"],
+      ["check/register", { Name: "other", ServiceID: "h", TTL: "10m" }],
+      ["service/register", { Name: "db", Check: check }],
+      ["service/register", { Name: "db", ID: "h", Tags: [1] }],
+    ] as const) {
+      const { status, text } = await send(`PUT agent/${path}`, { ...alice, body });
+      all.push(`${status} ${text}`);
+    }
+    return all;
+  };
+  const before = await responses();
+  assert.equal(before.map((line) => line.slice(0, 3)).join(), "404,404,404,404,404,404,403,403");
+  await register({ ID: "h", Name: "hidden", Check: check }, as("root:pw"));
+  assert.deepEqual(await responses(), before);
+
+  for (const body of [
+    { Name: "web", ID: "h" },
+    { Name: "web", Check: check },
+  ])
+    assert.equal((await send("PUT agent/service/register", { ...alice, body })).status, 403);
+  assert.deepEqual((await ok("GET health/service/web", alice)).json, []);
 });
 
 test("the audit log names the Consul API, the user and denials", async (t) => {

@@ -51,10 +51,12 @@ export async function catchUp(
 export class VisibleCatalog {
   readonly view: CatalogView;
   readonly canRead: (key: string) => boolean;
+  readonly canWrite: (key: string) => boolean;
 
-  private constructor(view: CatalogView, canRead: (key: string) => boolean) {
+  private constructor(view: CatalogView, canRead: (key: string) => boolean, canWrite = canRead) {
     this.view = view;
     this.canRead = canRead;
+    this.canWrite = canWrite;
   }
 
   /** @throws Problem */
@@ -62,11 +64,14 @@ export class VisibleCatalog {
     const access = await accessOf(calls);
     await catchUp(follower, calls, consistency);
     if (access === null || access.isRoot) return new VisibleCatalog(follower.view, () => true);
-    const readable = union(access.permissions.filter(({ read }) => read).map(ofRequest));
-    return new VisibleCatalog(follower.view, (key) => {
-      const bytes = utf8ToBytes(key);
-      return readable.some((interval) => contains(interval, bytes));
-    });
+    const permits = (kind: "read" | "write") => {
+      const permitted = union(access.permissions.filter((one) => one[kind]).map(ofRequest));
+      return (key: string): boolean => {
+        const bytes = utf8ToBytes(key);
+        return permitted.some((interval) => contains(interval, bytes));
+      };
+    };
+    return new VisibleCatalog(follower.view, permits("read"), permits("write"));
   }
 
   /** The catalog of a caller without credentials. */

@@ -1,16 +1,23 @@
-/** The catalog writes of one agent request. They run with the caller's permissions. */
+/**
+ * The catalog writes of one agent request. They run with the caller's permissions. IDs are looked up
+ * in the member's unfiltered view, so an instance that the caller may not read is reported as
+ * unknown, and permissions are checked before any error that depends on another instance.
+ */
 
 import {
   type CheckResult,
   checkName,
   type Definition,
+  definitionKey,
   type Instance,
   type InstanceName,
   isCatalogError,
+  listingKey,
   parseDefinition,
 } from "@kvorum/catalog";
 import type { Etcd } from "@kvorum/library";
 import { CatalogWriter } from "@kvorum/library/catalog";
+import type { VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
 import { clientOfCaller } from "../../local-client/local-client.ts";
 import { Problem } from "../../plain-api/problems.ts";
 import { httpError } from "../errors.ts";
@@ -49,12 +56,13 @@ export class AgentWriter {
     const node = isClusterScope ? host : clientHost;
     const id = checkName("the service ID", registration.id);
     const name = { service, id: isClusterScope ? id : `${id}@${node}` };
-    await this.#retry(async () => {
+    await this.#retry(async (catalog) => {
       const namesakes = this.#index.withServiceId(clientHost, id);
+      for (const changed of [name, ...namesakes]) authorize(catalog, changed);
       const isSame = (instance: Instance) =>
         instance.service === service && instance.id === name.id;
       const previous = namesakes.find(isSame);
-      this.#rejectTakenCheckIds(checks, namesakes);
+      this.#rejectTakenCheckIds(catalog, checks, namesakes);
       const kept = replacesChecks ? undefined : previous?.definition;
       const input = {
         ...definition,
@@ -69,15 +77,16 @@ export class AgentWriter {
   }
 
   deregister(id: string): Promise<void> {
-    return this.#retry(async () => {
-      for (const instance of this.#instancesOf(id)) await this.#writer.deregister(instance);
+    return this.#retry(async (catalog) => {
+      for (const instance of this.#instancesOf(catalog, id))
+        await this.#writer.deregister(instance);
     });
   }
 
   /** @param reason - null ends the maintenance. */
   setMaintenance(id: string, reason: string | null): Promise<void> {
-    return this.#retry(async () => {
-      const [instance] = this.#instancesOf(id);
+    return this.#retry(async (catalog) => {
+      const [instance] = this.#instancesOf(catalog, id);
       await (reason === null
         ? this.#writer.resume(instance)
         : this.#writer.drain(instance, reason));
@@ -85,16 +94,16 @@ export class AgentWriter {
   }
 
   addCheck(serviceId: string, registration: CheckRegistration): Promise<void> {
-    return this.#retry(async () => {
-      const [instance] = this.#instancesOf(serviceId);
-      this.#rejectTakenCheckIds([registration], [instance]);
+    return this.#retry(async (catalog) => {
+      const [instance] = this.#instancesOf(catalog, serviceId);
+      this.#rejectTakenCheckIds(catalog, [registration], [instance]);
       await this.#amend(instance, withChecks(instance.definition, [registration]));
     });
   }
 
   removeCheck(id: string): Promise<void> {
-    return this.#retry(async () => {
-      const instance = this.#ownerOf(id);
+    return this.#retry(async (catalog) => {
+      const instance = this.#ownerOf(catalog, id);
       await this.#amend(instance, {
         checks: instance.definition!.checks.filter((check) => check.id !== id),
       });
@@ -102,18 +111,18 @@ export class AgentWriter {
   }
 
   beat(id: string, result: CheckResult): Promise<void> {
-    return this.#retry(() => this.#writer.beat(this.#ownerOf(id), id, result));
+    return this.#retry((catalog) => this.#writer.beat(this.#ownerOf(catalog, id), id, result));
   }
 
   /**
    * Runs `attempt` on an up-to-date view, and retries if another writer changed the definition
    * first.
    */
-  async #retry(attempt: () => Promise<void>): Promise<void> {
+  async #retry(attempt: (catalog: VisibleCatalog) => Promise<void>): Promise<void> {
     for (let count = 1; ; count++) {
-      await this.#reader.catchUp(this.#request);
+      const catalog = await this.#reader.open(this.#request, false);
       try {
-        return await attempt();
+        return await attempt(catalog);
       } catch (error) {
         const isConflict = isCatalogError(error) && error.code === "Conflict";
         if (!isConflict || count === MAX_WRITE_ATTEMPTS) throw error;
@@ -133,15 +142,22 @@ export class AgentWriter {
     return this.#writer.register(name, definition, ifRevision === undefined ? {} : { ifRevision });
   }
 
-  #instancesOf(id: string): [Instance, ...Instance[]] {
-    const [first, ...others] = this.#index.withServiceId(this.#request.clientHost, id);
+  #instancesOf(catalog: VisibleCatalog, id: string): [Instance, ...Instance[]] {
+    const visible = this.#index
+      .withServiceId(this.#request.clientHost, id)
+      .filter((instance) => catalog.instance(instance) !== null);
+    for (const instance of visible) authorize(catalog, instance);
+    const [first, ...others] = visible;
     if (first === undefined) throw this.#unknown(`service ID ${JSON.stringify(id)}`);
     return [first, ...others];
   }
 
-  #ownerOf(checkId: string): Instance {
-    const [instance] = this.#index.withCheckId(this.#request.clientHost, checkId);
+  #ownerOf(catalog: VisibleCatalog, checkId: string): Instance {
+    const instance = this.#index
+      .withCheckId(this.#request.clientHost, checkId)
+      .find((owner) => catalog.canRead(definitionKey(owner)));
     if (instance === undefined) throw this.#unknown(`check ID ${JSON.stringify(checkId)}`);
+    authorize(catalog, instance);
     return instance;
   }
 
@@ -152,13 +168,26 @@ export class AgentWriter {
     return httpError(404, `Unknown ${subject}${scope}`);
   }
 
-  #rejectTakenCheckIds(checks: readonly CheckRegistration[], owners: readonly Instance[]): void {
+  /** IDs are unique even among hidden instances, or a caller could divert their heartbeats. */
+  #rejectTakenCheckIds(
+    catalog: VisibleCatalog,
+    checks: readonly CheckRegistration[],
+    owners: readonly Instance[],
+  ): void {
     for (const { check } of checks) {
       const others = this.#index.withCheckId(this.#request.clientHost, check.id);
       if (others.every((instance) => owners.includes(instance))) continue;
+      if (!others.every((other) => catalog.canRead(definitionKey(other))))
+        throw new Problem("PermissionDenied");
       throw httpError(400, `The check ID ${JSON.stringify(check.id)} belongs to another service`);
     }
   }
+}
+
+/** @throws Problem unless the caller may read and write the instance's definition and listing. */
+function authorize({ canRead, canWrite, view }: VisibleCatalog, name: InstanceName): void {
+  const keys = [definitionKey(name), listingKey(view.layout.prefix, name)];
+  if (!keys.every((key) => canRead(key) && canWrite(key))) throw new Problem("PermissionDenied");
 }
 
 /**

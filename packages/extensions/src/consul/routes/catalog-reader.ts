@@ -39,11 +39,6 @@ export class CatalogReader {
     this.#blocking = blocking;
   }
 
-  /** Waits until the view has every committed change. */
-  catchUp({ calls }: ConsulRequest): Promise<void> {
-    return catchUp(this.#follower, calls, {});
-  }
-
   /**
    * Returns the catalog that the caller may read. Lists are filtered by permission instead of being
    * denied, because Spring's health indicator sends no token.
