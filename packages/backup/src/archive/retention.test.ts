@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { fullDataName, manifestName, type ParsedName, parseName } from "../format/names.ts";
+import { verifyReplacement } from "../replay/verify-replacement.ts";
 import { HOUR_MS, SketchedArchive } from "../testing/sketched-archive.ts";
 import { applyRetention } from "./retention.ts";
 
@@ -10,6 +11,7 @@ const clean = (sketch: SketchedArchive, hours: number, keepDaily = 0) =>
     sketch.archive,
     { windowMs: hours * HOUR_MS, keepDaily, clusterId: sketch.clusterId },
     sketch.timeMs,
+    (full) => verifyReplacement({ archive: sketch.archive, workDirectory: "" }, full, "checksums"),
   );
 
 const namesOf = (sketch: SketchedArchive, chain = "") =>
@@ -130,6 +132,18 @@ test("retention removes nothing while the snapshot that replaces it is corrupt",
   assert.ok(warnings[0]!.includes(name));
 });
 
+test("retention removes nothing while a segment after the replacement is missing or corrupt", async () => {
+  for (const isMissing of [true, false]) {
+    const sketch = everySixHours(2);
+    const { name } = (await sketch.archive.chains())[0]!.segments.at(-2)!;
+    if (isMissing) sketch.destination.objects.delete(name);
+    else sketch.destination.objects.set(name, Buffer.from("altered"));
+    const { removedCount, warnings } = await clean(sketch, 12);
+    assert.equal(removedCount, 0);
+    assert.ok(warnings[0]!.includes(name));
+  }
+});
+
 test("retention keeps the files of a snapshot whose manifest the listing omits", async () => {
   const sketch = everySixHours(2);
   const full = (await sketch.archive.chains())[0]!.fulls[3]!;
@@ -157,7 +171,7 @@ test("retention keeps the chain of an emptied v2-only cluster, but not one befor
   }
 });
 
-test("a refused delete is a warning", async () => {
+test("a rejected deletion is a warning", async () => {
   const sketch = everySixHours(2);
   sketch.destination.remove = () => Promise.reject(new Error("object is locked"));
   assert.deepEqual(await clean(sketch, 12), {

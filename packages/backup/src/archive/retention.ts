@@ -3,7 +3,7 @@
  * because a newer full snapshot replaces it, never because something is missing from a listing.
  */
 
-import { messageOf, ObjectError, orObjectError } from "../errors.ts";
+import { messageOf, orObjectError } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { chainStartMs, fullDataName, manifestName } from "../format/names.ts";
 import type { Archive } from "./archive.ts";
@@ -33,8 +33,8 @@ export interface RetentionPolicy {
 export interface Removal {
   readonly chain: Chain;
   /**
-   * The full snapshot that replaces the removed objects. It must be intact before anything is
-   * removed.
+   * The full snapshot that replaces the removed objects. It must be verified before anything
+   * is removed.
    */
   readonly replacement: Manifest;
   readonly fulls: readonly Manifest[];
@@ -98,18 +98,29 @@ function fullsToKeep(chains: readonly UsableChain[], keepDaily: number, windowSt
   return kept;
 }
 
-/** Returns the number of removed objects, and a warning for each chain that was not cleaned up. */
+/**
+ * Returns the number of removed objects, and a warning for each chain that was not cleaned up.
+ *
+ * @param verify - rejects unless the snapshot and the log after it can be restored.
+ */
 export async function applyRetention(
   archive: Archive,
   policy: RetentionPolicy,
   nowMs: number,
+  verify: (replacement: Manifest) => Promise<void>,
 ): Promise<{ removedCount: number; warnings: string[] }> {
   let removedCount = 0;
   const warnings: string[] = [];
+  const verifications = new Map<Manifest, Promise<void>>();
   for (const removal of planRetention(await archive.chains(), policy, nowMs)) {
-    const problem = await orObjectError(archive.checkFull(removal.replacement));
-    if (problem instanceof ObjectError) {
-      warnings.push(`kept expired backups because ${problem.message}`);
+    const { replacement } = removal;
+    if (!verifications.has(replacement)) verifications.set(replacement, verify(replacement));
+    try {
+      await verifications.get(replacement);
+    } catch (error) {
+      warnings.push(
+        `kept expired backups, because their replacement failed verification: ${messageOf(error)}`,
+      );
       continue;
     }
     try {

@@ -13,9 +13,9 @@ import { BackupError, messageOf } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { chainName, manifestName } from "../format/names.ts";
 import { CHAIN_CHECK_MS, MAX_RETRY_MS, SEGMENT_MARKS } from "../limits.ts";
-import { describeProblem, type Verification } from "../replay/verify.ts";
+import { describeProblem } from "../replay/verify.ts";
 import { ChainWriter, type WriterContext } from "./chain-writer.ts";
-import { runJob } from "./jobs.ts";
+import { type jobs, runJob } from "./jobs.ts";
 import { openArchive } from "./open-archive.ts";
 import type {
   ArchiverCalls,
@@ -235,23 +235,29 @@ class Archiver {
     const { archive, member, settings } = this.#context;
     const { retentionMs: windowMs, keepDaily, fullIntervalMs } = settings;
     const policy = { windowMs, keepDaily, clusterId: member.clusterId };
-    const { removedCount, warnings } = await applyRetention(archive, policy, Date.now());
+    const { removedCount, warnings } = await applyRetention(archive, policy, Date.now(), (full) =>
+      this.#runReplayJob((job) => job.verifyReplacement(settings, member, full)),
+    );
     this.#notBeforeMs.retention = performance.now() + fullIntervalMs;
     if (removedCount > 0)
       await this.#calls.logInfo("removed expired backups", { objects: removedCount });
     if (warnings.length > 0) throw new BackupError(warnings.join("; "));
   }
 
-  async #verify(chain: string): Promise<void> {
-    const { member, settings } = this.#context;
-    let result: Verification;
+  async #runReplayJob<Result>(call: (job: Remote<typeof jobs>) => Promise<Result>) {
     try {
-      result = await runJob("low", (job) => job.verify(settings, member, chain));
+      return await runJob("low", call);
     } finally {
       // A job that was killed leaves its temporary files behind.
-      await emptyDirectory(member.workDirectory);
+      await emptyDirectory(this.#context.member.workDirectory);
     }
-    const { depth, problems } = result;
+  }
+
+  async #verify(chain: string): Promise<void> {
+    const { member, settings } = this.#context;
+    const { depth, problems } = await this.#runReplayJob((job) =>
+      job.verify(settings, member, chain),
+    );
     this.#notBeforeMs.verify = performance.now() + settings.verifyIntervalMs;
     if (problems[0] !== undefined) {
       const others = problems.length > 1 ? ` (and ${problems.length - 1} more problems)` : "";

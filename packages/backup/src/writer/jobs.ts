@@ -4,7 +4,9 @@
  */
 
 import { BackupError } from "../errors.ts";
+import type { Manifest } from "../format/metadata.ts";
 import { verifyChain } from "../replay/verify.ts";
+import { verifyReplacement } from "../replay/verify-replacement.ts";
 import { startProcess } from "./child-process.ts";
 import { openArchive } from "./open-archive.ts";
 import type { BackupSettings, MemberFacts } from "./protocol.ts";
@@ -23,6 +25,12 @@ export const jobs = {
     if (chain === undefined) throw new BackupError(`chain ${chainName} is missing`);
     const context = { archive, workDirectory: member.workDirectory };
     return verifyChain(context, chain, { nowMs: Date.now(), fullsCount: 2 });
+  },
+
+  async verifyReplacement(settings: BackupSettings, member: MemberFacts, full: Manifest) {
+    const archive = await openArchive(settings, member);
+    const depth = settings.verifyIntervalMs > 0 ? "replay" : "checksums";
+    await verifyReplacement({ archive, workDirectory: member.workDirectory }, full, depth);
   },
 };
 

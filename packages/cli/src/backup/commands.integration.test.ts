@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
+import { withWrongHash } from "@kvorum/backup/testing";
 import { kv, lease as leaseCalls } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
@@ -230,6 +231,32 @@ test("an archive in a directory", async (t) => {
       );
     },
   );
+});
+
+test("retention removes old objects only if their replacement replays", async (t) => {
+  const archive = join(temporary(t), "archive");
+  const { member, put, via } = await startMember(t, [`--backup-url=${archive}`]);
+  const { chain } = await waitForWriter(via, (status) => status.chain !== null);
+  await put("a", "1");
+  const { index } = await backupJson("now", ...via);
+  await member.stop();
+  const segments = () => fs.readdirSync(join(archive, `${chain}/log`));
+  const [expired] = segments();
+
+  // The checksums stay valid, but the snapshot no longer restores the state that it should.
+  const path = join(archive, `${chain}/full/${index.toString(16).padStart(16, "0")}.json`);
+  const original = fs.readFileSync(path);
+  fs.writeFileSync(path, withWrongHash(original));
+  member.flags = [...member.flags, "--backup-retention=1ms"];
+  await member.start();
+  const { errors } = await waitForWriter(via, (status) => "retention" in status.errors);
+  assert.match(errors["retention"]!, /kept expired backups.*\.json differs from the replay/);
+  assert.ok(segments().includes(expired!));
+
+  await member.stop();
+  fs.writeFileSync(path, original);
+  await member.start();
+  while (segments().includes(expired!)) await sleep(20);
 });
 
 test("an encrypted archive opens with the age program", {

@@ -45,7 +45,8 @@ export class MemberProcess {
   readonly command: ServerCommand;
   readonly name: string;
   readonly dataDirectory: string;
-  readonly #flags: readonly string[];
+  /** Changes apply at the next start. */
+  flags: readonly string[];
   readonly #furtherClientUrls: readonly string[];
   readonly #startTimeoutMs: number;
   readonly #directory: TemporaryDirectory;
@@ -57,7 +58,7 @@ export class MemberProcess {
   private constructor(options: MemberOptions) {
     this.command = options.command;
     this.name = options.name ?? "m1";
-    this.#flags = options.flags ?? [];
+    this.flags = options.flags ?? [];
     this.#startTimeoutMs = options.startTimeoutMs ?? HANG_LIMIT_MS;
     this.#furtherClientUrls = options.furtherClientUrls ?? [];
     this.#directory = TemporaryDirectory.create({
@@ -146,7 +147,7 @@ export class MemberProcess {
       "kvorum-test",
       "--logger",
       "zap",
-      ...this.#flags,
+      ...this.flags,
     ];
   }
 
