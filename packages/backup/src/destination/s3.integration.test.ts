@@ -81,15 +81,35 @@ test("a write signs its payload, and is retried after a server error", async (t)
 });
 
 test("If-None-Match is dropped if the server does not implement it", async (t) => {
-  const { destination, requests } = await scripted(t, ({ headers }) =>
-    headers["if-none-match"] ? [501, failure("NotImplemented")] : [200, ""],
-  );
-  await destination.create("x", [Buffer.from("1")]);
-  await destination.create("y", [Buffer.from("2")]);
-  assert.deepEqual(
-    requests.map(({ headers }) => headers["if-none-match"]),
-    ["*", undefined, undefined],
-  );
+  for (const [status, body] of [
+    [501, failure("NotImplemented")],
+    [400, failure("NotImplemented")],
+    [400, failure("InvalidArgument").replace("bad", "an unsupported header: If-None-Match")],
+  ] as const) {
+    const { destination, requests } = await scripted(t, ({ headers }) =>
+      headers["if-none-match"] ? [status, body] : [200, ""],
+    );
+    await destination.create("x", [Buffer.from("1")]);
+    await destination.create("y", [Buffer.from("2")]);
+    assert.deepEqual(
+      requests.map(({ headers }) => headers["if-none-match"]),
+      ["*", undefined, undefined],
+    );
+  }
+});
+
+test("If-None-Match is kept after an unrelated 400 response", async (t) => {
+  for (const code of ["ExpiredToken", "BadDigest", "InvalidArgument", ""]) {
+    const { destination, requests } = await scripted(t, (_, count) =>
+      count === 1 ? [400, failure(code)] : [200, ""],
+    );
+    await assert.rejects(destination.create("x", [Buffer.from("1")]), { status: 400, code });
+    await destination.create("x", [Buffer.from("1")]);
+    assert.deepEqual(
+      requests.map(({ headers }) => headers["if-none-match"]),
+      ["*", "*"],
+    );
+  }
 });
 
 test("an upload that fails with status 200 and an error body is aborted", async (t) => {

@@ -9,7 +9,7 @@ export class S3Destination implements Destination {
   readonly url: string;
   readonly #prefix: string;
   readonly #client: S3Client;
-  /** Cleared once the server has rejected `If-None-Match`. */
+  /** Cleared once the server has reported that it does not support `If-None-Match`. */
   #hasConditionalWrites = true;
 
   constructor(location: { url: string; prefix: string }, client: S3Client) {
@@ -89,7 +89,7 @@ export class S3Destination implements Destination {
     } catch (error) {
       if (!(error instanceof S3Error) || !isConditional) throw error;
       if (error.status === 412) return false;
-      if (error.status !== 501 && error.status !== 400) throw error;
+      if (!isConditionUnsupported(error)) throw error;
       await this.#client.send(request);
       this.#hasConditionalWrites = false;
       return true;
@@ -144,6 +144,15 @@ export class S3Destination implements Destination {
     await abort();
     return false;
   }
+}
+
+/**
+ * Whether the error means that the server does not support `If-None-Match`. Status 400 alone does
+ * not, because S3 also uses it for transient errors such as `ExpiredToken` and `RequestTimeout`.
+ */
+function isConditionUnsupported({ status, code, message }: S3Error): boolean {
+  if (status === 501) return true;
+  return status === 400 && (code === "NotImplemented" || /if-none-match/i.test(message));
 }
 
 /** Yields parts of exactly CHUNK_BYTES, except for the last. Some services require equal sizes. */
