@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { rmdirSync } from "node:fs";
+import { existsSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -29,11 +29,13 @@ import {
   kvorumServer,
   MemberProcess,
   referenceServer,
+  repositoryRoot,
   skipWithout,
   stretched,
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import {
+  backup,
   backupJson,
   restoreFlags,
   startRestored,
@@ -196,6 +198,57 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
   );
 }
 
+/** Uses the release fixture, because the objects of a random load differ from run to run. */
+async function checkCorruptObjects(t: TestContext, server: Seaweed): Promise<void> {
+  const fixture = join(repositoryRoot, "packages/backup/fixtures/v1");
+  const url = `s3://${server.bucket}/corrupt`;
+  const open = (at: string) =>
+    openDestination({ location: parseLocation(at), s3: server.settings, environment: {} });
+  const [source, bucket] = [await open(join(fixture, "archive")), await open(url)];
+  t.after(() => bucket.close());
+  const objects = new Map<string, Buffer>();
+  for (const { name, sizeBytes } of await source.list())
+    objects.set(name, (await source.read(name, 0, sizeBytes))!);
+  const replace = async (name: string, bytes: Buffer | null) => {
+    await bucket.remove(name);
+    if (bytes !== null) await bucket.create(name, [bytes]);
+  };
+  for (const [name, bytes] of objects) await bucket.create(name, [bytes]);
+  const identity = `--backup-age-identity-file=${join(fixture, "identity.txt")}`;
+  const from = [`--from=${url}`, identity, ...server.flags];
+  assert.equal((await backupJson("verify", ...from)).ok, true);
+
+  using work = TemporaryDirectory.create({ name: "export" });
+  const path = join(work.path, "export.db");
+  const remove = () => null;
+  const truncate = (bytes: Buffer) => bytes.subarray(0, -5);
+  const alter = (bytes: Buffer) =>
+    Buffer.concat([bytes.subarray(0, -1), Buffer.of(~bytes.at(-1)!)]);
+  for (const [suffix, corrupt, problem] of [
+    ["10.seg", remove, "is missing"],
+    ["10.seg", truncate, "is truncated"],
+    ["10.seg", alter, "is corrupt"],
+    ["f.v2.gz.age", remove, "is missing"],
+    ["f.db.gz.age", truncate, "is truncated"],
+    ["f.db.gz.age", alter, "is corrupt"],
+  ] as const) {
+    const [name, bytes] = [...objects].find(([key]) => key.endsWith(suffix))!;
+    await replace(name, corrupt(bytes));
+    const expected = new RegExp(`${name} ${problem}.*last restorable point before it is index 15 `);
+    const verified = await backup("verify", ...from);
+    assert.equal(verified.exit, 1);
+    assert.match(verified.stdout, expected);
+    const exported = await backup("export", path, ...from);
+    // If a full snapshot is corrupt, the previous full snapshot and the log are used instead.
+    const isSegment = suffix.endsWith(".seg");
+    if (isSegment) assert.match(exported.stderr, expected);
+    else assert.match(exported.stdout, /Exported index 17 /);
+    assert.equal(existsSync(path), !isSegment);
+    rmSync(path, { force: true });
+    await replace(name, bytes);
+  }
+}
+
 test("restores from a directory match the cluster at random revisions", async (t) => {
   using directory = TemporaryDirectory.create({ name: "archive" });
   await runScenario(t, `file://${directory.path}`, null);
@@ -206,6 +259,11 @@ test("restores from an S3 server that was restarted match the cluster", {
 }, async (t) => {
   await using server = await Seaweed.start();
   await runScenario(t, `s3://${server.bucket}/a cluster+1`, server);
+
+  await t.test(
+    "a missing, truncated or altered object is named with the last restorable point",
+    (inner) => checkCorruptObjects(inner, server),
+  );
 
   await t.test("a large object is uploaded in parts, and is never replaced", async () => {
     const location = parseLocation(`s3://${server.bucket}/large`);
