@@ -70,9 +70,20 @@ describe("kvorum agent", { concurrency: true }, () => {
     const { exit, stderr } = await first.done;
     assert.equal(exit, 1);
     assert.match(stderr, /another agent has taken over the node name n1/);
-    const after = (await etcd.entry(LISTING))!;
-    assert.equal(after.createRevision, before.createRevision);
-    assert.notEqual(after.lease, before.lease);
+    await until(async () => (await etcd.entry(LISTING))?.lease !== before.lease);
+    assert.equal((await etcd.entry(LISTING))?.createRevision, before.createRevision);
+  });
+
+  test("a replaced agent leaves its services registered for a slow successor", async (t) => {
+    const { start, file, etcd, server } = await startCatalogCluster(t);
+    const first = start("agent", "--config", file("agent.json", config([], [])));
+    await until(async () => (await etcd.get(LISTING)) !== null);
+    const lease = await etcd.lease(600);
+    await etcd.put("kvorum/catalog/nodes/n1", '{"address":"10.0.0.7"}', { lease });
+    assert.equal((await first.done).exit, 1);
+    assert.notEqual(await etcd.get(LISTING), null);
+    await server.advance(16_000);
+    await until(async () => (await etcd.get(LISTING)) === null);
   });
 
   test("imports listings, hands over to a standby, and lets the copies expire in an outage", async (t) => {

@@ -150,8 +150,12 @@ export class NodeAgent {
       const value = JSON.stringify(record);
       if (written.value !== value || view.revisionOfKey(key) !== written.revision) {
         const holder = (await etcd.entry(key, { signal }))?.lease ?? lease.id;
-        if (!isFirst && holder !== lease.id)
+        if (!isFirst && holder !== lease.id) {
+          // Let the lease expire instead of revoking it. The other agent may not have moved the
+          // services to its lease yet, and a revocation would deregister them.
+          this.#lease = null;
           throw new CatalogError("Conflict", `another agent has taken over the node name ${name}`);
+        }
         written = { value, revision: (await etcd.put(key, value, { lease, signal })).revision };
         await follower.reaches(written.revision, signal);
       }
