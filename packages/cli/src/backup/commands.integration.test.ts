@@ -354,10 +354,14 @@ test("backups resume after the destination fails and the archiver is killed", {
 
   const archiver = children();
   await member.kill();
-  const isRunning = () =>
-    /^State:\s+[^Z]/m.test(
-      fs.existsSync(`/proc/${archiver}`) ? fs.readFileSync(`/proc/${archiver}/status`, "utf8") : "",
-    );
+  const isRunning = (): boolean => {
+    try {
+      return /^State:\s+[^Z]/m.test(fs.readFileSync(`/proc/${archiver}/status`, "utf8"));
+    } catch (error) {
+      if (/ENOENT|ESRCH/.test(`${error}`)) return false;
+      throw error;
+    }
+  };
   while (isRunning()) await sleep(20);
 });
 
@@ -378,7 +382,11 @@ test("a learner backs up a Go cluster without archiving its passwords", {
   await waitForRevision(via, await put("from", "go"));
   await backupJson("now", ...via);
   assert.equal((await backupJson("verify", `--from=${archive}`)).ok, true);
-  const log = fs.readdirSync(join(archive, `${chain}/log`)).map((name) => {
+  // The member is still running, so the directory may also contain a temporary file.
+  const names = fs
+    .readdirSync(join(archive, `${chain}/log`))
+    .filter((name) => name.endsWith(".seg"));
+  const log = names.map((name) => {
     const bytes = fs.readFileSync(join(archive, `${chain}/log`, name));
     return gunzipSync(bytes.subarray(bytes.indexOf("\n") + 1)).toString("latin1");
   });

@@ -31,7 +31,6 @@ import {
   referenceServer,
   repositoryRoot,
   skipWithout,
-  stretched,
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import {
@@ -39,7 +38,6 @@ import {
   backupJson,
   restoreFlags,
   startRestored,
-  waitForRevision,
   waitForWriter,
 } from "./testing/backup-commands.ts";
 import { observeMember, observeReplay } from "./testing/observed-state.ts";
@@ -115,13 +113,18 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
     if (round === 0) assert.equal((await backupJson("now", ...via(owner))).chain, chain);
   }
 
-  // Kill every member under load. The allowed data loss is one segment interval plus the upload
-  // time.
-  await waitForRevision(via(owner), await load.put(owner));
-  const allowanceMs = stretched(SEGMENT_INTERVAL_MS + 800);
+  // Kill every member under load, as soon as the writer has archived a write. Only the writes of
+  // the current segment may be lost. The backup extension's unit tests cover the segment interval.
   const dueRevision = await load.put(owner);
-  for (const startMs = performance.now(); performance.now() - startMs < allowanceMs; )
-    await load.run(1);
+  let isArchived = false;
+  await Promise.all([
+    inChain(dueRevision).then(() => {
+      isArchived = true;
+    }),
+    (async () => {
+      while (!isArchived) await load.run(1);
+    })(),
+  ]);
   await Promise.all(cluster.members.map((member) => member.kill()));
 
   const from = [`--from=${url}`, `--chain=${chain}`, ...s3Flags];

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ArchiverCalls, BackupSettings } from "@kvorum/backup/control";
+import { FakeTime } from "@kvorum/base/testing";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { MetricsRegistry } from "@kvorum/telemetry";
 import { decide } from "../testing/test-member.ts";
+import { Backups } from "./backups.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
-import { parseSize } from "./flags.ts";
+import { type Flags, parseSize } from "./flags.ts";
 import { MAX_MARKS } from "./limits.ts";
 import { TimeMarks } from "./time-marks.ts";
 
@@ -81,4 +86,34 @@ test("flags that would leave the operator without the expected backup prevent st
     assert.ok(output.join("").includes(message), output.join(""));
   }
   assert.deepEqual(["1GiB", "1.5 kB", "7"].map(parseSize), [2 ** 30, 1500, 7]);
+});
+
+test("a segment starts every interval, or immediately after an upload that took longer", async (t) => {
+  const time = new FakeTime();
+  const stop = new AbortController();
+  const host = {
+    clock: time,
+    timers: time,
+    stopping: stop.signal,
+    metrics: new MetricsRegistry(),
+    flags: { "backup-max-backlog": "1GiB" },
+    replica: { applied: { index: 1, term: 1 }, revision: 1 },
+    retainLog() {},
+    onApplied() {},
+  } as unknown as ExtensionHost<Flags>;
+  const settings = { location: { kind: "directory" }, segmentIntervalMs: 10_000 } as BackupSettings;
+  const backups = new Backups(host, settings);
+  const originMs = time.monotonicMs();
+  const uploadsMs = [3000, 12_000, 1000, 1000];
+  const startsMs: number[] = [];
+  const sync: ArchiverCalls["sync"] = () => {
+    startsMs.push(time.monotonicMs() - originMs);
+    return new Promise((resolve) => time.after(uploadsMs.shift()!, resolve));
+  };
+  t.mock.method(backups.link, "calls", async () => ({ sync }));
+  const writing = backups.writeContinuously();
+  await time.advanceSettled(35_000);
+  stop.abort();
+  await writing;
+  assert.deepEqual(startsMs, [0, 10_000, 22_000, 32_000]);
 });

@@ -61,7 +61,7 @@ describe("health checks", { concurrency: true }, () => {
       { type: "grpc", address: forbidden.address },
       { type: "http", url: `http://localhost:${forbidden.port}/` },
       { type: "tcp", address: `[::ffff:127.0.0.1]:${forbidden.port}` },
-      { type: "http", url: "/redirect" },
+      { type: "http", url: "/redirect", timeoutMs: FAST.timeoutMs },
     ];
     const definition = JSON.stringify({ address: allowed.address, checks });
     await etcd.put(definitionKey({ service: "web", id: "a" }), definition);

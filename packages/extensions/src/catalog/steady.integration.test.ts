@@ -35,7 +35,15 @@ test("5,000 steady checks cause no writes", async (t) => {
   await until(async () => (await etcd.count({ prefix: "services/" }, call)) === INSTANCES);
 
   const logIndex = async () => (await etcd.raw.maintenance.status({}, call)).raftIndex;
-  const before = { index: await logIndex(), connections };
-  await until(() => connections >= before.connections + INSTANCES);
-  assert.equal(await logIndex(), before.index);
+  const checker = async () =>
+    (await etcd.getAll({ prefix: "kvorum/catalog/checkers/" }, call))[0]?.revision;
+  // On an overloaded host the checker's lease can expire, which is a write. Measure again then.
+  for (;;) {
+    const before = { checker: await checker(), index: await logIndex(), connections };
+    await until(() => connections >= before.connections + INSTANCES);
+    const index = await logIndex();
+    if (before.checker === undefined || before.checker !== (await checker())) continue;
+    assert.equal(index, before.index);
+    return;
+  }
 });

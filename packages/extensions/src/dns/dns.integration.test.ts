@@ -66,7 +66,8 @@ test("a registered instance resolves under each domain until it deregisters, eve
   await enableAuth(etcd);
   await resolvesTo("db.service.consul", ["A 10.0.0.8"]);
   const metrics = await (await fetch(`${url}/metrics`)).text();
-  assert.match(metrics, /^kvorum_dns_responses_total\{protocol="udp",rcode="REFUSED"} 1$/m);
+  // A query whose response is slow is sent again, so it may be counted more than once.
+  assert.match(metrics, /^kvorum_dns_responses_total\{protocol="udp",rcode="REFUSED"} [1-9]/m);
 });
 
 test("--dns-allow replaces the default networks", async (t) => {
@@ -97,7 +98,8 @@ test("without quorum the last state is served, until --dns-max-stale if it is se
   await lenient.etcd.put("services/web/1", '{"address":"10.0.0.7:80"}');
   await lenient.etcd.put("/skydns/test/sky/db", '{"host":"10.0.0.1"}');
   await lenient.resolvesTo("db.sky.test", ["A 10.0.0.1"]);
-  await strict.resolvesTo("web.service.kvorum.internal", ["A 10.0.0.7"]);
+  for (const member of [lenient, strict])
+    await member.resolvesTo("web.service.kvorum.internal", ["A 10.0.0.7"]);
   await Promise.all(others.map(({ server }) => server.stop()));
   await until(() => !lenient.server.member.hasLeader && !strict.server.member.hasLeader);
   await until(async () => (await strict.query("web.service.kvorum.internal")).rcode === "SERVFAIL");

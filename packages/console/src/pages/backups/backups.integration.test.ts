@@ -34,10 +34,9 @@ describe("the backups page", { skip: skipWithoutBrowser }, () => {
       .getByRole("table", { name: "Restorable ranges" })
       .getByText(`1 – ${revision}`)
       .waitFor();
-    assert.equal(
-      await page.getByRole("table", { name: "Full snapshots" }).getByRole("row").count(),
-      3,
-    );
+    const rows = page.getByRole("table", { name: "Full snapshots" }).getByRole("row");
+    await rows.nth(2).waitFor();
+    assert.equal(await rows.count(), 3);
     await assertAccessible(page);
 
     const log = join(archive, readdirSync(archive)[0]!, "log");
