@@ -12,7 +12,7 @@ export {
   unreachedMember,
   type Values,
 } from "./evidence/evidence.ts";
-export { readMetrics, readSettings } from "./evidence/metrics.ts";
+export { type MetricsReading, readMetrics, readSettings } from "./evidence/metrics.ts";
 export { sampleWrites, withoutKeys } from "./evidence/write-sample.ts";
 export type { Finding } from "./rules/rule.ts";
 export {

@@ -29,6 +29,7 @@ const NAMES: { readonly [metric: string]: string | ((label: Label) => readonly s
   etcd_network_peer_sent_failures_total: (label) => [`sendFailures:${label("To")}`],
   etcd_server_has_leader: "hasLeader",
   etcd_server_heartbeat_send_failures_total: "lateHeartbeats",
+  etcd_server_is_leader: "isLeader",
   etcd_server_leader_changes_seen_total: "leaderChanges",
   etcd_server_proposals_applied_total: "appliedIndex",
   etcd_server_proposals_committed_total: "committedIndex",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readMetrics } from "@kvorum/diagnosis";
 import type { etcdserverpb } from "@kvorum/proto";
 import type { FirstStartHost } from "@kvorum/server/extension";
 import { Admission } from "./admission.ts";
@@ -28,6 +29,11 @@ class FakeCluster {
   isDown: (name: string) => boolean = () => false;
   /** The member that responds at its client URL even if its peer URL is down. */
   firewalled = "";
+  leader = "a";
+  /** Whether member `from` has a peer connection to member `to`. */
+  isConnected = (_from: string, to: string): boolean => !this.isDown(to);
+  /** Returns the ID in the metrics at a member's client URL. */
+  idAt = (member: Member): bigint => member.ID;
   /** Called after each change. It can throw to simulate a lost response or a crash. */
   afterChange = (): void => {};
 
@@ -75,7 +81,18 @@ class FakeCluster {
       this.afterChange();
       return {};
     };
-    const api = { call } as unknown as ClusterApi;
+    const metrics = async (url: string) => {
+      const member = this.members.find(({ clientURLs }) => clientURLs.includes(url));
+      if (member === undefined || this.isDown(member.name)) throw new Error("connection refused");
+      const id = this.idAt(member).toString(16);
+      const links = this.members.map(
+        ({ ID, name }) =>
+          `etcd_network_active_peers{Local="${id}",Remote="${ID.toString(16)}"} ${Number(this.isConnected(member.name, name))}`,
+      );
+      const isLeader = `etcd_server_is_leader ${Number(member.name === this.leader)}`;
+      return readMetrics([`etcd_server_id{server_id="${id}"} 1`, isLeader, ...links].join("\n"));
+    };
+    const api = { call, metrics } as unknown as ClusterApi;
     return new Admission(host as unknown as FirstStartHost<Flags>, api, false).run();
   }
 }
@@ -140,6 +157,33 @@ test("a member that responds only at a --join URL is not removed", async () => {
   cluster.firewalled = "c";
   await assert.rejects(cluster.join({ replaces: "c" }), /member c \(c\) is running/);
   assert.deepEqual(cluster.changes, []);
+});
+
+test("a member that only the joiner cannot reach is not removed", async () => {
+  for (const [leader, connected] of [
+    ["a", "a"],
+    ["a", "b"],
+    ["c", "b"],
+  ] as const) {
+    const cluster = new FakeCluster();
+    cluster.isDown = (name) => name === "c";
+    cluster.leader = leader;
+    cluster.isConnected = (from) => from === connected;
+    await assert.rejects(cluster.join({ replaces: "c" }), {
+      name: "JoinError",
+      message: RegExp(`member c \\(c\\) does not respond .* member ${connected} .* is connected`),
+    });
+    assert.deepEqual(cluster.changes, []);
+  }
+});
+
+test("a member is not removed until the leader's own metrics can be read", async () => {
+  const cluster = new FakeCluster();
+  cluster.isDown = (name) => name === "c";
+  // The leader of another cluster responds at the leader's URL.
+  cluster.idAt = ({ ID, name }) => (name === "a" && cluster.nowMs < 90_000 ? 0xffn : ID);
+  await cluster.join({ replaces: "c" });
+  assert.deepEqual(cluster.changes, ["Remove at 90", "Add at 90"]);
 });
 
 test("the 60 s count only while a majority responds", async () => {

@@ -11,6 +11,7 @@ import { isClusterAbsent } from "./local-checks.ts";
 import { describe, hasStarted, type Joiner, nextJoinStep } from "./plan.ts";
 
 type Member = etcdserverpb.Member;
+type Api = Pick<ClusterApi, "call" | "metrics">;
 
 interface Membership {
   readonly clusterId: bigint;
@@ -19,7 +20,7 @@ interface Membership {
 
 export class Admission {
   readonly #host: FirstStartHost<Flags>;
-  readonly #api: Pick<ClusterApi, "call">;
+  readonly #api: Api;
   readonly #joiner: Joiner;
   /** Cleared once the cluster has responded. */
   #mayBootstrap: boolean;
@@ -27,7 +28,7 @@ export class Admission {
   #silence: { readonly id: bigint; readonly sinceMs: number } | null = null;
   #hasFoundReplaced = false;
 
-  constructor(host: FirstStartHost<Flags>, api: Pick<ClusterApi, "call">, mayBootstrap: boolean) {
+  constructor(host: FirstStartHost<Flags>, api: Api, mayBootstrap: boolean) {
     const { config, flags } = host;
     this.#host = host;
     this.#api = api;
@@ -145,6 +146,7 @@ export class Admission {
       );
     }
     if (await this.#servesClients(target)) throw runningError(target);
+    await this.#requireDisconnected(target, membership);
     await this.#api.call(cluster.memberRemove, { ID: target.ID });
     log.warn("removed the replaced member", { member: describe(target) });
   }
@@ -159,6 +161,49 @@ export class Admission {
     const preferred = urls.filter((url) => clientURLs.includes(url));
     const { header } = await this.#api.call(cluster.memberList, {}, preferred);
     return header?.memberId === ID;
+  }
+
+  /**
+   * Requires the cluster's evidence that `target` is dead, because a healthy member may be
+   * unreachable only from this host. The leader must report that it has no connection to `target`,
+   * and no other member may report one.
+   * @throws JoinError if a member is connected; TransientError if the leader's report is missing.
+   */
+  async #requireDisconnected(target: Member, { members }: Membership): Promise<void> {
+    const others = members.filter((member) => member !== target);
+    const urls = new Set([
+      ...this.#host.flags.join.map(({ text }) => text),
+      ...others.flatMap(({ clientURLs }) => clientURLs),
+    ]);
+    const failures: string[] = [];
+    const readings = await Promise.all(
+      [...urls].map((url) =>
+        this.#api.metrics(url).catch((error: Error) => {
+          failures.push(`${url}: ${error.message}`);
+          return null;
+        }),
+      ),
+    );
+    let hasLeaderReport = false;
+    for (const reading of readings) {
+      // An advertised URL such as localhost may lead to a different member or cluster.
+      const reporter = members.find(({ ID }) => ID.toString(16) === reading?.id);
+      if (reading === null || reporter === undefined) continue;
+      if (reporter === target) throw runningError(target);
+      if ((reading.values[`link:${target.ID.toString(16)}`] ?? 0) > 0) {
+        throw new JoinError(
+          `member ${describe(target)} does not respond to this host, but member ` +
+            `${describe(reporter)} is connected to it; check the network from this host to ` +
+            `${target.peerURLs.join()}, or stop the member first`,
+        );
+      }
+      hasLeaderReport ||= reading.values["isLeader"] === 1;
+    }
+    if (hasLeaderReport) return;
+    const advice =
+      `cannot read the leader's /metrics to confirm that member ${describe(target)} is dead; ` +
+      "add a URL that serves them to --join, or run 'etcdctl member remove'";
+    throw new TransientError([advice, ...failures.sort()].join("; "));
   }
 
   async #add(membership: Membership): Promise<void> {

@@ -14,9 +14,11 @@ import {
   parseEndpoint,
   renewingConnector,
 } from "@kvorum/client";
-import { defaultCas, watchTlsFiles } from "@kvorum/net";
+import type { MetricsReading } from "@kvorum/diagnosis";
+import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
 import type { Init } from "@kvorum/proto";
 import type { ExtensionSettings } from "@kvorum/server/extension";
+import { fetchMetrics } from "../remote-metrics/fetch-metrics.ts";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError } from "./join-error.ts";
 import { CALL_TIMEOUT_MS, DIAL_TIMEOUT_MS } from "./limits.ts";
@@ -42,6 +44,7 @@ export function isSecure(url: string): boolean {
 export class ClusterApi implements Disposable {
   readonly #connectPlain = grpcConnector({ tls: null, dialTimeoutMs: DIAL_TIMEOUT_MS });
   readonly #connectTls: Connect;
+  readonly #readTls: () => TlsSettings;
   readonly #credentials: Credentials | null;
   /** The URLs to try, starting with the URL that responded most recently. */
   #urls: readonly string[];
@@ -60,6 +63,7 @@ export class ClusterApi implements Disposable {
       ...(caFile === "" ? { ca: defaultCas(process.env) } : {}),
       ...read(),
     });
+    this.#readTls = readTls;
     this.#connectTls = renewingConnector(readTls, { dialTimeoutMs: DIAL_TIMEOUT_MS });
     this.#credentials = readCredentials(flags);
     this.#urls = flags.join.map(({ text }) => text);
@@ -88,6 +92,11 @@ export class ClusterApi implements Disposable {
       }
     }
     throw new TransientError(failures.sort().join("; "));
+  }
+
+  /** Reads the metrics at a client URL. The request carries no password or token. @throws Error */
+  metrics(url: string): Promise<MetricsReading> {
+    return fetchMetrics(url, { tls: this.#readTls, timeoutMs: DIAL_TIMEOUT_MS });
   }
 
   /** Cancels the calls in flight. */

@@ -5,7 +5,7 @@ export const RETRY_INTERVAL_MS = 500;
 /** If the reason for waiting has not changed, it is logged again at this interval. */
 export const LOG_INTERVAL_MS = 10_000;
 
-/** The timeout for connecting to a client URL, and for probing a peer URL. */
+/** The timeout for connecting to a client URL, probing a peer URL, or reading a member's metrics. */
 export const DIAL_TIMEOUT_MS = 3000;
 /**
  * The timeout for a call. It is longer than a member's default request timeout, because the

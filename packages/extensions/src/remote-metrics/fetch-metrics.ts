@@ -1,0 +1,19 @@
+/** Reads another member's `/metrics` page, which both Kvorum and Go etcd serve without a login. */
+
+import { type MetricsReading, readMetrics } from "@kvorum/diagnosis";
+import { HttpClient, type TlsSettings } from "@kvorum/net";
+
+/**
+ * @param url - a client URL of the member.
+ * @throws Error if the request fails or times out.
+ */
+export async function fetchMetrics(
+  url: string,
+  options: { readonly tls: () => TlsSettings; readonly timeoutMs: number },
+): Promise<MetricsReading> {
+  const signal = AbortSignal.timeout(options.timeoutMs);
+  const client = new HttpClient({ tls: options.tls });
+  const { status, body } = await client.send(url, { path: "/metrics", signal });
+  if (status !== 200) throw new Error(`status ${status}`);
+  return readMetrics(body.toString());
+}
