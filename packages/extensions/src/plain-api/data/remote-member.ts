@@ -16,12 +16,31 @@ import {
   parseEndpoint,
   type TlsOptions,
 } from "@kvorum/client";
-import { GrpcStatus } from "@kvorum/proto";
+import { errorTable, GrpcStatus } from "@kvorum/proto";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { ServerConfig } from "@kvorum/server/extension";
+import { fetchMetrics } from "../../remote-metrics/fetch-metrics.ts";
 import { FORWARDED_CALL_TIMEOUT_MS, REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
 import { Problem, problemOfCall } from "../problems.ts";
 import type { Calls } from "./calls.ts";
+
+const WRONG_MEMBER = "another member responds at this URL";
+const WRONG_CLUSTER = "a member of another cluster responds at this URL";
+/** The statuses with which members reject a call that has no acceptable credentials. */
+const LOGIN_REQUIRED: ReadonlySet<number> = new Set([
+  errorTable.UserEmpty.status,
+  errorTable.UserNotFound.status,
+  errorTable.InvalidAuthToken.status,
+  errorTable.PermissionDenied.status,
+]);
+
+/** A connection to one of a member's client URLs. */
+interface Remote {
+  readonly member: pb.Member;
+  readonly url: string;
+  readonly tls: TlsOptions | null;
+  readonly channel: Channel;
+}
 
 /** @throws Problem */
 export async function statusOfMember(calls: Calls, member: pb.Member): Promise<pb.StatusResponse> {
@@ -50,10 +69,7 @@ export async function callMember<Response>(
   }
 }
 
-/**
- * Connects to a member, trying its URLs in order. Verifies the member's ID, because many members
- * advertise `localhost`.
- */
+/** Connects to a member, trying its URLs in order. */
 async function connect(calls: Calls, member: pb.Member) {
   calls.throwIfCanceled();
   const metadata = await credentialsOf(calls);
@@ -64,11 +80,9 @@ async function connect(calls: Calls, member: pb.Member) {
       const endpoint = parseEndpoint(url);
       const tls = endpoint.security === "tls" ? await readTls(calls.host.config) : null;
       channel = await grpcConnector({ tls, dialTimeoutMs: REMOTE_STATUS_TIMEOUT_MS })(endpoint);
-      const { path, encode, decode } = maintenance.status;
-      const options = { metadata, timeoutMs: REMOTE_STATUS_TIMEOUT_MS, signal: calls.signal };
-      const status = decode(await channel.unary(path, encode({}), options));
-      if (status.header?.memberId === member.ID) return { channel, metadata, status };
-      failures.push(`${url}: another member responds at this URL`);
+      const remote = { member, url, tls, channel };
+      if (metadata.length > 0) await verifyWithoutToken(calls, remote);
+      return { channel, metadata, status: await verifiedStatus(calls, remote, metadata) };
     } catch (error) {
       const isDenied = error instanceof CallFailure && error.status === GrpcStatus.PermissionDenied;
       failures.push(`${url}: ${isDenied ? "permission denied" : (error as Error).message}`);
@@ -76,6 +90,36 @@ async function connect(calls: Calls, member: pb.Member) {
     channel?.close();
   }
   throw new Problem("MemberUnreachable", failures.join("; ") || "the member has no client URL yet");
+}
+
+/**
+ * Requests the status, and verifies the member ID and the cluster ID in its header. A URL can lead
+ * to the wrong server, because many members advertise `localhost`.
+ */
+async function verifiedStatus(calls: Calls, { channel, member }: Remote, metadata: CallMetadata) {
+  const { path, encode, decode } = maintenance.status;
+  const options = { metadata, timeoutMs: REMOTE_STATUS_TIMEOUT_MS, signal: calls.signal };
+  const status = decode(await channel.unary(path, encode({}), options));
+  if (status.header?.clusterId !== calls.host.replica.clusterId) throw new Error(WRONG_CLUSTER);
+  if (status.header.memberId !== member.ID) throw new Error(WRONG_MEMBER);
+  return status;
+}
+
+/**
+ * Verifies the server's identity before it receives the caller's token. If the server requires a
+ * login for status calls, the member ID is taken from its metrics, which have no cluster ID.
+ */
+async function verifyWithoutToken(calls: Calls, remote: Remote): Promise<void> {
+  try {
+    await verifiedStatus(calls, remote, []);
+  } catch (error) {
+    if (!(error instanceof CallFailure && LOGIN_REQUIRED.has(error.status))) throw error;
+    const options = { tls: () => remote.tls ?? {}, timeoutMs: REMOTE_STATUS_TIMEOUT_MS };
+    const { id } = await fetchMetrics(remote.url, options).catch((cause: Error) => {
+      throw new Error(`cannot read /metrics to verify the member's ID: ${cause.message}`);
+    });
+    if (id !== remote.member.ID.toString(16)) throw new Error(WRONG_MEMBER);
+  }
 }
 
 /** A token is never sent in plaintext to a member that offers TLS, even if TLS fails. */
