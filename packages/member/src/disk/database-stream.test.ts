@@ -101,18 +101,18 @@ test("streamDatabase() spools the remainder and closes its view if the store gro
   read(400_000);
   step();
   read(1000);
-  while (pending.size > 0) step();
+  for (let slice = 0; slice < 10; slice++) step();
   assert.equal(state.openViews, 0);
   assertComplete();
   database.close();
-  assert.deepEqual(files(), []);
+  assert.deepEqual([files(), pending.size], [[], 0]);
 });
 
-test("streamDatabase() fails and closes its view if the remainder does not fit on the disk", async () => {
+test("streamDatabase() fails and closes its view if the remainder would leave less than 256 MiB free", async () => {
   const { fileSystem, state, step, read, files } = await fixture();
   state.storeBytes = 17 << 20;
   step();
-  fileSystem.freeBytes = () => 16 << 20;
+  fileSystem.freeBytes = () => 257 << 20;
   step();
   assert.deepEqual([state.openViews, files()], [0, []]);
   assert.throws(
@@ -120,6 +120,19 @@ test("streamDatabase() fails and closes its view if the remainder does not fit o
     (error) =>
       error instanceof StorageError && error.systemCode === "ENOSPC" && isExportFile(error.path),
   );
+});
+
+test("streamDatabase() deletes a complete spool file when the member needs the space", async () => {
+  const { fileSystem, state, pending, step, read, files } = await fixture();
+  state.storeBytes = 17 << 20;
+  while (state.openViews > 0) step();
+  fileSystem.freeBytes = () => 256 << 20;
+  step();
+  assert.equal(files().length, 1);
+  fileSystem.freeBytes = () => 255 << 20;
+  step();
+  assert.deepEqual([files(), pending.size], [[], 0]);
+  assert.throws(() => read(1), /must leave 256 MiB free/);
 });
 
 test("streamDatabase() closes its view when the signal aborts", async () => {

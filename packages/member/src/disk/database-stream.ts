@@ -3,17 +3,18 @@
  *
  * The bytes are encoded on demand from a view of the store, so normally no disk space is needed. While
  * the view is open, LMDB cannot reuse freed pages. If the store grows too much before the reader has
- * finished, the unread remainder is therefore spooled to a temporary file and the view is closed. If
- * the disk has no space for that file, or MAX_SPOOLS such files exist already, the stream fails.
+ * finished, the unread remainder is therefore spooled to a temporary file and the view is closed. The
+ * stream fails if MAX_SPOOLS such files exist already, or as soon as its file would leave the member
+ * less than SPOOL_RESERVE_BYTES of free space.
  */
 
+import { dirname } from "node:path";
 import { assert, type TimerHandle, type Timers } from "@kvorum/base";
 import {
   type BackendView,
   BboltStream,
   type OpenFile,
   pinnedGrowthLimit,
-  requireFreeSpace,
   StorageError,
 } from "@kvorum/storage";
 import { readKeyspaceImage } from "@kvorum/store";
@@ -35,6 +36,11 @@ const GROWTH_CHECK_MS = 200;
 const SPOOL_SLICE_BYTES = 256 << 10;
 /** The maximum number of spool files per member. Each file can be almost as large as the store. */
 const MAX_SPOOLS = 2;
+/**
+ * The free space that spool files must leave for the member's own writes. It covers the next WAL
+ * segments, and the growth of the store between two checks.
+ */
+const SPOOL_RESERVE_BYTES = 256 << 20;
 
 /** The paths of each member's spool files. */
 const spoolPaths = new WeakMap<Disk, Set<string>>();
@@ -144,6 +150,7 @@ class SpoolingReader {
     if (this.#takenBytes === stream.sizeBytes) {
       this.#timer.cancel();
       view.close();
+      if (this.#spool !== null) this.#timer = this.#watchFreeSpace();
     }
     return count;
   }
@@ -162,16 +169,37 @@ class SpoolingReader {
   }
 
   #spoolSlice(buffer: Uint8Array): void {
-    const { disk, path, stream, timers } = this.#options;
+    const { stream, timers } = this.#options;
     const offset = this.#takenBytes;
     // Check the free space for every slice, because other exports and the member itself write to
     // the same disk.
-    requireFreeSpace(disk.fileSystem, { path, sizeBytes: stream.sizeBytes - offset });
+    this.#requireReserve();
     this.#spool ??= { file: this.#createSpoolFile(), offset };
     const count = this.#take(buffer);
     this.#spool.file.write(offset - this.#spool.offset, buffer, count);
     if (this.#takenBytes === stream.sizeBytes) return;
     this.#timer = timers.soon(() => this.#closeOnError(() => this.#spoolSlice(buffer)));
+  }
+
+  /** A stalled client keeps its spool file indefinitely, while the member's own files grow. */
+  #watchFreeSpace(): TimerHandle {
+    return this.#options.timers.after(GROWTH_CHECK_MS, () =>
+      this.#closeOnError(() => {
+        this.#requireReserve();
+        this.#timer = this.#watchFreeSpace();
+      }),
+    );
+  }
+
+  /** @throws StorageError if the complete spool file does not leave SPOOL_RESERVE_BYTES free. */
+  #requireReserve(): void {
+    const { disk, path, stream } = this.#options;
+    const freeBytes = disk.fileSystem.freeBytes?.(dirname(path)) ?? Number.POSITIVE_INFINITY;
+    if (freeBytes - (stream.sizeBytes - this.#takenBytes) >= SPOOL_RESERVE_BYTES) return;
+    const cause = new Error(
+      `no space left on device: the store grew during the transfer, and a temporary file must leave ${SPOOL_RESERVE_BYTES >> 20} MiB free`,
+    );
+    throw new StorageError("write-failed", { action: "write", path, cause, systemCode: "ENOSPC" });
   }
 
   #createSpoolFile(): OpenFile {
