@@ -1,6 +1,7 @@
 /** Tests the server against third-party clients over real sockets. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { after, before, test } from "node:test";
@@ -298,7 +299,7 @@ test("a client that sends nothing is disconnected after the preface timeout", as
   assert.ok(events.includes("preface_time"));
 });
 
-test("shutdown() lets open calls finish, then closes; later sockets are refused", async () => {
+test("shutdown() lets open calls finish, then closes their connections", async () => {
   const calls: UnaryCall[] = [];
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Keep", (_request, call) => {
@@ -396,7 +397,7 @@ test("shutdown() aborts calls that do not finish within the grace period", async
   await leaving.close();
 });
 
-test("the server limits connections and unfinished handshakes", async () => {
+test("the server rejects connections above maxConnections", async () => {
   const seen: string[] = [];
   const small = await listen({
     routes: new GrpcRoutes(),
@@ -415,6 +416,26 @@ test("the server limits connections and unfinished handshakes", async () => {
   );
   assert.deepEqual(seen, ["connections"]);
   for (const socket of sockets) socket.destroy();
+  await small.close();
+});
+
+test("at maxUnfinishedHandshakes, a new connection evicts a slow handshake", async () => {
+  const seen: string[] = [];
+  let nowMs = 0;
+  const small = await listen({
+    routes: new GrpcRoutes(),
+    limits: { maxUnfinishedHandshakes: 1, prefaceTimeoutMs: 3_600_000 },
+    clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
+    observer: { limitReached: ({ limit }) => seen.push(limit) },
+  });
+  const slow = connect(small.port, "127.0.0.1").resume();
+  const closed = once(slow, "close");
+  await until(() => small.http2.connectionsCount === 1);
+  nowMs = 1_000;
+  const next = connect(small.port, "127.0.0.1").resume();
+  await closed;
+  assert.deepEqual(seen, ["unfinished_handshakes"]);
+  next.destroy();
   await small.close();
 });
 

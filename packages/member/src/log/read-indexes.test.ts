@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import { READ_INDEX_RETRY_MS, ReadIndexes } from "./read-indexes.ts";
 
@@ -73,13 +74,29 @@ test("an unknown context is ignored", () => {
 });
 
 test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown error", () => {
-  const { reads, node, log, reader } = setUp();
+  const { reads, node, asked, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
   reads.leaderChanged();
   reads.add(reader("b"), 0);
   reads.startRound(node, 0);
   reads.tick(node, 7001);
-  assert.deepEqual(log, ["a LeaderChanged", "b Timeout"]);
+  // At shutdown, one reader is in each state: confirmed, in a round, and waiting for a round.
+  reads.add(reader("c"), 7001);
+  reads.startRound(node, 7001);
+  reads.confirmed({ index: 5, context: asked.at(-1)! });
+  reads.add(reader("d"), 7001);
+  reads.startRound(node, 7001);
+  reads.add(reader("e"), 7001);
+  reads.failAll(new RequestError("Stopped"));
+  reads.release(5);
+  reads.tick(node, 20_000);
+  assert.deepEqual(log.sort(), [
+    "a LeaderChanged",
+    "b Timeout",
+    "c Stopped",
+    "d Stopped",
+    "e Stopped",
+  ]);
   assert.equal(reads.waitingCount, 0);
 });

@@ -216,19 +216,24 @@ test("a batch writes entries before the hard state, and omits an unchanged hard 
   );
 });
 
-test("a new segment starts with crc, metadata and state records", () => {
+test("a new segment starts with crc, metadata and state records", async () => {
   for (const isAsync of [false, true]) {
     const disk = freshDisk();
     const wal = create(disk);
-    save(wal, entries(1, 10, 300), state(8));
-    save(wal, [], state(9));
-    save(wal, entries(11, 14, 300), null);
+    const write = async (items: readonly raftpb.Entry[], hardState: raftpb.HardState | null) => {
+      wal.append({ entries: items, hardState });
+      if (isAsync) await asyncSync(wal);
+      else wal.sync();
+    };
+    await write(entries(1, 10, 300), state(8));
+    await write([], state(9));
+    await write(entries(11, 14, 300), null);
     assert.deepEqual(
       names(disk).filter((name) => name.endsWith(".wal")),
       [firstSegment, "0000000000000001-000000000000000f.wal"],
       `async ${isAsync}`,
     );
-    save(wal, entries(15, 15), null);
+    await write(entries(15, 15), null);
     wal.close();
     const second = "0000000000000001-000000000000000f.wal";
     const seen = records(disk.fileSystem()).filter(({ file }) => file.endsWith(second));
