@@ -29,3 +29,5 @@ export const MIN_HMAC_KEY_BYTES = 16;
 
 /** How much of the log one search request reads before it returns a cursor. */
 export const SEARCH_BYTES = 16 * 1024 * 1024;
+/** Maximum number of concurrent searches. Further searches wait, which bounds memory and disk reads. */
+export const MAX_CONCURRENT_SEARCHES = 2;

@@ -5,7 +5,9 @@ import type { RotatingFile } from "@kvorum/telemetry";
 import type { ApiFeature } from "../plain-api/feature.ts";
 import { boolean, bytes, choice, integer, type Parameter } from "../plain-api/http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
+import { Slots } from "../plain-api/http/slots.ts";
 import { VERBS } from "./event.ts";
+import { MAX_CONCURRENT_SEARCHES } from "./limits.ts";
 import { type Cursor, search } from "./output/search.ts";
 
 const DEFAULT_LIMIT = 100;
@@ -26,6 +28,7 @@ export function auditFeature(log: {
   file: RotatingFile;
   member: string;
 }): ApiFeature {
+  const searches = new Slots(MAX_CONCURRENT_SEARCHES);
   const searchRoute = route({
     id: "searchAuditLog",
     method: "GET",
@@ -51,9 +54,7 @@ export function auditFeature(log: {
         },
       }),
     },
-    async handle({ query }) {
-      const backups = (await log.file.backups()).map(({ filePath }) => filePath);
-      const paths = [log.path, ...backups.filter((path) => !path.endsWith(".gz"))];
+    async handle({ calls, query }) {
       const filter = {
         user: query.user && bytesToUtf8(query.user),
         verb: query.verb,
@@ -61,10 +62,11 @@ export function auditFeature(log: {
         isFailed: query.failed,
       };
       const limit = query.limit ?? DEFAULT_LIMIT;
-      const { records, next } = await search(paths, {
-        filter,
-        limit,
-        cursor: query.cursor ?? null,
+      const { records, next } = await searches.run(async () => {
+        calls.throwIfCanceled();
+        const backups = (await log.file.backups()).map(({ filePath }) => filePath);
+        const paths = [log.path, ...backups.filter((path) => !path.endsWith(".gz"))];
+        return await search(paths, { filter, limit, cursor: query.cursor ?? null });
       });
       return jsonReply(200, {
         member: log.member,

@@ -72,7 +72,13 @@ export function backupFeature(backups: Backups): ApiFeature {
       query: {},
       responses: { 200: jsonResponse("The status", object({ members: array(member) })) },
       needsRoot: true,
-      handle: async () => jsonReply(200, await backups.clusterStatus()),
+      async handle({ calls, output }) {
+        const status = await output.budget.remoteRequests.run(() => {
+          calls.throwIfCanceled();
+          return backups.clusterStatus();
+        });
+        return jsonReply(200, status);
+      },
     }),
     route({
       id: "listBackups",

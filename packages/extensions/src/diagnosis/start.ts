@@ -4,6 +4,7 @@ import { clientOfCaller } from "../local-client/local-client.ts";
 import { addApiFeature } from "../plain-api/feature.ts";
 import { duration } from "../plain-api/http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
+import { Problem } from "../plain-api/problems.ts";
 import { array, object, string } from "../plain-api/routes/schemas.ts";
 import { collectEvidence, statusSection } from "./member-evidence.ts";
 import { scanUsage } from "./usage-scan.ts";
@@ -14,6 +15,11 @@ const DEFAULT_WINDOW_MS = 5000;
  * whole store.
  */
 const MAX_SCANS = 2;
+/**
+ * Maximum number of concurrent doctor runs. Further requests are rejected, because each run watches
+ * all keys and queries every member.
+ */
+const MAX_DOCTOR_RUNS = 4;
 
 const oneOf = (...values: string[]) => ({ type: "string", enum: values });
 const DIAGNOSIS_SCHEMA = object({
@@ -42,6 +48,7 @@ const DIAGNOSIS_SCHEMA = object({
 export function start(host: ExtensionHost): void {
   host.publishStatus(statusSection(host));
   serveUsage(host);
+  let runs = 0;
   const doctor = route({
     id: "runDoctor",
     method: "GET",
@@ -59,17 +66,22 @@ export function start(host: ExtensionHost): void {
     },
     isLongLived: () => true,
     async handle({ calls, exchange, query }) {
+      if (runs === MAX_DOCTOR_RUNS) {
+        throw new Problem("TooManyRequests", `${runs} other doctor runs are in progress`);
+      }
       const stop = new AbortController();
       exchange.onGone(() => stop.abort());
       const etcd = clientOfCaller(host, calls.caller);
       // Shutdown closes the client.
       etcd.client.closing.addEventListener("abort", () => stop.abort());
+      runs++;
       try {
         const windowMs = Math.max(1000, query.window ?? DEFAULT_WINDOW_MS);
         const evidence = await collectEvidence(host, etcd, { windowMs, signal: stop.signal });
         calls.throwIfCanceled();
         return jsonReply(200, diagnose(evidence));
       } finally {
+        runs--;
         etcd.close();
       }
     },

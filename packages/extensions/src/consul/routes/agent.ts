@@ -49,7 +49,8 @@ export function agentRoutes(reader: CatalogReader, index: AgentIndex): Route[] {
   async function list(request: ConsulRequest, present: Present): Promise<Reply> {
     const presenter = new Presenter(await reader.open(request, request.query.isStale), datacenter);
     const job = objectJson(index.instances(request.clientHost), presenter, present);
-    return { status: 200, body: await request.calls.host.runSliced(job) };
+    const body = await request.budget.withPageSlot(() => request.calls.host.runSliced(job));
+    return { status: 200, body };
   }
 
   return [

@@ -44,7 +44,7 @@ export const getV2Keys = route({
     ),
   },
   needsRoot: true,
-  async handle({ query, calls }) {
+  async handle({ query, calls, output }) {
     const { host } = calls;
     const {
       key = new Uint8Array(0),
@@ -57,7 +57,10 @@ export const getV2Keys = route({
     }
     const node = host.replica.v2Node(bytesToLatin1(key));
     if (node === null) throw new Problem("KeyNotFound", "the v2 key does not exist");
-    const children = await host.runSliced(firstChildren(node, bytesToLatin1(after), limit + 1));
+    const children = await output.budget.withPageSlot(() => {
+      calls.throwIfCanceled();
+      return host.runSliced(firstChildren(node, bytesToLatin1(after), limit + 1));
+    });
     const describe = (one: V2Node) => nodeJson(one, host.clock.wallMs());
     return jsonReply(200, {
       node: { ...describe(node), ...bytesField("value", latin1ToBytes(node.value)) },

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import type { RotatingFile } from "@kvorum/telemetry";
+import type { ApiRequest } from "../plain-api/http/route.ts";
+import { auditFeature } from "./routes.ts";
+
+test("two searches run at a time, and a search that was canceled while waiting never starts", async () => {
+  const backups = Promise.withResolvers<[]>();
+  let started = 0;
+  const list = () => {
+    started++;
+    return backups.promise;
+  };
+  const file = { backups: list } as unknown as RotatingFile;
+  const [route] = auditFeature({ path: "/missing/audit.log", file, member: "m" }).routes;
+  const send = (throwIfCanceled = () => {}) =>
+    route!.handle({ query: {}, calls: { throwIfCanceled } } as unknown as ApiRequest);
+  const results = Promise.allSettled([send(), send(), send(), send(() => assert.fail("canceled"))]);
+  await setImmediate();
+  assert.equal(started, 2);
+  backups.resolve([]);
+  assert.deepEqual(
+    (await results).map(({ status }) => status),
+    ["fulfilled", "fulfilled", "fulfilled", "rejected"],
+  );
+  assert.equal(started, 3);
+});
