@@ -308,11 +308,13 @@ test("on a full disk, strict mode rejects audited requests and drop mode serves 
   assert.equal((await fetch(`${url}/api/v1/keys/a`, { method: "PUT", body: "1" })).status, 503);
   const watch = { create_request: { key: btoa("a") } };
   assert.match(await send("POST", `${url}/v3/watch`, watch), /the audit log cannot be written/);
+  const forwarded = `${url}/api/v1/rpc/maintenance/defragment?member=1`;
+  assert.match(await send("POST", forwarded), /the audit log cannot be written/);
   assert.equal(await etcd.get("a"), null);
   assert.equal((await fetch(`${url}/v2/keys/a`)).status, 404);
   assert.match(await send("GET", `${url}/readyz`), /\[-\]audit failed/);
   const metrics = await send("GET", `${url}/metrics`);
-  assert.match(metrics, /^kvorum_audit_rejected_total 4$/m);
+  assert.match(metrics, /^kvorum_audit_rejected_total 5$/m);
   assert.match(metrics, /^etcd_debugging_mvcc_watch_stream_total 0$/m);
 });
 

@@ -6,11 +6,14 @@ import type { ApiRequest } from "../plain-api/http/route.ts";
 import { auditFeature } from "./routes.ts";
 
 test("two searches run at a time, and a search that was canceled while waiting never starts", async () => {
-  const backups = Promise.withResolvers<[]>();
+  let finish = (): void => {};
+  const backups = new Promise<[]>((resolve) => {
+    finish = () => resolve([]);
+  });
   let started = 0;
   const list = () => {
     started++;
-    return backups.promise;
+    return backups;
   };
   const file = { backups: list } as unknown as RotatingFile;
   const [route] = auditFeature({ path: "/missing/audit.log", file, member: "m" }).routes;
@@ -19,7 +22,7 @@ test("two searches run at a time, and a search that was canceled while waiting n
   const results = Promise.allSettled([send(), send(), send(), send(() => assert.fail("canceled"))]);
   await setImmediate();
   assert.equal(started, 2);
-  backups.resolve([]);
+  finish();
   assert.deepEqual(
     (await results).map(({ status }) => status),
     ["fulfilled", "fulfilled", "fulfilled", "rejected"],

@@ -54,6 +54,7 @@ export function auditFeature(log: {
         },
       }),
     },
+    audit: () => ({ verb: "admin" }),
     async handle({ calls, query }) {
       const filter = {
         user: query.user && bytesToUtf8(query.user),

@@ -8,7 +8,7 @@ import {
   goErrorText,
   type RotationSettings,
 } from "@kvorum/telemetry";
-import { DENIALS_TOPIC } from "../plain-api/denial-topic.ts";
+import { AUDIT_TOPIC } from "../plain-api/audit-topic.ts";
 import { addApiFeature } from "../plain-api/feature.ts";
 import { Auditor } from "./auditor.ts";
 import type { Flags } from "./flags.ts";
@@ -19,7 +19,7 @@ import { Policy } from "./policy/policy.ts";
 import { PolicyFile, readHmacKey } from "./policy/policy-file.ts";
 import { auditFeature } from "./routes.ts";
 import { appliedListener } from "./sources/applied-entries.ts";
-import { denialListener } from "./sources/http-denials.ts";
+import { httpAuditor } from "./sources/http-requests.ts";
 import { observeV2 } from "./sources/v2-requests.ts";
 import { observeCall } from "./sources/v3-calls.ts";
 
@@ -78,7 +78,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
       : observeCall(auditor, clock, request),
   );
   host.onApplied(appliedListener(auditor, flags["audit-applied"]));
-  host.provide(DENIALS_TOPIC, denialListener(auditor));
+  host.provide(AUDIT_TOPIC, httpAuditor(auditor, clock));
   if (isStrict) {
     host.addReadinessCheck(() =>
       auditor.isUnavailable ? "the audit log cannot be written" : null,

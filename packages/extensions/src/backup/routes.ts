@@ -72,6 +72,7 @@ export function backupFeature(backups: Backups): ApiFeature {
       query: {},
       responses: { 200: jsonResponse("The status", object({ members: array(member) })) },
       needsRoot: true,
+      audit: () => ({ verb: "read" }),
       async handle({ calls, output }) {
         const status = await output.budget.remoteRequests.run(() => {
           calls.throwIfCanceled();
@@ -89,6 +90,7 @@ export function backupFeature(backups: Backups): ApiFeature {
       responses: { 200: jsonResponse("The chains", object({ chains: array(ref("BackupChain")) })) },
       needsRoot: true,
       isLongLived: () => true,
+      audit: () => ({ verb: "read" }),
       handle: async () =>
         jsonReply(200, { chains: await backups.list().catch(fail("did not happen")) }),
     }),
@@ -101,6 +103,7 @@ export function backupFeature(backups: Backups): ApiFeature {
       responses: { 200: jsonResponse("The snapshot", object({ ...full, chain: string })) },
       needsRoot: true,
       isLongLived: () => true,
+      audit: () => ({ verb: "admin" }),
       handle: async () =>
         jsonReply(200, await backups.backUpNow().catch(fail("may have happened"))),
     }),

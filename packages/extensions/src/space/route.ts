@@ -38,6 +38,7 @@ export const getMaintenance = route({
       object({ members: array(memberSchema) }),
     ),
   },
+  audit: () => ({ verb: "read" }),
   async handle({ calls, output }) {
     await accessOf(calls);
     const reports = await output.budget.remoteRequests.run(() => {

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { assertAccessible, settled, skipWithoutBrowser } from "../../testing/browser.ts";
 import { ALICE, ConsoleCluster, ROOT } from "../../testing/console-cluster.ts";
@@ -21,7 +23,8 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
   test("the audit log shows who deleted a prefix, as text, and only to root", async (t) => {
     const { member } = fixture;
     await member.stop();
-    member.flags = [...member.flags, `--audit-log-path=${join(directory.path, "audit.log")}`];
+    const logPath = join(directory.path, "audit.log");
+    member.flags = [...member.flags, `--audit-log-path=${logPath}`];
     member.launch();
     await member.serving();
     await fixture.enableAuth();
@@ -35,7 +38,7 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     assert.ok((await asAlice("DELETE", "range?prefix=app/")).ok);
     assert.equal((await asAlice("GET", "audit")).status, 403);
     assert.equal((await asAlice("GET", "doctor")).status, 403);
-    while (!(await (await fixture.fetch("GET", "audit?limit=5")).text()).includes("/doctor"));
+    while (!readFileSync(logPath, "utf8").includes("/doctor")) await sleep(20);
 
     const page = await fixture.open(t, "audit", { user: ROOT });
     const rows = page.getByRole("table", { name: "Audit records" }).getByRole("row");

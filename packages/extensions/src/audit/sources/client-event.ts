@@ -1,5 +1,6 @@
 /** Code shared by the audit events of all client requests. */
 
+import { GrpcStatus } from "@kvorum/proto";
 import type { InterceptedRequest } from "@kvorum/server/extension";
 import { AuditEvent, type Verb } from "../event.ts";
 
@@ -26,4 +27,16 @@ export function clientEvent(
 export function basicUser(authorization: string | undefined): string {
   const encoded = /^basic +(\S+)$/i.exec(authorization ?? "")?.[1] ?? "";
   return /^([^:]*):/.exec(Buffer.from(encoded, "base64").toString())?.[1] ?? "";
+}
+
+/**
+ * Maps an HTTP status to a gRPC status. In the v2 API, 403 reports errors such as "Not a file", so
+ * it is not treated as a denial.
+ */
+export function statusOfHttp(httpStatus: number): number {
+  if (httpStatus < 400) return GrpcStatus.OK;
+  if (httpStatus >= 500) return GrpcStatus.Unavailable;
+  if (httpStatus === 400) return GrpcStatus.InvalidArgument;
+  if (httpStatus === 401) return GrpcStatus.PermissionDenied;
+  return httpStatus === 404 ? GrpcStatus.NotFound : GrpcStatus.FailedPrecondition;
 }

@@ -18,7 +18,7 @@ import type { ByteText } from "@kvorum/store";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";
 import { prefixEnd } from "../policy/policy.ts";
-import { basicUser, clientEvent, UNAVAILABLE_MESSAGE } from "./client-event.ts";
+import { basicUser, clientEvent, statusOfHttp, UNAVAILABLE_MESSAGE } from "./client-event.ts";
 
 const KEYS = "/v2/keys";
 const NAMED_ITEM = /^(\/v2\/(?:members|auth\/users|auth\/roles))\/(.+)$/s;
@@ -48,7 +48,7 @@ export function observeV2(
     isLogged = true;
     event.principal = request.principal();
     event.httpStatus = httpStatus;
-    event.status = isCanceled ? GrpcStatus.Canceled : statusOf(httpStatus);
+    event.status = isCanceled ? GrpcStatus.Canceled : statusOfHttp(httpStatus);
     event.isDenied = httpStatus === 401;
     if (event.isDenied && event.principal?.auth !== "basic") event.claimedUser = claimedUser;
     const hasEffect = event.verb !== "read" && event.verb !== "watch";
@@ -107,16 +107,4 @@ function formOf(texts: readonly ByteText[]): Form | null {
     if (error instanceof FormError) return null;
     throw error;
   }
-}
-
-/**
- * Maps an HTTP status to a gRPC status. In the v2 API, 403 reports errors such as "Not a file", so
- * it is not treated as a denial.
- */
-function statusOf(httpStatus: number): number {
-  if (httpStatus < 400) return GrpcStatus.OK;
-  if (httpStatus >= 500) return GrpcStatus.Unavailable;
-  if (httpStatus === 400) return GrpcStatus.InvalidArgument;
-  if (httpStatus === 401) return GrpcStatus.PermissionDenied;
-  return httpStatus === 404 ? GrpcStatus.NotFound : GrpcStatus.FailedPrecondition;
 }

@@ -77,6 +77,7 @@ export function readRoutes(follower: CatalogFollower): Route[] {
         }),
       ),
     },
+    audit: () => ({ verb: "read" }),
     async handle(request) {
       const catalog = await VisibleCatalog.open(follower, request.calls, request.query);
       const datacenter = catalog.datacenter(request.query.datacenter);
@@ -118,6 +119,7 @@ export function readRoutes(follower: CatalogFollower): Route[] {
         }),
       ),
     },
+    audit: () => ({ verb: "read" }),
     async handle(request) {
       const { query } = request;
       const service = textOf(request.target);
@@ -147,6 +149,7 @@ export function readRoutes(follower: CatalogFollower): Route[] {
         schema.object({ nodes: schema.array(schema.ref("Node")) }),
       ),
     },
+    audit: () => ({ verb: "read" }),
     async handle(request) {
       const catalog = await VisibleCatalog.open(follower, request.calls, request.query);
       return jsonReply(200, `{"nodes":${await jsonArray(request, catalog.nodes(), nodeReport)}}`);
@@ -165,6 +168,7 @@ export function readRoutes(follower: CatalogFollower): Route[] {
         schema.array(schema.object({ targets: schema.array(schema.string), labels: textMap })),
       ),
     },
+    audit: () => ({ verb: "read" }),
     async handle(request) {
       const { query } = request;
       const catalog = await VisibleCatalog.open(follower, request.calls, query);

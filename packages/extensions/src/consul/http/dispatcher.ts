@@ -3,8 +3,8 @@
 import { type CatalogView, parseAddress } from "@kvorum/catalog";
 import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
 import { type Caller, Calls } from "../../plain-api/data/calls.ts";
+import { auditProblem, auditRequest } from "../../plain-api/http/auditing.ts";
 import { BrowserGuard, setSafetyHeaders } from "../../plain-api/http/browser-guard.ts";
-import { auditProblem } from "../../plain-api/http/denials.ts";
 import { OutputBudget, ResponseOutput } from "../../plain-api/http/output.ts";
 import { percentDecode } from "../../plain-api/http/parameters.ts";
 import { Problem } from "../../plain-api/problems.ts";
@@ -118,8 +118,8 @@ export class Dispatcher {
     exchange.onGone(() => cancel("Canceled"));
     if (isBlocking) host.stopping.addEventListener("abort", stop);
     if (isBlocking && host.stopping.aborted) stop();
-    try {
-      return await route.handle({
+    const handle = () =>
+      route.handle({
         target: percentDecode(path.slice(`/v1/${route.path}`.length)),
         query,
         body,
@@ -129,6 +129,10 @@ export class Dispatcher {
         budget: this.#budget,
         signal: abort.signal,
       });
+    try {
+      // Writes and KV reads are audited as the calls that they make. Other reads make no call.
+      if (route.method !== "GET" || route.path === "kv/") return await handle();
+      return await auditRequest({ api: "consul", exchange, calls }, { verb: "read" }, handle);
     } finally {
       host.stopping.removeEventListener("abort", stop);
     }

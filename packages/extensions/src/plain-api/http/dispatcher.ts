@@ -5,9 +5,9 @@ import { type Caller, Calls } from "../data/calls.ts";
 import { requireRoot, withHorizon } from "../data/read-view.ts";
 import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
 import { Problem } from "../problems.ts";
+import { auditProblem, auditRequest } from "./auditing.ts";
 import { BrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
 import { identify } from "./credentials.ts";
-import { auditProblem } from "./denials.ts";
 import { beginEventStream, endWithProblem } from "./event-stream.ts";
 import { OutputBudget, ResponseOutput } from "./output.ts";
 import { malformedEscape } from "./parameters.ts";
@@ -96,7 +96,7 @@ export class Dispatcher {
     }
     try {
       if (route.needsRoot === true) await requireRoot(calls);
-      const reply = await route.handle({
+      const request = {
         variables,
         target: variables.at(-1) ?? NO_BODY,
         query,
@@ -105,7 +105,12 @@ export class Dispatcher {
         calls,
         output,
         isReadOnly,
-      });
+      };
+      const action = route.audit?.(request) ?? null;
+      const handle = () => route.handle(request);
+      const reply = await (action === null
+        ? handle()
+        : auditRequest({ api: "plain-api", exchange, calls }, action, handle));
       if (reply === null) return;
       output.release();
       if (!route.isPublic) this.#setRevision(exchange, calls);

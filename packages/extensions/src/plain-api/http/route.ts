@@ -1,6 +1,7 @@
 /** A route of the plain API. The router, the validation and the OpenAPI document all derive from it. */
 
 import type { HttpExchange } from "@kvorum/server/extension";
+import type { AuditedAction } from "../audit-topic.ts";
 import type { Calls } from "../data/calls.ts";
 import type { ResponseOutput } from "./output.ts";
 import type { JsonSchema, Parameters, Query } from "./parameters.ts";
@@ -36,6 +37,11 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly isLongLived?: (query: Query<Declared>) => boolean;
   /** The response is an event stream, so transient problems are sent as events. */
   readonly isEventStream?: boolean;
+  /**
+   * Describes the request for the audit log. Required if the handler reads or changes anything
+   * without a call to the local member. Returns null if the request's calls represent it.
+   */
+  readonly audit?: (request: ApiRequest<Declared>) => AuditedAction | null;
   /**
    * Handles the request. Returns null if the handler has already sent the response.
    * @throws Problem

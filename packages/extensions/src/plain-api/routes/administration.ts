@@ -33,6 +33,11 @@ export const rpc = route({
   body: { type: "object" },
   responses: { 200: jsonResponse("The response in the gateway's JSON", { type: "object" }) },
   isAllowedReadOnly: true,
+  audit({ target, query: { member }, calls }) {
+    if (member === undefined || member === calls.host.replica.id) return null;
+    const verb = READS.test(target.toString("latin1")) ? "read" : "admin";
+    return { verb, target: member.toString(16) };
+  },
   async handle({ target, query, body, calls, output, isReadOnly }) {
     const name = target.toString("latin1");
     const method = OFFERED.test(name) ? gatewayMethods.get(`/v3/${name}`) : undefined;

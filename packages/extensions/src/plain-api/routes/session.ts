@@ -53,6 +53,7 @@ export const me = route({
       }),
     ),
   },
+  audit: () => ({ verb: "read" }),
   async handle({ calls, isReadOnly }) {
     const access = await accessOf(calls);
     return jsonReply(200, {

@@ -40,6 +40,7 @@ export const getStats = route({
       }),
     ),
   },
+  audit: () => ({ verb: "read" }),
   async handle({ calls }) {
     await accessOf(calls);
     const { clock, metrics } = calls.host;

@@ -1,7 +1,7 @@
 /** /v2-keys: a read-only view of the v2 store, whose own API does not accept v3 tokens. */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import { cleanPath, type ExtensionHost } from "@kvorum/server/extension";
 import { bytesField } from "../data/encoding.ts";
 import { linearize } from "../data/read-view.ts";
 import * as parameter from "../http/parameters.ts";
@@ -44,6 +44,10 @@ export const getV2Keys = route({
     ),
   },
   needsRoot: true,
+  audit: ({ query }) => ({
+    verb: "read",
+    key: cleanPath(`/${bytesToLatin1(query.key ?? new Uint8Array(0))}`),
+  }),
   async handle({ query, calls, output }) {
     const { host } = calls;
     const {

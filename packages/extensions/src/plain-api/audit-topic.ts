@@ -1,0 +1,43 @@
+/**
+ * Lets other extensions write audit records for HTTP requests that the interceptors do not see,
+ * because the requests are denied or served without a call to the member.
+ */
+
+import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
+import type { ByteText } from "@kvorum/store";
+import type { Outcome } from "./problems.ts";
+
+export interface HttpSender {
+  /** The name of the extension. */
+  readonly api: string;
+  readonly exchange: HttpExchange;
+  /** The sender, if it was authenticated. */
+  readonly principal?: Principal | undefined;
+}
+
+/** What a request does, for the audit policy and the record. */
+export interface AuditedAction {
+  readonly verb: "read" | "admin";
+  readonly key?: ByteText;
+  /** The member that the request applies to. */
+  readonly target?: string;
+}
+
+export interface HttpAuditor {
+  denied(sender: HttpSender, httpStatus: number): void;
+  /**
+   * Must be called before the request runs. Returns the function that logs the result, or null if
+   * strict mode rejects the request.
+   */
+  start(
+    sender: HttpSender,
+    action: AuditedAction,
+  ): ((httpStatus: number, outcome?: Outcome) => void) | null;
+}
+
+export const AUDIT_TOPIC = "audit/http";
+
+/** Returns undefined if the audit log is disabled. */
+export function httpAuditorOf(host: Pick<ExtensionHost, "provided">): HttpAuditor | undefined {
+  return host.provided(AUDIT_TOPIC)[0] as HttpAuditor | undefined;
+}
