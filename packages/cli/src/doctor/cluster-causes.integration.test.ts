@@ -61,12 +61,19 @@ for (const [label, program] of [
     };
     await work(0);
     // Other tests may starve these members of CPU and disk, which doctor would rightly report.
-    const result = await during(work, () =>
-      doctor(url, "--window=3s", "--deep", "--tolerance=1000"),
-    );
-    assert.deepEqual(result.findings, []);
-    assert.equal(result.exit, 0);
-    const unchecked = result.checks.filter(({ status }) => status !== "ok").map(({ id }) => id);
+    const examine = async () => {
+      const result = await doctor(url, "--window=3s", "--deep", "--tolerance=1000");
+      assert.deepEqual(result.findings, []);
+      assert.equal(result.exit, 0);
+      return result.checks.filter(({ status }) => status !== "ok").map(({ id }) => id);
+    };
+    const unchecked = await during(work, async () => {
+      // On a slow host, one window may have too few disk samples, or end before the watch starts.
+      for (let attempt = 1; ; attempt++) {
+        const ids = await examine();
+        if (attempt === 10 || !ids.some((id) => id === "disk" || id === "writers")) return ids;
+      }
+    });
     assert.deepEqual(unchecked, ["backups"]);
     etcd.close();
     await watching;

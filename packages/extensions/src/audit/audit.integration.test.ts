@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
-import { statSync, writeFileSync } from "node:fs";
+import { renameSync, statSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { Etcd, type KeyRange } from "@kvorum/library";
 import { HMAC_KEY, startAuditedMember, summaries } from "../testing/audited-member.ts";
@@ -278,10 +278,15 @@ test("the policy file is reloaded, and an invalid edit keeps the previous policy
     return summaries(await records(), "method", "key", "count");
   };
   assert.deepEqual(await exercise(), ["Put b"]);
-  writeFileSync(policyPath, "rules:\n  - {verbs: [read], level: metadata}\n");
+  // Replace the file atomically, so that a poll never reads it while it is empty.
+  const edit = (policy: string) => {
+    writeFileSync(`${policyPath}.new`, policy);
+    renameSync(`${policyPath}.new`, policyPath);
+  };
+  edit("rules:\n  - {verbs: [read], level: metadata}\n");
   await until(() => text().includes("PolicyChange"));
   assert.deepEqual(await exercise(), ["PolicyChange", "Put quiet/a", "Put b", "Range b 1"]);
-  writeFileSync(policyPath, "rules:\n  - {verb: [read], level: none}\n");
+  edit("rules:\n  - {verb: [read], level: none}\n");
   await until(() =>
     /keeping the previous audit policy.*rule 1: unknown field/.test(output.join("")),
   );

@@ -81,7 +81,12 @@ describe("with two Go members", { skip: skipWithoutPrograms(["kvorum", "go"]) },
     await call("auth/enable", {});
     const root = { ...basic("root", "pw"), "user-agent": "curl/8" };
     const alice = basic("alice", "pw");
-    const { leader, members } = (await api.send("GET /cluster", { headers: root })).json;
+    const report = async () => (await api.send("GET /cluster", { headers: root })).json;
+    const hasNoStatus = ({ status }: { status: unknown }) => status === null;
+    let { leader, members } = await report();
+    // On a busy host, a member can miss the 2 s timeout of a status request.
+    for (let retries = 10; retries > 0 && members.some(hasNoStatus); retries--)
+      ({ leader, members } = await report());
     assert.equal(leader, idOf(1));
     const kinds = members.map(({ name, status }: (typeof members)[0]) => [
       name,
@@ -99,9 +104,7 @@ describe("with two Go members", { skip: skipWithoutPrograms(["kvorum", "go"]) },
     assert.match(cluster.members[2]!.output, /defragment/);
     const targetID = cluster.members[0]!.id.toString();
     await call(`maintenance/transfer-leadership?member=${idOf(1)}`, { targetID }, root);
-    await until(
-      async () => (await api.send("GET /cluster", { headers: root })).json.leader === idOf(0),
-    );
+    await until(async () => (await report()).leader === idOf(0));
     await call("auth/disable", {}, root);
   });
 

@@ -59,8 +59,14 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
   test("doctor shows a stopped member with its evidence, cause and fix", async (t) => {
     await fixture.cluster.members[2]!.stop();
     while (!(await fixture.fetch("PUT", "keys/has-leader", "")).ok);
-    const page = await fixture.open(t, "doctor", { user: ROOT });
-    await page.getByText("Observing the cluster").waitFor();
+    const page = await fixture.open(t, "audit", { user: ROOT });
+    // The notice disappears with the response, so hold the request until the notice has been seen.
+    await page.route("**/api/v1/doctor?*", async (route) => {
+      await page.getByText("Observing the cluster").waitFor();
+      await route.continue();
+    });
+    await page.getByRole("link", { name: "Doctor", exact: true }).click();
+    await page.getByRole("table", { name: "Checks" }).waitFor();
     await settled(page);
     const finding = page.locator("section", { hasText: "m3 does not respond" });
     assert.match((await finding.textContent())!, /Evidence.*Likely cause.*Fix.*--join-replace=m3/);

@@ -14,6 +14,7 @@ describe("the maintenance page", { skip: skipWithoutBrowser }, () => {
     const page = await fixture.open(t, "maintenance");
     const members = page.getByRole("table", { name: "Members" });
     await page.getByText("No actions yet").waitFor();
+    await members.getByText("Idle").nth(2).waitFor();
     assert.equal(await members.getByText("Idle").count(), 3);
 
     const value = "x".repeat(200_000);

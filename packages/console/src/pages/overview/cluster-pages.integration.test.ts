@@ -45,7 +45,8 @@ async function assertFitsPhone(page: Page): Promise<void> {
 }
 
 describe("cluster pages", { skip: skipWithoutBrowser }, () => {
-  const fixture = ConsoleCluster.forSuite();
+  // The strict check rejects a new member until the cluster has been connected for 5 s.
+  const fixture = ConsoleCluster.forSuite(["--strict-reconfig-check=false"]);
   const report = () => fixture.api<Cluster>("GET", "cluster");
   const grant = async () => (await fixture.api<{ lease: string }>("POST", "leases?ttl=1h")).lease;
   const join = async (name: string, value = "") => {
