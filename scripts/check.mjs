@@ -23,11 +23,11 @@ const layers = {
   recipes: { pure: true, imports: ["base", "proto"] },
   catalog: { pure: true, imports: ["base"] },
   storage: { pure: false, imports: ["base", "proto"] },
-  names: { pure: false, imports: ["base"] },
+  resolver: { pure: false, imports: ["base"] },
   net: { pure: false, imports: ["base"] },
   http2: { pure: false, imports: ["base", "net"] },
-  peer: { pure: false, imports: ["base", "net", "proto", "names"] },
-  client: { pure: false, imports: ["base", "net", "proto", "names", "http2", "recipes"] },
+  peer: { pure: false, imports: ["base", "net", "proto", "resolver"] },
+  client: { pure: false, imports: ["base", "net", "proto", "resolver", "http2", "recipes"] },
   library: { pure: false, imports: ["base", "net", "proto", "recipes", "catalog", "client"] },
   diagnosis: { pure: false, imports: ["base", "client"] },
   telemetry: { pure: false, imports: ["base"] },
@@ -52,7 +52,7 @@ const layers = {
         "peer",
       ],
       "member",
-      "names",
+      "resolver",
     ],
   },
   // Only the packages that compose a member may import this one.
@@ -181,7 +181,7 @@ const bannedInPure = [
  * Packages with configurable timeouts. They must not use plain timers, which fire immediately if
  * the delay exceeds 2^31 ms.
  */
-const timedByPorts = new Set(["http2", "names", "peer", "client", "member", "server"]);
+const timedByPorts = new Set(["http2", "resolver", "peer", "client", "member", "server"]);
 const timerPort = "base/src/system/index.ts";
 /** The runtime dependencies of the published package, which are listed in the root manifest. */
 const published = dependenciesOf(JSON.parse(readFileSync(join(root, "package.json"), "utf8")));

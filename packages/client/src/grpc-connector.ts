@@ -7,7 +7,7 @@ import {
   systemClock,
   systemTimers,
 } from "@kvorum/http2";
-import { CachingResolver } from "@kvorum/names";
+import { CachingResolver } from "@kvorum/resolver";
 import {
   CallFailure,
   type CallMetadata,

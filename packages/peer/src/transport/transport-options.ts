@@ -5,8 +5,8 @@
  */
 
 import type { Clock, Timers } from "@kvorum/base";
-import type { CachingResolver } from "@kvorum/names";
 import type { TlsSettings } from "@kvorum/net";
+import type { CachingResolver } from "@kvorum/resolver";
 import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 

@@ -8,7 +8,6 @@
 import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
-import { listedNamesOfAddress, namesBeyondHostsFile, queryNamesOfAddress } from "@kvorum/names";
 import {
   chainLimitation,
   TlsInputError,
@@ -16,6 +15,7 @@ import {
   type TlsSettings,
   watchTlsFiles,
 } from "@kvorum/net";
+import { listedNamesOfAddress, namesBeyondHostsFile, queryNamesOfAddress } from "@kvorum/resolver";
 import type { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../config/cipher-suites.ts";
 import type { ServerConfig, TlsFiles } from "../config/server-config.ts";
