@@ -35,7 +35,7 @@ export interface StateMaintenanceOptions {
   readonly files: FileJobs;
   readonly background: BackgroundTasks;
   readonly duties: ClusterDuties;
-  readonly world: MemberEnvironment;
+  readonly environment: MemberEnvironment;
 }
 
 export class StateMaintenance implements Maintenance {
@@ -53,15 +53,19 @@ export class StateMaintenance implements Maintenance {
   }
 
   exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
-    const { disk, files, world } = this.#options;
+    const { disk, files, environment } = this.#options;
     return files.run((stopping) => {
       const signal = unwanted === undefined ? stopping : AbortSignal.any([stopping, unwanted]);
-      return streamDatabase(disk, { timers: world.timers, logger: world.logger, signal });
+      return streamDatabase(disk, {
+        timers: environment.timers,
+        logger: environment.logger,
+        signal,
+      });
     });
   }
 
   defragment(): Promise<void> {
-    return defragment(this.#options.disk, this.#options.world);
+    return defragment(this.#options.disk, this.#options.environment);
   }
 
   whenCompacted(revision: number, done: () => void): void {

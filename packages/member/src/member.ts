@@ -91,25 +91,25 @@ export class Member {
   static async open(
     settings: MemberSettings,
     directories: MemberDirectories,
-    world: MemberEnvironment,
+    environment: MemberEnvironment,
     bootstrap: Bootstrap | null,
     events: MemberEvents,
   ): Promise<Member> {
-    await prepareData(settings, directories, world);
+    await prepareData(settings, directories, environment);
     const failure = new Failure();
-    const disk = openDisk(settings, directories, world, bootstrap, failure.report);
-    return new Member({ settings, disk, world, bootstrap, events, failure });
+    const disk = openDisk(settings, directories, environment, bootstrap, failure.report);
+    return new Member({ settings, disk, environment, bootstrap, events, failure });
   }
 
   private constructor(options: {
     readonly settings: MemberSettings;
     readonly disk: Disk;
-    readonly world: MemberEnvironment;
+    readonly environment: MemberEnvironment;
     readonly bootstrap: Bootstrap | null;
     readonly events: MemberEvents;
     readonly failure: Failure;
   }) {
-    const { disk, events, failure, world } = options;
+    const { disk, events, failure, environment } = options;
     let published = (): void => {};
     let ended: (error: unknown) => void = () => {};
     this.#started = new Promise((resolve, reject) => {
@@ -148,7 +148,7 @@ export class Member {
     this.appliedLog = parts.appliedLog;
     this.appends = parts.appends;
     this.loopHolds = parts.loopHolds;
-    this.#reactions = new RaftEventHandler(parts, world.metrics);
+    this.#reactions = new RaftEventHandler(parts, environment.metrics);
     parts.loop.attach(this.#reactions);
     failure.listen((error) => {
       this.#endAtOnce();

@@ -57,7 +57,7 @@ import { OutgoingSnapshots } from "./snapshots/outgoing-snapshots.ts";
 export interface MemberFoundation {
   readonly settings: MemberSettings;
   readonly disk: Disk;
-  readonly world: MemberEnvironment;
+  readonly environment: MemberEnvironment;
   readonly failure: Failure;
   /** Called once the member's attributes are published and it may serve clients. */
   readonly published: () => void;
@@ -75,15 +75,15 @@ export interface MemberParts extends Replication, Requests, Duties {
 }
 
 export function createParts(foundation: MemberFoundation): MemberParts {
-  const { disk, failure, settings, world } = foundation;
+  const { disk, failure, settings, environment } = foundation;
   const requestTimeoutMs = REQUEST_TIMEOUT_BASE_MS + 2 * settings.electionTimeoutMs;
   const replication = createReplication(foundation, requestTimeoutMs);
   const requests = createRequests(foundation, replication, requestTimeoutMs);
   return {
     id: disk.memberId,
     store: disk.store,
-    clock: world.clock,
-    logger: world.logger,
+    clock: environment.clock,
+    logger: environment.logger,
     settings,
     failure,
     requestTimeoutMs,
@@ -119,12 +119,12 @@ interface Replication {
 }
 
 function createReplication(foundation: MemberFoundation, requestTimeoutMs: number): Replication {
-  const { disk, settings, world, removed } = foundation;
-  const { clock, timers, logger, metrics, engine } = world;
+  const { disk, settings, environment, removed } = foundation;
+  const { clock, timers, logger, metrics, engine } = environment;
   const { memberId: id, clusterId, store, log, wal } = disk;
   const failed = foundation.failure.report;
 
-  const node = createRaftNode(disk, settings, world);
+  const node = createRaftNode(disk, settings, environment);
   const ids = new RequestIds(id, clock.wallMs());
   const waiters = new PendingRequests(ids.prefix);
   const readIndexes = new ReadIndexes({
@@ -134,7 +134,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   const replacement = new StoreReplacement({ disk, logger, failed });
   const { jobSliceMs } = settings;
   const scheduler =
-    jobSliceMs === undefined ? Scheduler.of(world) : new Scheduler(world, jobSliceMs);
+    jobSliceMs === undefined ? Scheduler.of(environment) : new Scheduler(environment, jobSliceMs);
   const loop = new EffectLoop({
     node,
     log,
@@ -144,7 +144,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     clock,
     timers,
     replacement,
-    entryTimes: world.entryTimes,
+    entryTimes: environment.entryTimes,
     proposals: waiters,
     hardState: log.hardState(),
     appliedIndex: log.firstIndex() - 1,
@@ -198,7 +198,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
       if (failover.peerDown(peerId)) waiters.markOrphaned(loop.queuedProposalIds);
     },
   });
-  const transport = world.openTransport({ memberId: id, clusterId }, receiver);
+  const transport = environment.openTransport({ memberId: id, clusterId }, receiver);
   outgoing.attach(transport);
   const links: PeerLinks = new PeerLinks({
     localId: id,
@@ -270,11 +270,11 @@ interface Requests {
 }
 
 function createRequests(
-  { disk, settings, world }: MemberFoundation,
+  { disk, settings, environment }: MemberFoundation,
   { ids, jobs, leadership, links, loop, node, readIndexes, waiters }: Replication,
   requestTimeoutMs: number,
 ): Requests {
-  const { clock, timers, logger, metrics, peerRequests: requests } = world;
+  const { clock, timers, logger, metrics, peerRequests: requests } = environment;
   const { memberId: localId, backend, store } = disk;
   const appliedLog = new AppliedLog();
   const proposer = new Proposer({
@@ -304,8 +304,8 @@ function createRequests(
     backend,
     jobs,
     logger,
-    timers: world.timers,
-    readers: world.readers ?? null,
+    timers: environment.timers,
+    readers: environment.readers ?? null,
   });
   const membership = new MembershipChanges({
     localId,
@@ -377,17 +377,17 @@ interface Duties {
 }
 
 function createDuties(
-  { disk, failure, settings, world, published }: MemberFoundation,
+  { disk, failure, settings, environment, published }: MemberFoundation,
   { checkpoints, files, jobs, leadership, loop, outgoing }: Replication,
   { appliedLog, leaseCheckpoints, proposer, reads }: Requests,
   requestTimeoutMs: number,
 ): Duties {
-  const { clock, timers, logger, metrics } = world;
+  const { clock, timers, logger, metrics } = environment;
   const background = new BackgroundTasks({
     appliedLog,
     disk,
     settings,
-    world,
+    environment,
     checkpoints,
     leadership,
     proposer,
@@ -398,7 +398,7 @@ function createDuties(
   const duties = new ClusterDuties({
     disk,
     settings,
-    world,
+    environment,
     proposer,
     jobs,
     requestTimeoutMs,
@@ -426,7 +426,7 @@ function createDuties(
     timers,
     guarded: failure.guard,
   });
-  const maintenance = new StateMaintenance({ disk, files, background, duties, world });
+  const maintenance = new StateMaintenance({ disk, files, background, duties, environment });
   const applyTiming = new ApplyTiming(metrics, {
     slowMs: settings.warningApplyDurationMs,
     logger,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Etcd } from "@kvorum/library";
 import { runTestServer } from "./command.ts";
 
-function surroundings() {
+function createEnvironment() {
   const printed: string[] = [];
   const errors: string[] = [];
   let end: () => void = () => {};
@@ -30,7 +30,7 @@ function surroundings() {
 }
 
 test("the test server prints its endpoints and exits when stdin closes", async () => {
-  const around = surroundings();
+  const around = createEnvironment();
   const code = runTestServer(["--json", "--with-stdin"], around);
   await around.isReady;
   const { endpoints } = JSON.parse(around.printed[0]!) as { endpoints: string[] };
@@ -41,7 +41,7 @@ test("the test server prints its endpoints and exits when stdin closes", async (
 });
 
 test("invalid arguments are rejected with a usage error", async () => {
-  const around = surroundings();
+  const around = createEnvironment();
   assert.equal(await runTestServer(["--port", "x"], around), 2);
   assert.equal(await runTestServer(["--prot", "1"], around), 2);
   assert.match(around.errors[0]!, /--port must be a non-negative integer, got "x"/);

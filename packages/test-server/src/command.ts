@@ -13,7 +13,7 @@ Runs an in-memory cluster until SIGINT or SIGTERM.
   --with-stdin   also exit when standard input closes, such as when the parent process exits
 `;
 
-export interface TestServerSurroundings {
+export interface TestServerEnvironment {
   write(text: string): void;
   writeError(text: string): void;
   /** Resolves when shutdown is requested. */
@@ -24,7 +24,7 @@ export interface TestServerSurroundings {
 /** Runs the test server and resolves with the exit code. */
 export async function runTestServer(
   args: readonly string[],
-  environment: TestServerSurroundings,
+  environment: TestServerEnvironment,
 ): Promise<number> {
   let options: { port: number; members: number; json: boolean; withStdin: boolean };
   try {

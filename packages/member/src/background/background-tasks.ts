@@ -25,7 +25,7 @@ import { KeyspaceCleaning } from "./keyspace-cleaning.ts";
 export interface BackgroundTasksOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly world: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "metrics">;
+  readonly environment: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "metrics">;
   readonly checkpoints: IndexCheckpoints;
   readonly leadership: Leading;
   /**
@@ -58,7 +58,7 @@ export class BackgroundTasks {
     this.#options = options;
     const { checkpoints, disk, leadership, loop, outgoing, proposer, settings } = options;
     const { guard: guarded, report: failed } = options.failure;
-    const { clock, timers, logger } = options.world;
+    const { clock, timers, logger } = options.environment;
     const { store } = disk;
     this.#confIndex = disk.snapshot.index;
     this.snapshots = new Snapshots({
@@ -166,8 +166,8 @@ export class BackgroundTasks {
   }
 
   #armPurge(): void {
-    const { appliedLog, world, failure } = this.#options;
-    this.#purgeTimer = world.timers.after(PURGE_INTERVAL_MS, () => {
+    const { appliedLog, environment, failure } = this.#options;
+    this.#purgeTimer = environment.timers.after(PURGE_INTERVAL_MS, () => {
       this.#armPurge();
       failure.guard(() => this.snapshots.purge(appliedLog.retentions));
     });
@@ -175,11 +175,11 @@ export class BackgroundTasks {
 
   /** Records the duration of the backend's latest commit, once per commit. */
   #observeCommits(): void {
-    const { disk, world } = this.#options;
+    const { disk, environment } = this.#options;
     const { commitsCount, lastCommitMs } = disk.backend;
     if (commitsCount === this.#observedCommits) return;
     this.#observedCommits = commitsCount;
-    world.metrics.backendCommitDuration.observe(lastCommitMs / 1000);
+    environment.metrics.backendCommitDuration.observe(lastCommitMs / 1000);
   }
 
   #confState(): raftpb.ConfState | null {

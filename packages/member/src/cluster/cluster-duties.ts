@@ -23,7 +23,7 @@ import { VersionMonitor } from "./version-monitor.ts";
 export interface ClusterDutiesOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly world: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "peerRequests">;
+  readonly environment: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "peerRequests">;
   readonly proposer: Proposer;
   readonly jobs: SlicedJobs;
   readonly requestTimeoutMs: number;
@@ -49,7 +49,7 @@ export class ClusterDuties {
   constructor(options: ClusterDutiesOptions) {
     const { disk, settings, proposer, requestTimeoutMs, leadership, loop, failed } = options;
     const isLeader = (): boolean => leadership.isLeader;
-    const { clock, timers, logger, peerRequests: requests } = options.world;
+    const { clock, timers, logger, peerRequests: requests } = options.environment;
     const { memberId: id, clusterId, store } = disk;
     const { members } = store;
     this.publication = new Publication({

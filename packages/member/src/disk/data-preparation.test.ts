@@ -561,7 +561,7 @@ for (const kind of ["lmdb", "memory"] as const) {
     });
     const snap = join(places.dataDir, "member", "snap");
     const ownEngine = kind === "lmdb" ? engine : memoryEngine();
-    const ownWorld = { ...environment, engine: ownEngine };
+    const ownEnvironment = { ...environment, engine: ownEngine };
     fs.rmSync(join(snap, "db"));
     const open = (): Backend =>
       ownEngine.open({ directory: snap, onFailure: (error) => assert.fail(String(error)) });
@@ -573,12 +573,12 @@ for (const kind of ["lmdb", "memory"] as const) {
     await writeDatabase(join(snap, "0000000000000007.snap.db"), 7);
     const received = join(snap, "0000000000000004.snap.db");
     await writeDatabase(received, 5);
-    await assert.rejects(prepareData(settings, places, ownWorld), /it is at index 5.* at 4/);
+    await assert.rejects(prepareData(settings, places, ownEnvironment), /it is at index 5.* at 4/);
     fs.rmSync(received);
     await writeDatabase(received, 4, (stale) =>
       stale.put("members", utf8ToBytes("4d"), encodeMember(member(0x4dn))),
     );
-    assert.deepEqual(await prepareData(settings, places, ownWorld), {
+    assert.deepEqual(await prepareData(settings, places, ownEnvironment), {
       takenOver: null,
       installed: { snapshotIndex: 4 },
     });
@@ -593,7 +593,7 @@ for (const kind of ["lmdb", "memory"] as const) {
     await backend.close();
     const databases = fs.readdirSync(snap).filter((name) => name.endsWith(".snap.db"));
     assert.deepEqual(databases, []);
-    assert.deepEqual(await prepareData(settings, places, ownWorld), {
+    assert.deepEqual(await prepareData(settings, places, ownEnvironment), {
       takenOver: null,
       installed: null,
     });

@@ -37,9 +37,9 @@ export interface PreparedData {
 export async function prepareData(
   settings: PreparationSettings,
   places: MemberDirectories,
-  world: PreparationEnvironment,
+  environment: PreparationEnvironment,
 ): Promise<PreparedData> {
-  const { fileSystem, logger } = world;
+  const { fileSystem, logger } = environment;
   const directory = openDataDirectory({
     fileSystem,
     path: places.dataDir,
@@ -52,7 +52,7 @@ export async function prepareData(
       onBroken: ({ path, reason }) =>
         logger.warn("renamed a corrupt snapshot file", { path, reason }),
     });
-    const task = { directory, snapshotFiles, settings, world };
+    const task = { directory, snapshotFiles, settings, environment };
     if (directory.stores === "bbolt" || directory.stores === "both") {
       return { takenOver: await takeOverGoMember(task), installed: null };
     }

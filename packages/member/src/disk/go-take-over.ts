@@ -47,8 +47,8 @@ import {
 export async function takeOverGoMember(
   task: PreparationTask,
 ): Promise<{ readonly appliedIndex: number } | null> {
-  const { directory, snapshotFiles, world } = task;
-  const { fileSystem, engine, timers, logger } = world;
+  const { directory, snapshotFiles, environment } = task;
+  const { fileSystem, engine, timers, logger } = environment;
   const { snapDirectory, walDirectory } = directory;
   const database = join(snapDirectory, BBOLT_FILE);
   if (!directory.hasWal) {
@@ -119,7 +119,7 @@ export async function takeOverGoMember(
  * database's index.
  */
 function refuseSecondLog(
-  { directory, world: { fileSystem } }: PreparationTask,
+  { directory, environment: { fileSystem } }: PreparationTask,
   database: { readonly path: string; readonly consistentIndex: number },
 ): void {
   const { path, walDirectory } = directory;
@@ -172,7 +172,7 @@ interface Plan {
 
 function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
   const { directory, snapshotFiles, settings } = task;
-  const { fileSystem } = task.world;
+  const { fileSystem } = task.environment;
   let source = join(directory.snapDirectory, BBOLT_FILE);
   let facts = readDatabaseFacts(fileSystem, source);
   refuseSecondLog(task, { path: source, consistentIndex: facts.consistentIndex });

@@ -19,7 +19,7 @@ export interface PreparationTask {
   readonly directory: DataDirectory;
   readonly snapshotFiles: SnapshotFiles;
   readonly settings: PreparationSettings;
-  readonly world: PreparationEnvironment;
+  readonly environment: PreparationEnvironment;
 }
 
 /** Decodes a snapshot file's v2 tree. Returns null if it has no data or no members. */

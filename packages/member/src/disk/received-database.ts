@@ -21,8 +21,8 @@ import { type PreparationTask, storedConfState, treeOf } from "./preparation-tas
 export async function installReceived(
   task: PreparationTask,
 ): Promise<{ readonly snapshotIndex: number } | null> {
-  const { directory, snapshotFiles, world } = task;
-  const { fileSystem, engine, logger } = world;
+  const { directory, snapshotFiles, environment } = task;
+  const { fileSystem, engine, logger } = environment;
   const { snapDirectory, walDirectory } = directory;
   if (!directory.hasWal || snapshotFiles.databases().length === 0) return null;
   const { snapshots } = readWalSnapshots({ fileSystem, directory: walDirectory });
@@ -60,8 +60,8 @@ async function replaceOlder(
   start: StartSnapshot,
   task: PreparationTask,
 ): Promise<string | null> {
-  const { directory, snapshotFiles, world } = task;
-  const { fileSystem, engine } = world;
+  const { directory, snapshotFiles, environment } = task;
+  const { fileSystem, engine } = environment;
   const { marker, confState } = start;
   const stored = backend.get("meta", metaKeys.consistentIndex);
   const appliedIndex = stored === undefined ? 0 : readUint64(stored, 0);
@@ -93,7 +93,7 @@ function buildStore(
   task: PreparationTask,
 ): Promise<BuiltStore> {
   const tree = file === null ? null : treeOf(task, file, marker);
-  return task.world.engine.build({
+  return task.environment.engine.build({
     path,
     directory: task.directory.snapDirectory,
     amend: (received, { appliedIndex }) => {

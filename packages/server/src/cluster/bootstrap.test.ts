@@ -10,13 +10,13 @@ import {
   unfinishedBootstrap,
 } from "./bootstrap.ts";
 
-interface World {
+interface Fixture {
   readonly requests: FakePeerRequests;
   readonly lines: string[];
   readonly decide: (config: BootstrapConfig) => ReturnType<typeof decideBootstrap>;
 }
 
-function world(hosts: { readonly [name: string]: string } = {}): World {
+function createFixture(hosts: { readonly [name: string]: string } = {}): Fixture {
   const requests = new FakePeerRequests();
   const { log, lines } = recordLog();
   const resolveHost = async (name: string): Promise<string> => {
@@ -80,7 +80,7 @@ test("unfinishedBootstrap() returns null instead of throwing if the settings do 
 });
 
 test("decideBootstrap() queries each unresponsive peer once, with a one-second timeout", async () => {
-  const { requests, decide, lines } = world();
+  const { requests, decide, lines } = createFixture();
   assert.deepEqual(await decide(initial), newBootstrap(initial));
   assert.deepEqual(requests.asked, ["members http://127.0.0.1:2", "members http://127.0.0.1:3"]);
   assert.deepEqual(requests.timeoutsMs, [1000, 1000]);
@@ -88,13 +88,13 @@ test("decideBootstrap() queries each unresponsive peer once, with a one-second t
 });
 
 test("decideBootstrap() sends no requests for a single-member cluster", async () => {
-  const { requests, decide } = world();
+  const { requests, decide } = createFixture();
   await decide(settings({ own: "http://127.0.0.1:1", initialCluster: "a=http://127.0.0.1:1" }));
   assert.deepEqual(requests.asked, []);
 });
 
 test("decideBootstrap() rejects a member that has already been bootstrapped", async () => {
-  const { requests, decide, lines } = world();
+  const { requests, decide, lines } = createFixture();
   const { memberId: ID, clusterId } = newBootstrap(initial);
   let clientURLs = ["http://127.0.0.1:9"];
   requests.answers.set("http://127.0.0.1:3", {
@@ -111,7 +111,7 @@ test("decideBootstrap() rejects a member that has already been bootstrapped", as
 });
 
 test("decideBootstrap() rejects a bootstrapped member even if the first peer is not yet aware of it", async () => {
-  const { requests, decide } = world();
+  const { requests, decide } = createFixture();
   const { memberId: ID, clusterId } = newBootstrap(initial);
   const respond = (clientURLs: string[]) => ({
     members: () => ({ clusterId, members: [fakeMember({ ID, clientURLs })] }),
@@ -160,7 +160,7 @@ test("decideBootstrap() rejects settings that conflict with the initial cluster"
     ],
   ];
   for (const [fields, rejection] of rejections) {
-    const { decide, lines, requests } = world();
+    const { decide, lines, requests } = createFixture();
     assert.equal(await decide({ ...initial, ...fields }), null);
     assert.deepEqual(lines, [
       `error: bootstrap failed: ${rejection}`,
@@ -168,7 +168,7 @@ test("decideBootstrap() rejects settings that conflict with the initial cluster"
     ]);
     assert.deepEqual(requests.asked, []);
   }
-  const { decide, lines } = world();
+  const { decide, lines } = createFixture();
   assert.equal(await decide({ ...initial, initialCluster: "a=http://h" }), null);
   assert.deepEqual(lines, [
     "fatal: failed to bootstrap the member: error setting up initial cluster: " +
@@ -179,13 +179,13 @@ test("decideBootstrap() rejects settings that conflict with the initial cluster"
 test("decideBootstrap() accepts different host names that resolve to the same address", async () => {
   const initialCluster = "a=http://one:1,b=http://two:2";
   const own = "http://127.0.0.1:1";
-  const { decide } = world({ one: "127.0.0.1" });
+  const { decide } = createFixture({ one: "127.0.0.1" });
   assert.notEqual(await decide(settings({ own, initialCluster })), null);
 });
 
 test("decideBootstrap() names the URL whose host does not resolve", async () => {
   const initialCluster = "a=http://one:1,b=http://two:2";
-  const requested = world();
+  const requested = createFixture();
   assert.equal(
     await refusalOf(requested, settings({ own: "http://uno:1", initialCluster })),
     "--initial-cluster has a=http://one:1 but missing from --initial-advertise-peer-urls=" +
@@ -223,7 +223,7 @@ function answerAs(
   }
 }
 
-async function refusalOf(requested: World, config: BootstrapConfig = joiner): Promise<string> {
+async function refusalOf(requested: Fixture, config: BootstrapConfig = joiner): Promise<string> {
   assert.equal(await requested.decide(config), null);
   const bootstrap = requested.lines.find((line) => line.startsWith("error: bootstrap failed: "));
   const rejection = bootstrap?.slice("error: bootstrap failed: ".length);
@@ -232,7 +232,7 @@ async function refusalOf(requested: World, config: BootstrapConfig = joiner): Pr
 }
 
 test("decideBootstrap() adopts the IDs of the cluster that the member joins", async () => {
-  const { requests, decide, lines } = world();
+  const { requests, decide, lines } = createFixture();
   runningCluster(requests);
   const bootstrap = await decide(joiner);
   assert.deepEqual(bootstrap, {
@@ -257,7 +257,7 @@ test("decideBootstrap() adopts the IDs of the cluster that the member joins", as
 });
 
 test("decideBootstrap() rejects a join if any peer reports that the member has already started", async () => {
-  const requested = world();
+  const requested = createFixture();
   runningCluster(requested.requests);
   const started = fakeMember({
     ID: 10n,
@@ -273,7 +273,7 @@ test("decideBootstrap() rejects a join if any peer reports that the member has a
 });
 
 test("decideBootstrap() matches members by resolved address and ignores advertised URLs when joining", async () => {
-  const { requests, decide } = world({ two: "127.0.0.1" });
+  const { requests, decide } = createFixture({ two: "127.0.0.1" });
   runningCluster(requests);
   requests.answers.set("http://two:2", requests.answers.get("http://127.0.0.1:2")!);
   const initialCluster = "a=http://127.0.0.1:1,b=http://two:2,c=http://127.0.0.1:3";
@@ -286,7 +286,7 @@ test("decideBootstrap() matches members by resolved address and ignores advertis
 });
 
 test("decideBootstrap() joins even if other members' names no longer resolve", async () => {
-  const { requests, decide } = world();
+  const { requests, decide } = createFixture();
   const urls = ["http://one:1", "http://gone:2", "http://127.0.0.1:3"];
   runningCluster(requests, {
     members: urls.map((url, index) => fakeMember({ ID: BigInt(index + 1), peerURLs: [url] })),
@@ -296,7 +296,7 @@ test("decideBootstrap() joins even if other members' names no longer resolve", a
 });
 
 test("decideBootstrap() queries the next member if one does not respond during a join", async () => {
-  const requested = world();
+  const requested = createFixture();
   runningCluster(requested.requests);
   requested.requests.answers.delete("http://127.0.0.1:2");
   assert.equal((await requested.decide(joiner))?.memberId, 10n);
@@ -310,11 +310,11 @@ test("decideBootstrap() queries the next member if one does not respond during a
 
 test("decideBootstrap() rejects a join if no peer responds or the member list is empty", async () => {
   assert.equal(
-    await refusalOf(world()),
+    await refusalOf(createFixture()),
     "cannot fetch cluster info from peer urls: " +
       "could not retrieve cluster information from the given URLs",
   );
-  const empty = world();
+  const empty = createFixture();
   runningCluster(empty.requests, { members: [] });
   assert.equal(
     await refusalOf(empty),
@@ -324,7 +324,7 @@ test("decideBootstrap() rejects a join if no peer responds or the member list is
 });
 
 test("decideBootstrap() rejects a join if the member lists do not match", async () => {
-  const fewer = world();
+  const fewer = createFixture();
   runningCluster(fewer.requests, {
     members: [
       fakeMember({
@@ -342,7 +342,7 @@ test("decideBootstrap() rejects a join if the member lists do not match", async 
       "ClientURLs:[http://127.0.0.1:8 http://127.0.0.1:9]}}] RemovedMemberIDs:[]}: " +
       "member count is unequal",
   );
-  const other = world();
+  const other = createFixture();
   runningCluster(other.requests, {
     members: [
       fakeMember({ ID: 10n, peerURLs: ["http://127.0.0.1:7"] }),
@@ -372,7 +372,7 @@ test("decideBootstrap() joins only a cluster with a compatible version", async (
     ["3.9.0", true, false],
   ];
   for (const [cluster, isDowngrade, fits] of window) {
-    const requested = world();
+    const requested = createFixture();
     runningCluster(requested.requests);
     for (const port of [2, 3]) {
       const url = `http://127.0.0.1:${port}`;
@@ -390,7 +390,7 @@ test("decideBootstrap() joins only a cluster with a compatible version", async (
 });
 
 test("decideBootstrap() rejects a join if no member reports its version", async () => {
-  const requested = world();
+  const requested = createFixture();
   runningCluster(requested.requests);
   const { members } = requested.requests.answers.get("http://127.0.0.1:2")!;
   for (const port of [2, 3])
@@ -399,7 +399,7 @@ test("decideBootstrap() rejects a join if no member reports its version", async 
 });
 
 test("decideBootstrap() rejects a cluster with more learners than allowed", async () => {
-  const requested = world();
+  const requested = createFixture();
   runningCluster(requested.requests, {
     members: [
       fakeMember({ ID: 10n, peerURLs: ["http://127.0.0.1:1"], isLearner: true }),
@@ -413,16 +413,22 @@ test("decideBootstrap() rejects a cluster with more learners than allowed", asyn
 
 test("an in-memory member bootstraps only alone, with new IDs at each start", async () => {
   const alone = { ...initial, initialCluster: "a=http://127.0.0.1:1", inMemory: true };
-  const [first, second] = [await world().decide(alone), await world().decide(alone)];
+  const [first, second] = [
+    await createFixture().decide(alone),
+    await createFixture().decide(alone),
+  ];
   assert.notEqual(first!.memberId, second!.memberId);
   assert.notEqual(first!.clusterId, second!.clusterId);
-  assert.match(await refusalOf(world(), { ...initial, inMemory: true }), /together with others/);
+  assert.match(
+    await refusalOf(createFixture(), { ...initial, inMemory: true }),
+    /together with others/,
+  );
 });
 
 test("an in-memory member joins only as a new learner that all voters confirm", async () => {
   const config = { ...joiner, inMemory: true };
-  const clusterWith = (own: Parameters<typeof fakeMember>[0]): World => {
-    const result = world();
+  const clusterWith = (own: Parameters<typeof fakeMember>[0]): Fixture => {
+    const result = createFixture();
     const members = [
       fakeMember({ ...own, ID: 10n, peerURLs: ["http://127.0.0.1:1"] }),
       fakeMember({ ID: 20n, peerURLs: ["http://127.0.0.1:2"] }),

@@ -13,8 +13,8 @@ import {
   type MemberDirectories,
   type MemberEvents,
   type MemberStatus,
+  type MemberEnvironment as ReplicaEnvironment,
   type MemberSettings as ReplicaSettings,
-  type MemberEnvironment as ReplicaWorld,
   type Waiter,
 } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
@@ -42,7 +42,7 @@ export interface MemberSettings extends ReplicaSettings {
   readonly trustsClientCertificates?: boolean;
 }
 
-export interface MemberEnvironment extends ReplicaWorld {
+export interface MemberEnvironment extends ReplicaEnvironment {
   readonly metrics: ServerMetrics;
   /** Unlimited by default. */
   readonly heap?: Heap;

@@ -87,7 +87,7 @@ interface Principal {
   readonly side: CallerSide;
 }
 
-class World {
+class Fixture {
   readonly member = new ServedMemberAlone({ trustsCertificates: true });
   readonly principals: readonly Principal[];
   #changes = 0;
@@ -583,7 +583,7 @@ test("the table covers every route of the server", () => {
 });
 
 test("every RPC authorizes every caller as the oracle predicts", async (t) => {
-  let environment = new World();
+  let environment = new Fixture();
   let count = 0;
   const counts = new Map<string, number>();
   const served = new Set([...environment.member.routes.all()].map(({ path }) => path));
@@ -614,7 +614,7 @@ test("every RPC authorizes every caller as the oracle predicts", async (t) => {
           assert.equal(member.effects, effectsBefore, `${what} had an effect`);
         }
         if (actual === null) {
-          if (path.startsWith(auth) || path.endsWith("/Alarm")) environment = new World();
+          if (path.startsWith(auth) || path.endsWith("/Alarm")) environment = new Fixture();
           else if (isReplicated) environment.repair();
         }
       }

@@ -8,8 +8,8 @@
 import { concatBytes, type TimerHandle } from "@kvorum/base";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
-import type { Process } from "../world/process.ts";
-import type { Scheduler } from "../world/scheduler.ts";
+import type { Process } from "../environment/process.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
 
 /** The member incarnation that runs the server side of a call. */
 export interface ServingIncarnation {

@@ -6,7 +6,7 @@
 import type { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import type { HistoryRecorder, Watch } from "@kvorum/testkit";
-import type { Scheduler } from "../world/scheduler.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
 import type { ClientConnection, ClientStream, StreamReceiver } from "./calls.ts";
 import type { SimulatedMember } from "./cluster.ts";
 import type { Credentials } from "./credentials.ts";

@@ -11,8 +11,8 @@ import {
   type Operation,
   type WorkloadClient,
 } from "@kvorum/testkit";
-import type { Scheduler } from "../world/scheduler.ts";
-import type { Trace } from "../world/trace.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+import type { Trace } from "../environment/trace.ts";
 import type { ClientConnection, StreamReceiver } from "./calls.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";

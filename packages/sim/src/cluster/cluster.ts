@@ -8,12 +8,12 @@ import { SeededRandom } from "@kvorum/base";
 import type { Bootstrap, Member, MemberSettings } from "@kvorum/server/member";
 import { newBootstrap, OutdatedRelease, SERVER_VERSION } from "@kvorum/server/member";
 import { StorageError } from "@kvorum/storage";
-import { type CrashKind, MemberDisk } from "../world/disk.ts";
-import { StoredContent } from "../world/engine.ts";
-import type { Host, Network } from "../world/network.ts";
-import { Process } from "../world/process.ts";
-import type { Scheduler } from "../world/scheduler.ts";
-import type { Trace } from "../world/trace.ts";
+import { type CrashKind, MemberDisk } from "../environment/disk.ts";
+import { StoredContent } from "../environment/engine.ts";
+import type { Host, Network } from "../environment/network.ts";
+import { Process } from "../environment/process.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+import type { Trace } from "../environment/trace.ts";
 import { ClientConnection, type WireOptions } from "./calls.ts";
 import { MemberIncarnation } from "./member-incarnation.ts";
 

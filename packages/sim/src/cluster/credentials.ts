@@ -5,7 +5,7 @@
  */
 
 import { type ErrorCode, errorTable, etcdserverpb } from "@kvorum/proto";
-import type { Scheduler } from "../world/scheduler.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
 import type { ClientConnection } from "./calls.ts";
 
 const LOGIN_TIMEOUT_MS = 1500;

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
+import { setWalDefaults } from "../environment/wal-settings.ts";
 import { makeCluster } from "../testing/stage.ts";
-import { setWalDefaults } from "../world/wal-settings.ts";
 
 const ELECTION_TIMEOUT_MS = 1000;
 

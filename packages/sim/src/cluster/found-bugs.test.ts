@@ -5,9 +5,9 @@ import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
+import { calmDisk } from "../environment/disk.ts";
+import { setWalDefaults } from "../environment/wal-settings.ts";
 import { makeCluster } from "../testing/stage.ts";
-import { calmDisk } from "../world/disk.ts";
-import { setWalDefaults } from "../world/wal-settings.ts";
 import type { SimulatedMember } from "./cluster.ts";
 
 test("Member stops even if proposals are waiting for a leader", async () => {

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdserverpb, v3electionpb, v3lockpb } from "@kvorum/proto";
+import type { Scheduler } from "../environment/scheduler.ts";
+import { setWalDefaults } from "../environment/wal-settings.ts";
 import { makeCluster } from "../testing/stage.ts";
-import type { Scheduler } from "../world/scheduler.ts";
-import { setWalDefaults } from "../world/wal-settings.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
 
 async function threeMembers(): Promise<{ cluster: SimulatedCluster; scheduler: Scheduler }> {

@@ -23,13 +23,13 @@ import {
   SignedTokens,
 } from "@kvorum/server/member";
 import type { FileSystem } from "@kvorum/storage";
-import type { MemberDisk } from "../world/disk.ts";
-import type { StoredContent } from "../world/engine.ts";
-import type { Host, Network, Station } from "../world/network.ts";
-import { SimulatedPeerRequests } from "../world/peer-requests.ts";
-import { SimulatedTransport } from "../world/peer-transport.ts";
-import type { Process } from "../world/process.ts";
-import { SimulatedReaders } from "../world/record-readers.ts";
+import type { MemberDisk } from "../environment/disk.ts";
+import type { StoredContent } from "../environment/engine.ts";
+import type { Host, Network, Station } from "../environment/network.ts";
+import { SimulatedPeerRequests } from "../environment/peer-requests.ts";
+import { SimulatedTransport } from "../environment/peer-transport.ts";
+import type { Process } from "../environment/process.ts";
+import { SimulatedReaders } from "../environment/record-readers.ts";
 import type { ServingIncarnation } from "./calls.ts";
 import { captureNode } from "./node-capture.ts";
 

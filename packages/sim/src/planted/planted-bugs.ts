@@ -12,14 +12,14 @@ import { type AppliedMarker, systemCodeOf, Wal } from "@kvorum/storage";
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";
 import { SimulatedCluster } from "../cluster/cluster.ts";
+import { ProcessFile, ProcessFileSystem } from "../environment/disk.ts";
+import { DiskDamage } from "../environment/disk-corruption.ts";
+import { ProcessBackend } from "../environment/engine.ts";
+import { Network } from "../environment/network.ts";
+import { SimulatedPeerRequests } from "../environment/peer-requests.ts";
+import { Process } from "../environment/process.ts";
 import type { Plan } from "../run/plan.ts";
 import { NEW_RELEASE, OLD_RELEASE } from "../run/releases.ts";
-import { ProcessFile, ProcessFileSystem } from "../world/disk.ts";
-import { DiskDamage } from "../world/disk-corruption.ts";
-import { ProcessBackend } from "../world/engine.ts";
-import { Network } from "../world/network.ts";
-import { SimulatedPeerRequests } from "../world/peer-requests.ts";
-import { Process } from "../world/process.ts";
 
 export interface PlantedBug {
   readonly name: string;

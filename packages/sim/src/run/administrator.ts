@@ -7,9 +7,9 @@ import type { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
 import type { Credentials } from "../cluster/credentials.ts";
-import type { Host } from "../world/network.ts";
-import type { Scheduler } from "../world/scheduler.ts";
-import type { Trace } from "../world/trace.ts";
+import type { Host } from "../environment/network.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+import type { Trace } from "../environment/trace.ts";
 
 /** Receives the response, or the reason why the request failed. */
 type Done = (response: Uint8Array | null, error: string | null) => void;

@@ -7,7 +7,7 @@
 import { latin1ToBytes, type SeededRandom } from "@kvorum/base";
 import { authpb, etcdserverpb } from "@kvorum/proto";
 import { Credentials } from "../cluster/credentials.ts";
-import type { Scheduler } from "../world/scheduler.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
 import type { Administrator } from "./administrator.ts";
 import type { PlannedFault } from "./planned-fault.ts";
 

@@ -5,9 +5,9 @@
 
 import { SeededRandom } from "@kvorum/base";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
-import type { Network } from "../world/network.ts";
-import type { Scheduler } from "../world/scheduler.ts";
-import type { Trace } from "../world/trace.ts";
+import type { Network } from "../environment/network.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+import type { Trace } from "../environment/trace.ts";
 import type { Administrator } from "./administrator.ts";
 import type { AuthOperator } from "./auth-operator.ts";
 import type { Plan } from "./plan.ts";

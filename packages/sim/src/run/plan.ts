@@ -10,8 +10,8 @@
 import { SeededRandom } from "@kvorum/base";
 import { type WorkloadProfile, workloadProfiles } from "@kvorum/testkit";
 import type { CommonSettings } from "../cluster/cluster.ts";
-import type { DiskSettings } from "../world/disk.ts";
-import type { NetworkSettings } from "../world/network.ts";
+import type { DiskSettings } from "../environment/disk.ts";
+import type { NetworkSettings } from "../environment/network.ts";
 import { type AuthPlan, planAuth } from "./auth-operator.ts";
 import { faultClasses, type PlannedFault } from "./planned-fault.ts";
 import { planReleases } from "./releases.ts";

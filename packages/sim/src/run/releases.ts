@@ -11,8 +11,8 @@ import type { Store } from "@kvorum/store";
 import { minorOf } from "../checks/cluster-versions.ts";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
 import type { MemberIncarnation } from "../cluster/member-incarnation.ts";
-import type { Scheduler } from "../world/scheduler.ts";
-import type { Trace } from "../world/trace.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+import type { Trace } from "../environment/trace.ts";
 import type { Administrator } from "./administrator.ts";
 import type { PlannedFault } from "./planned-fault.ts";
 

@@ -7,7 +7,7 @@
 
 import type { SeededRandom } from "@kvorum/base";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
-import type { Scheduler } from "../world/scheduler.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
 import type { Administrator } from "./administrator.ts";
 
 const LOOK_MS = 100;

@@ -6,7 +6,7 @@
 
 import type { SeededRandom } from "@kvorum/base";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
-import type { Network } from "../world/network.ts";
+import type { Network } from "../environment/network.ts";
 import type { Replacements } from "./replacements.ts";
 import { rot } from "./rot.ts";
 import type { StormClass } from "./storm-plan.ts";

@@ -5,10 +5,10 @@
 
 import { SeededRandom } from "@kvorum/base";
 import { SimulatedCluster } from "../cluster/cluster.ts";
+import { Network } from "../environment/network.ts";
+import { Scheduler } from "../environment/scheduler.ts";
+import { Trace } from "../environment/trace.ts";
 import { makePlan, type Plan } from "../run/plan.ts";
-import { Network } from "../world/network.ts";
-import { Scheduler } from "../world/scheduler.ts";
-import { Trace } from "../world/trace.ts";
 
 export function makeCluster(
   membersCount: number,

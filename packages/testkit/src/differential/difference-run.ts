@@ -17,7 +17,7 @@ import {
 } from "./intended-differences.ts";
 import { decodeReply, type Identity, messageText, type Reply, replyText } from "./reply.ts";
 import { describeStep, type Step } from "./step.ts";
-import type { World } from "./step-generator.ts";
+import type { StepEnvironment } from "./step-generator.ts";
 import { WatchLog } from "./watch-log.ts";
 import { EventHistory, WatcherModel } from "./watch-model.ts";
 
@@ -102,7 +102,7 @@ class Side {
   }
 }
 
-export class DifferenceRun implements World {
+export class DifferenceRun implements StepEnvironment {
   readonly #sides: readonly [Side, Side];
   readonly #appliesIntended: boolean;
   readonly #histories: readonly [EventHistory, EventHistory] = [

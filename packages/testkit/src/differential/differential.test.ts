@@ -4,7 +4,7 @@ import { etcdserverpb, type Init } from "@kvorum/proto";
 import { expectedFromKvorum } from "./intended-differences.ts";
 import { decodeReply, replyText } from "./reply.ts";
 import { describeStep, type Step } from "./step.ts";
-import { StepGenerator, type World } from "./step-generator.ts";
+import { type StepEnvironment, StepGenerator } from "./step-generator.ts";
 import { EventHistory, inInterval, WatcherModel } from "./watch-model.ts";
 
 const identity = { clusterId: 5n, memberId: 6n };
@@ -23,7 +23,7 @@ function rangeText(step: Step, response: Init<etcdserverpb.RangeResponse>, ids =
 }
 
 test("StepGenerator produces the same steps for the same seed and server state", () => {
-  const environment: World = {
+  const environment: StepEnvironment = {
     revision: 40,
     compactRevision: 7,
     leases: [1n, -1n],

@@ -1,6 +1,6 @@
 /**
  * Generates seeded valid and invalid requests for KV, transactions, leases and watches. The
- * generator sees server state only through `World`, so a seed yields the same steps as long as the
+ * generator sees server state only through `StepEnvironment`, so a seed yields the same steps as long as the
  * first server behaves the same.
  *
  * Keys come from a small pool, so that requests interact. Lease IDs are chosen here, so that they
@@ -17,7 +17,7 @@ import { etcdserverpb, type Init, Writer } from "@kvorum/proto";
 import type { Step } from "./step.ts";
 
 /** The server state that is visible to the generator. */
-export interface World {
+export interface StepEnvironment {
   readonly revision: number;
   /** The compact revision, or -1 before the first compaction. */
   readonly compactRevision: number;
@@ -75,7 +75,7 @@ export class StepGenerator {
     this.#keys = makeKeys(this.#random);
   }
 
-  next(environment: World): Step {
+  next(environment: StepEnvironment): Step {
     const queued = this.#queued.shift();
     if (queued !== undefined) return queued;
     const roll = this.#random.below(1000);
@@ -144,7 +144,7 @@ export class StepGenerator {
   }
 
   /** Returns a revision in or near the readable range. 0 means the current revision. */
-  #revision(environment: World): number {
+  #revision(environment: StepEnvironment): number {
     const random = this.#random;
     switch (random.below(12)) {
       case 0:
@@ -164,7 +164,7 @@ export class StepGenerator {
     }
   }
 
-  #leaseId(environment: World): bigint {
+  #leaseId(environment: StepEnvironment): bigint {
     if (environment.leases.length === 0 || this.#random.chance(1, 12)) {
       return this.#random.pick(UNKNOWN_LEASES);
     }
@@ -173,7 +173,7 @@ export class StepGenerator {
 
   // --- requests ---
 
-  #put(environment: World): PutInit {
+  #put(environment: StepEnvironment): PutInit {
     const random = this.#random;
     const ignoreValue = random.chance(1, 12);
     const ignoreLease = random.chance(1, 12);
@@ -190,7 +190,7 @@ export class StepGenerator {
     };
   }
 
-  #range(environment: World, isTxn = false): RangeInit {
+  #range(environment: StepEnvironment, isTxn = false): RangeInit {
     const random = this.#random;
     const sorted = random.chance(1, 3);
     const filtered = random.chance(1, 6);
@@ -229,7 +229,7 @@ export class StepGenerator {
     return { key, rangeEnd: wide ? EMPTY_BYTES : rangeEnd, prevKv: random.chance(1, 2) };
   }
 
-  #txn(environment: World): TxnInit {
+  #txn(environment: StepEnvironment): TxnInit {
     const random = this.#random;
     switch (random.below(60)) {
       case 0:
@@ -248,7 +248,7 @@ export class StepGenerator {
     }
   }
 
-  #txnOf(environment: World, shape: { depth: number; isReadOnly: boolean }): TxnInit {
+  #txnOf(environment: StepEnvironment, shape: { depth: number; isReadOnly: boolean }): TxnInit {
     const random = this.#random;
     const ops = (): OpInit[] =>
       Array.from({ length: random.below(4) }, () => this.#op(environment, shape));
@@ -259,7 +259,7 @@ export class StepGenerator {
     };
   }
 
-  #op(environment: World, shape: { depth: number; isReadOnly: boolean }): OpInit {
+  #op(environment: StepEnvironment, shape: { depth: number; isReadOnly: boolean }): OpInit {
     const random = this.#random;
     if (shape.isReadOnly) return { requestRange: this.#range(environment, true) };
     switch (random.below(20)) {
@@ -300,7 +300,7 @@ export class StepGenerator {
     }));
   }
 
-  #compare(environment: World): CompareInit {
+  #compare(environment: StepEnvironment): CompareInit {
     const random = this.#random;
     const target = random.below(5);
     // Occasionally use an operand that does not match the target, or none at all.
@@ -324,7 +324,7 @@ export class StepGenerator {
     };
   }
 
-  #compaction(environment: World): Step {
+  #compaction(environment: StepEnvironment): Step {
     const random = this.#random;
     const revision = random.chance(1, 2)
       ? Math.max(0, environment.revision - random.below(200))
@@ -339,7 +339,7 @@ export class StepGenerator {
     return call("KV/Compact", etcdserverpb.encodeCompactionRequest(request));
   }
 
-  #lease(environment: World): Step {
+  #lease(environment: StepEnvironment): Step {
     const random = this.#random;
     const free = LEASE_IDS.filter((id) => !environment.leases.includes(id));
     const roll = random.below(20);
@@ -369,7 +369,7 @@ export class StepGenerator {
     return call("Lease/LeaseLeases", etcdserverpb.encodeLeaseLeasesRequest({}));
   }
 
-  #maintenance(environment: World): Step {
+  #maintenance(environment: StepEnvironment): Step {
     const random = this.#random;
     if (random.chance(1, 4)) {
       return call("Maintenance/Alarm", etcdserverpb.encodeAlarmRequest({}));
@@ -435,7 +435,7 @@ export class StepGenerator {
     }
   }
 
-  #watch(environment: World): Step {
+  #watch(environment: StepEnvironment): Step {
     const random = this.#random;
     const stream = random.below(this.#watchStreams);
     const ids = environment.watchIds(stream);
