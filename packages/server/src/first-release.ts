@@ -10,7 +10,7 @@ import { newBootstrap } from "./cluster/bootstrap.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { Extension } from "./extensions/extension.ts";
 import { type RunningServer, startServer as start } from "./server.ts";
-import type { Ports } from "./server-dependencies.ts";
+import type { ServerDependencies } from "./server-dependencies.ts";
 
 /** @deprecated Use `Bootstrap`. */
 export type Founding = Bootstrap;
@@ -34,7 +34,7 @@ const EXTENSIONS_PACKAGE: string = "@kvorum/extensions";
 export async function startServer(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports = { clock: systemClock, timers: systemTimers },
+  ports: ServerDependencies = { clock: systemClock, timers: systemTimers },
 ): Promise<RunningServer> {
   if (ports.extensions !== undefined || !(config.enablePprof || config.tracing)) {
     return await start(config, logger, ports);

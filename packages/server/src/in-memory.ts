@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
-import type { Ports } from "./server-dependencies.ts";
+import type { ServerDependencies } from "./server-dependencies.ts";
 
 /** A path in the in-memory file system. It appears in log messages. */
 const DATA_DIRECTORY = "/in-memory";
@@ -15,8 +15,8 @@ const DATA_DIRECTORY = "/in-memory";
 export async function startInMemory<Server extends { stop(): Promise<void> }>(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
-  start: (config: ServerConfig, ports: Ports) => Promise<Server>,
+  ports: ServerDependencies,
+  start: (config: ServerConfig, ports: ServerDependencies) => Promise<Server>,
 ): Promise<Server> {
   logger.warn("--in-memory: nothing is durable; all data is lost when this member stops");
   // TLS reads certificates from real files, so generated certificates need a temporary directory.

@@ -22,5 +22,5 @@ export { replaceProcess, shortenTimeSlice } from "./process/c-library.ts";
 export { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
 export { goArchitecture, type Platform, versionText } from "./process/version.ts";
 export type { RunningServer } from "./server.ts";
-export type { Ports } from "./server-dependencies.ts";
+export type { ServerDependencies } from "./server-dependencies.ts";
 export { createTls } from "./tls/create-tls.ts";

@@ -24,7 +24,7 @@ import { oversizedV2Warning } from "./memory/heap-warnings.ts";
 import { processHeap } from "./memory/process-heap.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { peerMetrics } from "./metrics/peer-metrics.ts";
-import type { Ports } from "./server-dependencies.ts";
+import type { ServerDependencies } from "./server-dependencies.ts";
 import type { MemberTls } from "./tls/create-tls.ts";
 
 export interface OpenedMember {
@@ -50,7 +50,7 @@ export interface MemberProcessEnvironment {
 export async function openMember(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
+  ports: ServerDependencies,
   { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberProcessEnvironment,
 ): Promise<OpenedMember> {
   // Node.js seeds Math.random from system entropy, so there is no need to load `node:crypto` for
@@ -127,7 +127,10 @@ export async function openMember(
   };
 }
 
-function diskStorage(config: ServerConfig, timers: Timers): NonNullable<Ports["storage"]> {
+function diskStorage(
+  config: ServerConfig,
+  timers: Timers,
+): NonNullable<ServerDependencies["storage"]> {
   const isSynced = !config.unsafeNoFsync;
   const fileSystem = new NodeFileSystem({ isSynced });
   // If there is no quota, use the default quota as the initial size. The memory map grows on

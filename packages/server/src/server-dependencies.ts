@@ -8,7 +8,7 @@ import type { Extension } from "./extensions/extension.ts";
 import type { Heap } from "./memory/heap-budget.ts";
 
 /** The dependencies that an application can supply. */
-export interface Ports {
+export interface ServerDependencies {
   readonly clock: Clock;
   readonly timers: Timers;
   /** The extensions to run. Must be the same list that was passed to `decideStart`. */

@@ -61,7 +61,7 @@ import { wireMetrics } from "./metrics-wiring.ts";
 import { type OpenedMember, openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
-import type { Ports } from "./server-dependencies.ts";
+import type { ServerDependencies } from "./server-dependencies.ts";
 import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
@@ -111,14 +111,18 @@ export interface RunningServer {
 export async function startServer(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports = { clock: systemClock, timers: systemTimers },
+  ports: ServerDependencies = { clock: systemClock, timers: systemTimers },
 ): Promise<RunningServer> {
   return config.inMemory
     ? await startInMemory(config, logger, ports, (adapted, own) => start(adapted, logger, own))
     : await start(config, logger, ports);
 }
 
-async function start(config: ServerConfig, logger: Logger, ports: Ports): Promise<RunningServer> {
+async function start(
+  config: ServerConfig,
+  logger: Logger,
+  ports: ServerDependencies,
+): Promise<RunningServer> {
   const rejection =
     ports.storage === undefined ? dataDirectoryRefusal(resolve(config.dataDir), logger) : null;
   if (rejection !== null) {
@@ -193,7 +197,11 @@ async function openTls(config: ServerConfig, logger: Logger, ports: TlsPorts): P
 }
 
 /** @throws StartRefused, logged */
-function openTokens(config: ServerConfig, logger: Logger, { clock }: Ports): TokenAuthority | null {
+function openTokens(
+  config: ServerConfig,
+  logger: Logger,
+  { clock }: ServerDependencies,
+): TokenAuthority | null {
   if (config.authToken === "") return noTokens;
   try {
     const options = signedTokenOptions(config.authToken, readFileSync);
@@ -226,7 +234,7 @@ interface Foundation {
 async function serve(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
+  ports: ServerDependencies,
   { listeners, tls, tokens, names, bootstrap, isRestart }: Foundation,
 ): Promise<RunningServer> {
   const registry = new MetricsRegistry();
@@ -398,7 +406,7 @@ async function serve(
 async function startExtensions(
   runtime: ExtensionRuntime,
   logger: Logger,
-  { extensions = [] }: Ports,
+  { extensions = [] }: ServerDependencies,
 ): Promise<void> {
   try {
     await runtime.start(extensions);
@@ -420,7 +428,7 @@ function failureReport(): { failure: Promise<unknown>; report: (error: unknown) 
 function createHttp2(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
+  ports: ServerDependencies,
   routes: GrpcRoutes,
   member: GrpcMember,
   { grpc, onHttpRequest }: { grpc: GrpcMetrics; onHttpRequest: ((call: HttpCall) => void) | null },
@@ -457,7 +465,7 @@ function createHttp2(
 function createEdges(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
+  ports: ServerDependencies,
   routes: GrpcRoutes,
   member: GrpcMember,
   {

@@ -2,14 +2,19 @@
 
 import { extensions } from "@kvorum/extensions";
 import { systemClock, systemTimers } from "@kvorum/http2";
-import { type Ports, type RunningServer, type ServerConfig, startServer } from "@kvorum/server";
+import {
+  type RunningServer,
+  type ServerConfig,
+  type ServerDependencies,
+  startServer,
+} from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 /** Like startServer() of `@kvorum/server`, with discovery support. */
 export function startWithDiscovery(
   config: ServerConfig,
   log: Logger,
-  ports: Pick<Ports, "awaitingLeader"> = {},
+  ports: Pick<ServerDependencies, "awaitingLeader"> = {},
 ): Promise<RunningServer> {
   return startServer(config, log, {
     ...ports,
