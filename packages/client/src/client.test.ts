@@ -387,14 +387,14 @@ test("a shared login continues for other calls after the initiating call times o
   const stop = new AbortController();
   const hasty = rejection(client.unary(kv.range, {}, { timeoutMs: 5 }));
   const stopped = rejection(client.unary(kv.range, {}, { signal: stop.signal }));
-  const patient = client.unary(kv.range, {});
+  const pending = client.unary(kv.range, {});
   const stream = client.stream(kv.rangeStream, { connectTimeoutMs: 1000 });
   await time.advanceSettled(5);
   assert.equal((await hasty).code, "ContextDeadlineExceeded");
   stop.abort();
   assert.equal((await stopped).code, "ContextCanceled");
   connected();
-  assert.equal((await patient).count, 1);
+  assert.equal((await pending).count, 1);
   (await stream).cancel();
   assert.deepEqual(paths, ["Auth/Authenticate", "KV/Range"]);
   assert.equal(time.waitingCount, 0);

@@ -15,7 +15,6 @@
 
 import type { Clock, Random, Timers } from "@kvorum/base";
 import { DecodeError, errorTable, GrpcStatus, type Init } from "@kvorum/proto";
-import { ask, askWithChoice, type Send } from "./ask.ts";
 import { CallFailure, type CallMetadata, type ChannelStream, type Connect } from "./channel.ts";
 import { connectionError } from "./connection-error.ts";
 import { addressText, type Endpoint, parseEndpoint } from "./endpoint.ts";
@@ -38,6 +37,7 @@ import {
 import { LivenessProbe } from "./liveness-probe.ts";
 import { auth, type Method } from "./methods.ts";
 import { pause } from "./pause.ts";
+import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
 import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
@@ -120,9 +120,9 @@ export interface MemberStream<Request, Response> extends ClientStream<Request, R
    *
    * @throws ClientError
    */
-  ask<Request, Response>(
+  callMember<Request, Response>(
     method: Method<Request, Response>,
-    question: Init<Request>,
+    request: Init<Request>,
     timeoutMs: number,
   ): Promise<Response>;
 }
@@ -389,8 +389,8 @@ export class Client {
         const hasChoice = method.kind === "read" && this.endpoints.length > 1;
         return method.decode(
           await (hasChoice
-            ? askWithChoice(this.#pool, picked.channel, { send, leftMs, timers: this.timers })
-            : ask(this.#pool, picked.channel, send)),
+            ? sendHedgedRead(this.#pool, picked.channel, { send, leftMs, timers: this.timers })
+            : sendRequest(this.#pool, picked.channel, send)),
         );
       } catch (failure) {
         error = this.#classify(failure, deadlineMs, options.signal, picked?.endpoint);
@@ -597,13 +597,13 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
     this.#stream.cancel();
   }
 
-  async ask<Request, Response>(
+  async callMember<Request, Response>(
     method: Method<Request, Response>,
-    question: Init<Request>,
+    request: Init<Request>,
     timeoutMs: number,
   ): Promise<Response> {
     try {
-      return method.decode(await this.#call(method.path, method.encode(question), timeoutMs));
+      return method.decode(await this.#call(method.path, method.encode(request), timeoutMs));
     } catch (failure) {
       throw this.#classify(failure);
     }

@@ -11,7 +11,7 @@ import { ScriptedChannel } from "./testing/scripted-channel.ts";
 
 /** Creates a client whose server responds to each renewal with the next value of `ttls`. */
 function scripted(ttls: readonly number[]) {
-  const asked: bigint[] = [];
+  const requested: bigint[] = [];
   let next = 0;
   const client = new Client({
     endpoints: ["a:1"],
@@ -20,26 +20,26 @@ function scripted(ttls: readonly number[]) {
       channel.onStream = (stream) => {
         stream.onSent = (message) => {
           const { ID } = pb.decodeLeaseKeepAliveRequest(message);
-          asked.push(ID);
+          requested.push(ID);
           stream.deliver(pb.encodeLeaseKeepAliveResponse({ ID, TTL: ttls[next++] ?? 0 }));
         };
       };
       return Promise.resolve(channel);
     },
   });
-  return { client, asked };
+  return { client, requested };
 }
 
 test("keepAlive() returns when the server reports that the lease no longer exists", async () => {
-  const { client, asked } = scripted([]);
+  const { client, requested } = scripted([]);
   const renewals = [];
   for await (const renewal of keepAlive(client, 7n)) renewals.push(renewal);
   assert.deepEqual(renewals, []);
-  assert.deepEqual(asked, [7n]);
+  assert.deepEqual(requested, [7n]);
 });
 
 test("keepAlive() stops if its signal is aborted between renewals", async () => {
-  const { client, asked } = scripted([600]);
+  const { client, requested } = scripted([600]);
   const stop = new AbortController();
   const ttls: number[] = [];
   for await (const renewal of keepAlive(client, 7n, { signal: stop.signal })) {
@@ -47,7 +47,7 @@ test("keepAlive() stops if its signal is aborted between renewals", async () => 
     stop.abort();
   }
   assert.deepEqual(ttls, [600]);
-  assert.deepEqual(asked, [7n]);
+  assert.deepEqual(requested, [7n]);
 });
 
 test("keepAliveOnce() returns the renewal or rejects with LeaseNotFound", async () => {
@@ -67,7 +67,7 @@ test("keepAliveOnce() returns the renewal or rejects with LeaseNotFound", async 
 function members(endpoints: readonly string[]) {
   const time = new FakeTime();
   const silent = new Set<string>();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const client = new Client({
     endpoints,
     clock: time,
@@ -81,7 +81,7 @@ function members(endpoints: readonly string[]) {
       channel.onStream = (stream) => {
         stream.onSent = (message) => {
           const { ID } = pb.decodeLeaseKeepAliveRequest(message);
-          asked.push(text);
+          requested.push(text);
           if (!silent.has(text)) stream.deliver(pb.encodeLeaseKeepAliveResponse({ ID, TTL: 6 }));
         };
       };
@@ -97,11 +97,11 @@ function members(endpoints: readonly string[]) {
     await settled();
     return state;
   };
-  return { time, silent, asked, client, open };
+  return { time, silent, requested, client, open };
 }
 
 test("LeaseSession is lost if the only member is unresponsive for the whole TTL", async () => {
-  const { time, silent, asked, open } = members(["a:1"]);
+  const { time, silent, requested, open } = members(["a:1"]);
   silent.add("a:1");
   const never = await open();
   await time.advanceSettled(5999);
@@ -111,10 +111,10 @@ test("LeaseSession is lost if the only member is unresponsive for the whole TTL"
   assert.equal(never.isLost, true);
 
   silent.clear();
-  asked.length = 0;
+  requested.length = 0;
   const later = await open();
   await time.advanceSettled(4000);
-  assert.equal(asked.length, 3, "renewals at 0, 2 and 4 seconds");
+  assert.equal(requested.length, 3, "renewals at 0, 2 and 4 seconds");
   silent.add("a:1");
   // The TTL is measured from the last acknowledged renewal.
   await time.advanceSettled(5999);
@@ -126,12 +126,12 @@ test("LeaseSession is lost if the only member is unresponsive for the whole TTL"
 });
 
 test("LeaseSession fails over to another member if one does not respond", async () => {
-  const { time, silent, asked, open } = members(["a:1", "b:1"]);
+  const { time, silent, requested, open } = members(["a:1", "b:1"]);
   const state = await open();
-  silent.add(asked[0]!);
+  silent.add(requested[0]!);
   await time.advanceSettled(60_000);
   assert.equal(state.isLost, false);
-  assert.equal(new Set(asked).size, 2);
+  assert.equal(new Set(requested).size, 2);
   await state.session.close();
 });
 

@@ -92,7 +92,7 @@ export async function* keepAlive(
   let aliveUntilMs = ttlSeconds === undefined ? Infinity : clock.monotonicMs() + lifeMs;
   const remainingMs = () => Math.max(0, aliveUntilMs - clock.monotonicMs());
   while (!signal.aborted && remainingMs() > 0) {
-    const question = new Question(client, leaseId);
+    const renewal = new Renewal(client, leaseId);
     try {
       const connectTimeoutMs = Number.isFinite(aliveUntilMs) ? remainingMs() : null;
       const stream = await client.stream(lease.keepAlive, {
@@ -101,26 +101,26 @@ export async function* keepAlive(
         signal,
       });
       try {
-        question.ask(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
+        renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
         for await (const response of stream) {
           if (response.ID !== leaseId) continue;
-          question.answered();
+          renewal.answered();
           if (response.TTL <= 0) return;
           lifeMs = response.TTL * 1000;
-          aliveUntilMs = question.askedMs + lifeMs;
+          aliveUntilMs = renewal.sentMs + lifeMs;
           yield response;
           await pause(lifeMs / 3, signal, timers);
           if (signal.aborted) return;
-          question.ask(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
+          renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
         }
       } finally {
-        question.answered();
+        renewal.answered();
         stream.cancel();
       }
     } catch (error) {
       if (signal.aborted) return;
       const isLate =
-        question.isAwaitingResponse ||
+        renewal.isAwaitingResponse ||
         (error instanceof ClientError && error.code === "ContextDeadlineExceeded");
       if (!isLate && !isTemporary(error) && !client.renewsIdentity(error)) throw error;
     }
@@ -137,8 +137,8 @@ function responseLimitMs(client: Client, lifeMs: number): number {
 }
 
 /** An in-flight renewal. Cancels its stream if no response arrives in time. */
-class Question {
-  askedMs = 0;
+class Renewal {
+  sentMs = 0;
   isAwaitingResponse = false;
   readonly #client: Client;
   readonly #leaseId: bigint;
@@ -149,9 +149,9 @@ class Question {
     this.#leaseId = leaseId;
   }
 
-  ask(stream: ClientStream<{ ID: bigint }, KeepAliveResponse>, limitMs: number): void {
+  send(stream: ClientStream<{ ID: bigint }, KeepAliveResponse>, limitMs: number): void {
     const { clock, timers } = this.#client;
-    this.askedMs = clock.monotonicMs();
+    this.sentMs = clock.monotonicMs();
     stream.send({ ID: this.#leaseId });
     if (!Number.isFinite(limitMs)) return;
     this.#limit = timers.after(limitMs, () => {

@@ -8,11 +8,11 @@
  */
 
 import { EMPTY_BYTES, type Timers } from "@kvorum/base";
-import { ask } from "./ask.ts";
 import { CallFailure, type Channel } from "./channel.ts";
 import type { EndpointPool } from "./endpoint-pool.ts";
 import { PROBE_IDLE_TICKS, PROBE_TICK_MS, PROBE_TIMEOUT_MS } from "./limits.ts";
 import { pause } from "./pause.ts";
+import { sendRequest } from "./send-request.ts";
 
 const PROBE_PATH = "/grpc.health.v1.Health/Check";
 
@@ -77,11 +77,11 @@ export class LivenessProbe {
     this.#monitored.delete(channel);
   }
 
-  /** Sends one health check. ask() records the outcome in the pool. */
+  /** Sends one health check. sendRequest() records the outcome in the pool. */
   async #probe(channel: Channel): Promise<void> {
     const options = { metadata: [], timeoutMs: PROBE_TIMEOUT_MS, signal: null };
     try {
-      await ask(this.#pool, channel, () => channel.unary(PROBE_PATH, EMPTY_BYTES, options));
+      await sendRequest(this.#pool, channel, () => channel.unary(PROBE_PATH, EMPTY_BYTES, options));
     } catch (error) {
       if (!(error instanceof CallFailure)) throw error;
     }

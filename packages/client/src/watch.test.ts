@@ -128,7 +128,7 @@ test("WatchConnection.watch() resumes from progress notifications and yields the
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const quiet = connection.watch({ key: bytes("k") });
-  const asking = connection.watch({ key: bytes("k"), progressNotify: true });
+  const notified = connection.watch({ key: bytes("k"), progressNotify: true });
   const first = await opened;
   await settled();
   assert.deepEqual(
@@ -154,7 +154,7 @@ test("WatchConnection.watch() resumes from progress notifications and yields the
   second.deliver(created(0n, 950));
   second.deliver(event(901));
   assert.equal((await take(quiet, 1))[0]!.events.length, 1);
-  assert.equal((await take(asking, 1))[0]!.header?.revision, 900);
+  assert.equal((await take(notified, 1))[0]!.header?.revision, 900);
 });
 
 test("a progress notification between fragments does not advance the resume revision", async () => {

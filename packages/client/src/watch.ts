@@ -105,11 +105,11 @@ export class WatchConnection {
    */
   requestProgress(): void {
     if (this.#stream === null) this.#progressWanted = true;
-    else void this.#askProgress(this.#stream);
+    else void this.#sendProgressRequest(this.#stream);
   }
   #progressWanted = false;
 
-  async #askProgress(stream: WireStream): Promise<void> {
+  async #sendProgressRequest(stream: WireStream): Promise<void> {
     if (this.#options.checksProgress === true && this.#isProgressSure === null) {
       const isSure = await hasProgressInOrder(stream);
       if (this.#stream !== stream) return;
@@ -174,7 +174,7 @@ export class WatchConnection {
     for (const state of this.#watches) this.#create(stream, state);
     if (this.#progressWanted) {
       this.#progressWanted = false;
-      void this.#askProgress(stream);
+      void this.#sendProgressRequest(stream);
     }
     try {
       for await (const response of stream) {
@@ -411,7 +411,7 @@ class WatchState implements Watch {
 /** Whether the member reports progress in order; null if its version could not be determined. */
 async function hasProgressInOrder(stream: WireStream): Promise<boolean | null> {
   try {
-    const { version } = await stream.ask(maintenance.status, {}, VERSION_TIMEOUT_MS);
+    const { version } = await stream.callMember(maintenance.status, {}, VERSION_TIMEOUT_MS);
     return reportsProgressInOrder(version);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;

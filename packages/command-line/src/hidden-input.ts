@@ -29,13 +29,13 @@ export class HiddenInput {
   /**
    * Reads one line. Resolves to null at end of input (Ctrl-D on an empty line).
    *
-   * @param ask - prints the prompt; called only after echo is off, because a script may respond
+   * @param showPrompt - prints the prompt; called only after echo is off, because a script may respond
    *   immediately
    */
-  readLine(ask: () => void): Promise<string | null> {
+  readLine(showPrompt: () => void): Promise<string | null> {
     const keyboard = this.#keyboard;
     keyboard.setRawMode(true);
-    ask();
+    showPrompt();
     return new Promise((resolve) => {
       const typed: number[] = [];
       const finish = (result: string | null, ahead: Uint8Array) => {

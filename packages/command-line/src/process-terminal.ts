@@ -142,13 +142,13 @@ export class ProcessTerminal implements Terminal {
   }
 
   async readSecret(prompt: string): Promise<string | null> {
-    const ask = () => this.writeOut(prompt);
+    const showPrompt = () => this.writeOut(prompt);
     let line: string | null;
     if (process.stdin.isTTY) {
       this.#hiddenInput ??= new HiddenInput(process.stdin);
-      line = await this.#hiddenInput.readLine(ask);
+      line = await this.#hiddenInput.readLine(showPrompt);
     } else {
-      ask();
+      showPrompt();
       line = this.readLine()?.replace(/\r$/, "") ?? null;
     }
     this.writeOut("\n");

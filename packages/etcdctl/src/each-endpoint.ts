@@ -5,7 +5,7 @@ import { callFailed } from "@kvorum/command-line";
 import type { Session } from "./session.ts";
 
 /**
- * Runs `ask` for each endpoint in sequence, with a client that is logged in to that endpoint.
+ * Runs `query` for each endpoint in sequence, with a client that is logged in to that endpoint.
  *
  * @throws CommandError for a wrong password, which every endpoint would reject.
  */
@@ -13,7 +13,7 @@ export async function queryEach(
   session: Session,
   endpoints: readonly string[],
   work: {
-    readonly ask: (client: Client, endpoint: string) => Promise<void>;
+    readonly query: (client: Client, endpoint: string) => Promise<void>;
     readonly failed: (endpoint: string, message: string, tookNs: bigint) => void;
   },
 ): Promise<void> {
@@ -23,7 +23,7 @@ export async function queryEach(
     let client: Client | null = null;
     try {
       client = await session.client({ endpoints: [endpoint] });
-      await work.ask(client, endpoint);
+      await work.query(client, endpoint);
     } catch (error) {
       const failure = callFailed(error);
       const { cause } = failure;

@@ -97,7 +97,7 @@ class Load {
     this.#hasEnded = true;
     await Promise.all(this.#writers);
     for (const member of this.#members) {
-      const { kvs } = await new DataOwner(member).ask<etcdserverpb.RangeResponse>("KV/Range", {
+      const { kvs } = await new DataOwner(member).call<etcdserverpb.RangeResponse>("KV/Range", {
         key: bytes("load-"),
         rangeEnd: bytes("load."),
       });

@@ -42,7 +42,7 @@ async function forceNewCluster(program: ServerCommand): Promise<void> {
     const joined = await cluster.addMember(kvorum!);
     await joined.serving();
     await cluster.agreement();
-    const { members } = await new DataOwner(joined).ask<etcdserverpb.MemberListResponse>(
+    const { members } = await new DataOwner(joined).call<etcdserverpb.MemberListResponse>(
       "Cluster/MemberList",
     );
     assert.deepEqual(members.map(({ ID }) => ID).sort(), [member.id, joined.id].sort());

@@ -66,7 +66,7 @@ async function recover(
 }
 
 async function keysOf(owner: DataOwner): Promise<Pick<object, never>> {
-  const { kvs, header } = await owner.ask<etcdserverpb.RangeResponse>("KV/Range", {
+  const { kvs, header } = await owner.call<etcdserverpb.RangeResponse>("KV/Range", {
     key: Uint8Array.of(0),
     rangeEnd: Uint8Array.of(0),
   });
@@ -79,12 +79,12 @@ test("three members are restored from one snapshot, with every key at its origin
   await withCluster({ programs: [kvorum!, kvorum!, kvorum!] }, async (cluster) => {
     const owner = new DataOwner(cluster.members[0]!);
     for (let i = 0; i < 100; i++) await owner.put(`key-${i % 40}`, `value ${i}`);
-    await owner.ask("Lease/LeaseGrant", { ID: 77n, TTL: 3000 });
+    await owner.call("Lease/LeaseGrant", { ID: 77n, TTL: 3000 });
     await owner.put("leased", "x", 77n);
     const before = await keysOf(owner);
     await recover(cluster, { save: etcdctl, restore: etcdutl, program: kvorum! });
     assert.deepEqual(await keysOf(owner), before);
-    const lease = await owner.ask<etcdserverpb.LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", {
+    const lease = await owner.call<etcdserverpb.LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", {
       ID: 77n,
       keys: true,
     });
@@ -112,10 +112,10 @@ test("after a revision bump, watchers are notified that earlier revisions are co
     );
     assert.equal(header!.revision, BUMP + 12);
     await assert.rejects(
-      owner.ask("KV/Range", { key: bytes("key"), revision: 11 }),
+      owner.call("KV/Range", { key: bytes("key"), revision: 11 }),
       /required revision has been compacted/,
     );
-    const range = await owner.ask<etcdserverpb.RangeResponse>("KV/Range", { key: bytes("key") });
+    const range = await owner.call<etcdserverpb.RangeResponse>("KV/Range", { key: bytes("key") });
     assert.equal(range.kvs[0]!.version, 11);
   });
 });

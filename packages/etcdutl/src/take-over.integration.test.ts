@@ -80,23 +80,23 @@ test("authentication data and changed passwords survive take-over and hand-back"
   await withCluster({ programs: [go!], flags: goFlags }, async (cluster) => {
     const [member] = cluster.members as [ClusterMember];
     const owner = new DataOwner(member);
-    await owner.ask("Auth/UserAdd", { name: "root", password: "first" });
-    await owner.ask("Auth/RoleAdd", { name: "root" });
-    await owner.ask("Auth/UserGrantRole", { user: "root", role: "root" });
-    await owner.ask("Auth/UserAdd", { name: "reader", password: "r" });
-    await owner.ask("Auth/RoleAdd", { name: "read" });
-    await owner.ask("Auth/RoleGrantPermission", {
+    await owner.call("Auth/UserAdd", { name: "root", password: "first" });
+    await owner.call("Auth/RoleAdd", { name: "root" });
+    await owner.call("Auth/UserGrantRole", { user: "root", role: "root" });
+    await owner.call("Auth/UserAdd", { name: "reader", password: "r" });
+    await owner.call("Auth/RoleAdd", { name: "read" });
+    await owner.call("Auth/RoleGrantPermission", {
       name: "read",
       perm: { permType: 0, key: bytes("public"), rangeEnd: bytes("") },
     });
-    await owner.ask("Auth/UserGrantRole", { user: "reader", role: "read" });
+    await owner.call("Auth/UserGrantRole", { user: "reader", role: "read" });
     await owner.put("public", "for all");
     await owner.put("private", "for root");
-    await owner.ask("Auth/AuthEnable");
+    await owner.call("Auth/AuthEnable");
     const checkReader = async (): Promise<void> => {
       await owner.logIn("reader", "r");
       const read = (key: string): Promise<etcdserverpb.RangeResponse> =>
-        owner.ask("KV/Range", { key: bytes(key) });
+        owner.call("KV/Range", { key: bytes(key) });
       assert.equal((await read("public")).kvs.length, 1);
       await assert.rejects(read("private"), /permission denied/);
       await assert.rejects(owner.put("public", "x"), /permission denied/);
@@ -109,9 +109,9 @@ test("authentication data and changed passwords survive take-over and hand-back"
     await checkReader();
     await owner.logIn("root", "first");
     assert.deepEqual(await owner.state(), before);
-    await owner.ask("Auth/UserChangePassword", { name: "root", password: "second" });
+    await owner.call("Auth/UserChangePassword", { name: "root", password: "second" });
     await owner.logIn("root", "second");
-    await owner.ask("Auth/UserAdd", { name: "late", password: "l" });
+    await owner.call("Auth/UserAdd", { name: "late", password: "l" });
     const after = await owner.state();
     // After a kill, the entries that 3.4 cannot apply exist only in the WAL. An entry with a hashed
     // password is one example.

@@ -57,7 +57,7 @@ function sources(given: Partial<NameSources>): NameSources {
   return {
     readFile: () => null,
     query: () => Promise.resolve([]),
-    askMachine: () => Promise.resolve([]),
+    querySystem: () => Promise.resolve([]),
     ...given,
   };
 }
@@ -73,7 +73,7 @@ test("nameResolver() tries the hosts file, then name servers, then the system re
         requested.push(name);
         return name === "two.lan" ? ["10.0.0.2"] : [];
       },
-      askMachine: async (name) => (name === "three" ? ["10.0.0.3"] : []),
+      querySystem: async (name) => (name === "three" ? ["10.0.0.3"] : []),
     }),
   );
   assert.deepEqual(await resolve("one", never), ["10.0.0.1"]);
@@ -98,7 +98,7 @@ test("nameResolver() skips the system resolver while an earlier call to it is pe
   const resolve = nameResolver(
     sources({
       query: () => Promise.reject(new Error("timeout")),
-      askMachine: () => {
+      querySystem: () => {
         calls++;
         return new Promise(() => {});
       },
@@ -135,92 +135,92 @@ test("queryNameServers() returns both address families, or one if the other quer
 function manualNames(): {
   readonly time: FakeTime;
   readonly book: CachingResolver;
-  readonly asked: ((response: readonly string[] | Error) => Promise<void>)[];
+  readonly queries: ((response: readonly string[] | Error) => Promise<void>)[];
 } {
   const time = new FakeTime();
-  const asked: ((response: readonly string[] | Error) => Promise<void>)[] = [];
+  const queries: ((response: readonly string[] | Error) => Promise<void>)[] = [];
   const book = new CachingResolver({
     clock: time,
     timers: time,
     resolve: (_name, signal) =>
       new Promise((resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
-        asked.push((response) => {
+        queries.push((response) => {
           if (response instanceof Error) reject(response);
           else resolve(response);
           return settled();
         });
       }),
   });
-  return { time, book, asked };
+  return { time, book, queries };
 }
 
 test("CachingResolver shares one lookup among concurrent callers and caches it for a second", async () => {
-  const { time, book, asked } = manualNames();
+  const { time, book, queries } = manualNames();
   const waiting = [book.addresses("m1"), book.addresses("m1")];
-  await asked[0]!(["192.0.2.1"]);
+  await queries[0]!(["192.0.2.1"]);
   assert.deepEqual(await Promise.all(waiting), [["192.0.2.1"], ["192.0.2.1"]]);
   await book.addresses("m1");
-  assert.equal(asked.length, 1);
+  assert.equal(queries.length, 1);
   time.advance(1000);
   const later = book.addresses("m1");
-  await asked[1]!(["192.0.2.9"]);
+  await queries[1]!(["192.0.2.9"]);
   assert.deepEqual(await later, ["192.0.2.9"]);
   assert.equal(time.waitingCount, 0);
 });
 
 test("CachingResolver falls back to the last good addresses if a lookup stalls or fails", async () => {
-  const { time, book, asked } = manualNames();
+  const { time, book, queries } = manualNames();
   const first = book.addresses("m1");
-  await asked[0]!(["192.0.2.1"]);
+  await queries[0]!(["192.0.2.1"]);
   await first;
   time.advance(5000);
   const silent = book.addresses("m1");
   time.advance(REMEMBERED_AFTER_MS);
   assert.deepEqual(await silent, ["192.0.2.1"]);
   // The late response is used for the next connection.
-  await asked[1]!(["192.0.2.2"]);
+  await queries[1]!(["192.0.2.2"]);
   assert.deepEqual(await book.addresses("m1"), ["192.0.2.2"]);
   time.advance(5000);
   const failed = book.addresses("m1");
-  await asked[2]!(new Error("SERVFAIL"));
+  await queries[2]!(new Error("SERVFAIL"));
   assert.deepEqual(await failed, ["192.0.2.2"]);
 });
 
 test("CachingResolver times out on a name that has never resolved, and retries on the next call", async () => {
-  const { time, book, asked } = manualNames();
+  const { time, book, queries } = manualNames();
   const lost = book.addresses("m1");
   const outcome = assert.rejects(lost, { message: "lookup m1: request timed out" });
   time.advance(LOOKUP_DEADLINE_MS);
   await outcome;
   const found = book.addresses("m1");
-  await asked[1]!(["192.0.2.1"]);
+  await queries[1]!(["192.0.2.1"]);
   assert.deepEqual(await found, ["192.0.2.1"]);
 });
 
 test("CachingResolver lists an address that worked after those of a wrong response", async () => {
-  const { time, book, asked } = manualNames();
+  const { time, book, queries } = manualNames();
   const first = book.addresses("m1");
-  await asked[0]!(["192.0.2.1"]);
+  await queries[0]!(["192.0.2.1"]);
   await first;
   book.worked("m1", "192.0.2.1");
   time.advance(5000);
   const wrong = book.addresses("m1");
-  await asked[1]!(["192.0.2.66"]);
+  await queries[1]!(["192.0.2.66"]);
   assert.deepEqual(await wrong, ["192.0.2.66", "192.0.2.1"]);
   book.failed("m1");
   assert.deepEqual(await book.addresses("m1"), ["192.0.2.1", "192.0.2.66"]);
 });
 
 test("CachingResolver caches a bounded number of names", async () => {
-  const { book, asked } = manualNames();
+  const { book, queries } = manualNames();
   for (let i = 0; i <= MAX_REMEMBERED_NAMES; i++) {
     const found = book.addresses(`m${i}`);
-    await asked[i]!(["192.0.2.1"]);
+    await queries[i]!(["192.0.2.1"]);
     await found;
   }
   void book.addresses(`m${MAX_REMEMBERED_NAMES}`);
-  assert.equal(asked.length, MAX_REMEMBERED_NAMES + 1);
+  assert.equal(queries.length, MAX_REMEMBERED_NAMES + 1);
   void book.addresses("m0");
-  assert.equal(asked.length, MAX_REMEMBERED_NAMES + 2);
+  assert.equal(queries.length, MAX_REMEMBERED_NAMES + 2);
 });

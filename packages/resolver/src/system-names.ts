@@ -34,15 +34,15 @@ export interface NameSources {
   readonly readFile: (path: string) => string | null;
   readonly query: (fullName: string, signal: AbortSignal) => Promise<readonly string[]>;
   /** May never settle. */
-  readonly askMachine: (name: string) => Promise<readonly string[]>;
+  readonly querySystem: (name: string) => Promise<readonly string[]>;
 }
 
 export function nameResolver(sources: NameSources): ResolveName {
   let isMachineBusy = false;
-  const askMachine = async (name: string): Promise<readonly string[]> => {
+  const querySystem = async (name: string): Promise<readonly string[]> => {
     isMachineBusy = true;
     try {
-      return await sources.askMachine(name);
+      return await sources.querySystem(name);
     } finally {
       isMachineBusy = false;
     }
@@ -63,7 +63,7 @@ export function nameResolver(sources: NameSources): ResolveName {
       signal.throwIfAborted();
     }
     if (!isMachineBusy) {
-      const found = await abortable(askMachine(name), signal);
+      const found = await abortable(querySystem(name), signal);
       if (found.length > 0) return found;
     }
     throw trouble ?? new Error("no such host");
@@ -102,7 +102,7 @@ function systemSources(timers: Timers): NameSources {
   return {
     readFile: readNamesFile,
     query: (fullName, signal) => queryNameServers(fullName, { timers, signal }),
-    async askMachine(name) {
+    async querySystem(name) {
       try {
         return (await lookup(name, { all: true })).map(({ address }) => address);
       } catch {

@@ -38,10 +38,10 @@ test("DiscoveryClient retries 5xx responses like connection errors", async () =>
     const { port } = server.address() as AddressInfo;
     const pausesMs: number[] = [];
     const pause = async (durationMs: number): Promise<void> => void pausesMs.push(durationMs);
-    const asking = new DiscoveryClient({ proxy: "", log, pause });
-    const reply = await asking.send("PUT", `http://127.0.0.1:${port}/token/1`, { value: "a" });
+    const client = new DiscoveryClient({ proxy: "", log, pause });
+    const reply = await client.send("PUT", `http://127.0.0.1:${port}/token/1`, { value: "a" });
     assert.deepEqual(reply, { status: 412, text: "something", index: 0, isRepeated: true });
-    await asking.wait(`http://127.0.0.1:${port}/token?wait=true`);
+    await client.wait(`http://127.0.0.1:${port}/token?wait=true`);
     assert.deepEqual(pausesMs, [2000, 1000]);
   } finally {
     server.closeAllConnections();
@@ -60,12 +60,12 @@ test("the service and the proxy each receive the credentials from their own URL"
     const { port } = proxy.address() as AddressInfo;
     const basic = (pair: string): string => `Basic ${Buffer.from(pair).toString("base64")}`;
     const { url, authorization } = withoutCredentials("http://ann:a%40b%@service.test/token");
-    const asking = new DiscoveryClient({
+    const client = new DiscoveryClient({
       proxy: `http://bob@127.0.0.1:${port}`,
       authorization,
       log,
     });
-    await asking.send("GET", url);
+    await client.send("GET", url);
     assert.deepEqual(seen, ["http://service.test/token", basic("ann:a@b%"), basic("bob:")]);
   } finally {
     proxy.closeAllConnections();

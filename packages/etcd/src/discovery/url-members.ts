@@ -86,7 +86,7 @@ interface InitialMembers {
 class UrlDiscovery {
   readonly #log: Logger;
   readonly #token: string;
-  readonly #asking: DiscoveryClient;
+  readonly #client: DiscoveryClient;
   readonly #url: string;
   readonly #id: string;
   readonly #ownUrls: string;
@@ -98,7 +98,7 @@ class UrlDiscovery {
     this.#token = url;
     const { url: service, authorization } = withoutCredentials(url);
     this.#url = apiUrl(service);
-    this.#asking = new DiscoveryClient({ proxy: httpProxy, authorization, log });
+    this.#client = new DiscoveryClient({ proxy: httpProxy, authorization, log });
     this.#ownUrls = config.initialAdvertisePeerUrls
       .map(({ text }) => `${config.name}=${text}`)
       .sort()
@@ -113,7 +113,7 @@ class UrlDiscovery {
 
   async join(): Promise<DiscoveredCluster> {
     this.#checkPlace(await this.#founders());
-    const created = await this.#asking.send("PUT", `${this.#url}/${this.#id}?prevExist=false`, {
+    const created = await this.#client.send("PUT", `${this.#url}/${this.#id}?prevExist=false`, {
       value: this.#ownUrls,
     });
     if (created.status === 412 && !(created.isRepeated && (await this.#isRegistered()))) {
@@ -146,12 +146,12 @@ class UrlDiscovery {
         "cluster-size": sizeCount,
         "found-peers": registered.length,
       });
-      await this.#asking.wait(`${this.#url}?wait=true&recursive=true&waitIndex=${index + 1}`);
+      await this.#client.wait(`${this.#url}?wait=true&recursive=true&waitIndex=${index + 1}`);
     }
   }
 
   async #founders(): Promise<InitialMembers> {
-    const size = await this.#asking.send("GET", `${this.#url}/_config/size`);
+    const size = await this.#client.send("GET", `${this.#url}/_config/size`);
     if (size.status === 404) throw new DiscoveryError("size key not found");
     const sizeText = nodeOf(size.text)?.value ?? "";
     if (size.status !== 200 || nodeOf(size.text) === null) {
@@ -159,7 +159,7 @@ class UrlDiscovery {
     }
     const sizeCount = /^\d{1,4}$/.test(sizeText) ? Number(sizeText) : 0;
     if (sizeCount === 0) throw new DiscoveryError("size key is bad");
-    const listing = await this.#asking.send("GET", this.#url);
+    const listing = await this.#client.send("GET", this.#url);
     const nodes = nodeOf(listing.text)?.nodes ?? [];
     const registered = [...nodes]
       .sort((a, b) => (a.createdIndex ?? 0) - (b.createdIndex ?? 0))

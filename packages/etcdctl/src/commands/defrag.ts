@@ -14,7 +14,7 @@ export async function run(call: CommandCall): Promise<number> {
     async (session) => {
       let failures = 0;
       await queryEach(session, isCluster ? await clusterEndpoints(session) : session.endpoints, {
-        ask: async (client, endpoint) => {
+        query: async (client, endpoint) => {
           const startNs = terminal.monotonicNs();
           await client.unary(maintenance.defragment, {}, { timeoutMs: session.commandTimeoutMs });
           const took = formatDuration(terminal.monotonicNs() - startNs);

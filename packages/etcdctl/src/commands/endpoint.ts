@@ -74,7 +74,7 @@ export async function status(call: CommandCall): Promise<number> {
   return await withEndpoints(call, async (session, endpoints) => {
     const results: EndpointStatus[] = [];
     await queryEach(session, endpoints, {
-      ask: async (client, endpoint) => {
+      query: async (client, endpoint) => {
         const options = { timeoutMs: session.commandTimeoutMs };
         results.push({ endpoint, status: await client.unary(maintenance.status, {}, options) });
       },
@@ -96,7 +96,7 @@ export async function hashKv(call: CommandCall): Promise<number> {
     const results: EndpointHash[] = [];
     let lastFailure = "";
     await queryEach(session, endpoints, {
-      ask: async (client, endpoint) => {
+      query: async (client, endpoint) => {
         const options = { timeoutMs: session.commandTimeoutMs };
         const hash = await client.unary(maintenance.hashKv, { revision }, options);
         results.push({ endpoint, hash });

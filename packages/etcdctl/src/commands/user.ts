@@ -133,14 +133,14 @@ async function promptPassword(call: CommandCall, name: string): Promise<string> 
   if (!call.flags.bool("interactive")) {
     return /\S+/.exec(terminal.readLine() ?? "")?.[0] ?? "";
   }
-  const first = await ask(call, `Password of ${name}: `);
+  const first = await promptForPassword(call, `Password of ${name}: `);
   if (first === "") throw badArguments("empty password");
-  const second = await ask(call, `Type password of ${name} again for confirmation: `);
+  const second = await promptForPassword(call, `Type password of ${name} again for confirmation: `);
   if (first !== second) throw badArguments("given passwords are different");
   return first;
 }
 
-async function ask(call: CommandCall, prompt: string): Promise<string> {
+async function promptForPassword(call: CommandCall, prompt: string): Promise<string> {
   const typed = await call.terminal.readSecret(prompt);
   if (typed === null) throw badArguments("failed to ask password: EOF");
   return typed;

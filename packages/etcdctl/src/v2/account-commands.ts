@@ -62,7 +62,7 @@ export const userPassword: Run = async (call) => {
   await synchronise(call.session, call.globals);
   // Check that the user exists, because setting the password of an unknown user would create that
   // user.
-  const known = await ask(call, { method: "GET", path: itemPath(USERS, user) });
+  const known = await sendRequest(call, { method: "GET", path: itemPath(USERS, user) });
   if (known.status === 404 && known.body.includes(`User ${user} does not exist`)) {
     throw plainFailure(`auth: User ${user} does not exist.`);
   }
@@ -91,7 +91,7 @@ export const userRevoke: Run = roleChange("revoke");
 export const roleAdd: Run = async (call) => {
   const role = onlyArgument(call, "Please provide a role name");
   await synchronise(call.session, call.globals);
-  const known = await ask(call, { method: "GET", path: itemPath(ROLES, role) });
+  const known = await sendRequest(call, { method: "GET", path: itemPath(ROLES, role) });
   if (known.status === 200) throw plainFailure(`Role ${role} already exists`);
   const permissions = { kv: { read: null, write: null } };
   const body = jsonBody({ role, permissions });
@@ -113,7 +113,7 @@ export const roleGet: Run = async (call) => {
 export const roleList: Run = async (call) => {
   if (call.args.length > 0) throw plainFailure("No arguments accepted");
   await synchronise(call.session, call.globals);
-  const response = await ask(call, { method: "GET", path: ROLES });
+  const response = await sendRequest(call, { method: "GET", path: ROLES });
   if (response.status !== 200) throw plainFailure(`unexpected status code ${response.status}`);
   const { roles } = JSON.parse(response.body) as { roles: readonly Role[] };
   for (const { role } of roles) call.session.terminal.writeOut(`${role}\n`);
@@ -185,7 +185,7 @@ function done({ session }: Call, text: string): number {
   return ExitCode.Success;
 }
 
-async function ask({ session }: Call, request: HttpRequest): Promise<HttpResponse> {
+async function sendRequest({ session }: Call, request: HttpRequest): Promise<HttpResponse> {
   try {
     return await session.client.send(request);
   } catch (error) {
@@ -196,7 +196,7 @@ async function ask({ session }: Call, request: HttpRequest): Promise<HttpRespons
 
 /** @throws Failure with the server's message if the response is not a success. */
 async function send(call: Call, request: HttpRequest): Promise<HttpResponse> {
-  const response = await ask(call, request);
+  const response = await sendRequest(call, request);
   if (response.status < 300) return response;
   let message: unknown;
   try {

@@ -59,7 +59,7 @@ export class DataOwner {
     this.member = member;
   }
 
-  async ask<T>(method: string, request: object = {}): Promise<T> {
+  async call<T>(method: string, request: object = {}): Promise<T> {
     const metadata = this.#token === null ? [] : [["token", this.#token] as const];
     const client = await this.member.control();
     return client.invoke<T>(method, request, { timeoutMs: CALL_LIMIT_MS, metadata });
@@ -68,31 +68,31 @@ export class DataOwner {
   async logIn(name: string, password: string): Promise<void> {
     this.#token = null;
     const request = { name, password };
-    const reply = await this.ask<etcdserverpb.AuthenticateResponse>("Auth/Authenticate", request);
+    const reply = await this.call<etcdserverpb.AuthenticateResponse>("Auth/Authenticate", request);
     this.#token = reply.token;
   }
 
   /** Returns all client-visible state. */
   async state(): Promise<DataState> {
-    const hash = await this.ask<etcdserverpb.HashKVResponse>("Maintenance/HashKV");
-    const { kvs } = await this.ask<etcdserverpb.RangeResponse>("KV/Range", {
+    const hash = await this.call<etcdserverpb.HashKVResponse>("Maintenance/HashKV");
+    const { kvs } = await this.call<etcdserverpb.RangeResponse>("KV/Range", {
       key: Uint8Array.of(0),
       rangeEnd: Uint8Array.of(0),
     });
-    const { leases } = await this.ask<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases");
+    const { leases } = await this.call<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases");
     const ids = leases.map(({ ID }) => ID).sort((a, b) => (a < b ? -1 : 1));
     const grants: object[] = [];
     for (const ID of ids) {
-      const { grantedTTL, keys } = await this.ask<etcdserverpb.LeaseTimeToLiveResponse>(
+      const { grantedTTL, keys } = await this.call<etcdserverpb.LeaseTimeToLiveResponse>(
         "Lease/LeaseTimeToLive",
         { ID, keys: true },
       );
       grants.push({ ID, grantedTTL, keys: keys.map((key) => bytesToLatin1(key)).sort() });
     }
-    const { alarms } = await this.ask<etcdserverpb.AlarmResponse>("Maintenance/Alarm", {
+    const { alarms } = await this.call<etcdserverpb.AlarmResponse>("Maintenance/Alarm", {
       action: 0,
     });
-    const { members } = await this.ask<etcdserverpb.MemberListResponse>("Cluster/MemberList");
+    const { members } = await this.call<etcdserverpb.MemberListResponse>("Cluster/MemberList");
     return {
       clusterId: hash.header!.clusterId,
       memberId: hash.header!.memberId,
@@ -108,18 +108,18 @@ export class DataOwner {
   }
 
   async #auth(): Promise<Pick<DataState, "granted" | "permissions">> {
-    const users = await this.ask<etcdserverpb.AuthUserListResponse>("Auth/UserList");
-    const roles = await this.ask<etcdserverpb.AuthRoleListResponse>("Auth/RoleList");
+    const users = await this.call<etcdserverpb.AuthUserListResponse>("Auth/UserList");
+    const roles = await this.call<etcdserverpb.AuthRoleListResponse>("Auth/RoleList");
     const granted: Record<string, readonly string[]> = {};
     for (const name of users.users) {
-      const user = await this.ask<etcdserverpb.AuthUserGetResponse>("Auth/UserGet", { name });
+      const user = await this.call<etcdserverpb.AuthUserGetResponse>("Auth/UserGet", { name });
       granted[name] = user.roles;
     }
     const permissions: Record<string, unknown> = {};
     for (const role of roles.roles) {
       // The root role has all permissions implicitly. Only later releases list them.
       if (role === "root") continue;
-      const { perm } = await this.ask<etcdserverpb.AuthRoleGetResponse>("Auth/RoleGet", { role });
+      const { perm } = await this.call<etcdserverpb.AuthRoleGetResponse>("Auth/RoleGet", { role });
       permissions[role] = perm.map((one) => ({
         permType: one.permType,
         key: bytesToHex(one.key),
@@ -134,24 +134,24 @@ export class DataOwner {
    * it.
    */
   async checkAuthRevision(fills: number): Promise<void> {
-    const { authRevision } = await this.ask<etcdserverpb.AuthStatusResponse>("Auth/AuthStatus");
+    const { authRevision } = await this.call<etcdserverpb.AuthStatusResponse>("Auth/AuthStatus");
     assert.equal(authRevision, 1 + fills * AUTH_CHANGES_PER_FILL);
   }
 
   async put(key: string, value: string, lease = 0n): Promise<void> {
-    await this.ask("KV/Put", { key: bytes(key), value: bytes(value), lease });
+    await this.call("KV/Put", { key: bytes(key), value: bytes(value), lease });
   }
 
   /** Writes some data of every kind. `round` makes each call's data unique. */
   async fill(round: number): Promise<void> {
     for (let i = 0; i < 90; i++) await this.put(`key-${i % 37}`, `${round}:${i}`.repeat(i));
     await this.put(`large-${round}`, "x".repeat(300_000));
-    await this.ask("KV/DeleteRange", { key: bytes("key-3"), rangeEnd: bytes("key-33") });
+    await this.call("KV/DeleteRange", { key: bytes("key-3"), rangeEnd: bytes("key-33") });
     const lease = BigInt(1000 + round);
-    await this.ask("Lease/LeaseGrant", { ID: lease, TTL: 3000 });
+    await this.call("Lease/LeaseGrant", { ID: lease, TTL: 3000 });
     await this.put(`leased-${round}`, "a", lease);
     await this.put(`leased-too-${round}`, "b", lease);
-    await this.ask("KV/Txn", {
+    await this.call("KV/Txn", {
       compare: [{ target: 0, key: bytes("key-1"), version: 0n, result: 1 }],
       success: [
         { requestPut: { key: bytes(`txn-${round}`), value: bytes("1") } },
@@ -159,36 +159,36 @@ export class DataOwner {
         { requestPut: { key: bytes("key-34"), value: bytes("again") } },
       ],
     });
-    const { header } = await this.ask<etcdserverpb.RangeResponse>("KV/Range", {
+    const { header } = await this.call<etcdserverpb.RangeResponse>("KV/Range", {
       key: bytes("none"),
     });
-    await this.ask("KV/Compact", { revision: header!.revision - 20, physical: true });
-    await this.ask("Auth/RoleAdd", { name: `role-${round}` });
-    await this.ask("Auth/RoleGrantPermission", {
+    await this.call("KV/Compact", { revision: header!.revision - 20, physical: true });
+    await this.call("Auth/RoleAdd", { name: `role-${round}` });
+    await this.call("Auth/RoleGrantPermission", {
       name: `role-${round}`,
       perm: { permType: 2, key: bytes("key-"), rangeEnd: bytes("key.") },
     });
-    await this.ask("Auth/UserAdd", { name: `user-${round}`, password: `secret-${round}` });
-    await this.ask("Auth/UserGrantRole", { user: `user-${round}`, role: `role-${round}` });
+    await this.call("Auth/UserAdd", { name: `user-${round}`, password: `secret-${round}` });
+    await this.call("Auth/UserGrantRole", { user: `user-${round}`, role: `role-${round}` });
     await this.put(`last-${round}`, "of the keys");
     // A 3.4 database does not advance its consistent index for these entries, so their indexes are
     // above the consistent index.
-    await this.ask("Lease/LeaseGrant", { ID: lease + 500n, TTL: 4000 });
-    await this.ask("Lease/LeaseGrant", { ID: lease + 600n, TTL: 4000 });
-    await this.ask("Lease/LeaseRevoke", { ID: lease + 600n });
-    await this.ask("Auth/UserAdd", { name: `late-${round}`, password: "late" });
-    await this.ask("Auth/UserGrantRole", { user: `late-${round}`, role: `role-${round}` });
-    await this.ask("Auth/RoleAdd", { name: `gone-${round}` });
-    await this.ask("Auth/RoleDelete", { role: `gone-${round}` });
-    await this.ask("Cluster/MemberAdd", {
+    await this.call("Lease/LeaseGrant", { ID: lease + 500n, TTL: 4000 });
+    await this.call("Lease/LeaseGrant", { ID: lease + 600n, TTL: 4000 });
+    await this.call("Lease/LeaseRevoke", { ID: lease + 600n });
+    await this.call("Auth/UserAdd", { name: `late-${round}`, password: "late" });
+    await this.call("Auth/UserGrantRole", { user: `late-${round}`, role: `role-${round}` });
+    await this.call("Auth/RoleAdd", { name: `gone-${round}` });
+    await this.call("Auth/RoleDelete", { role: `gone-${round}` });
+    await this.call("Cluster/MemberAdd", {
       peerURLs: [`http://127.0.0.1:${round + 1}`],
       isLearner: true,
     });
-    await this.ask("Maintenance/Alarm", { action: 1, memberID: this.member.id, alarm: NO_SPACE });
+    await this.call("Maintenance/Alarm", { action: 1, memberID: this.member.id, alarm: NO_SPACE });
   }
 
   async disarm(memberID: bigint): Promise<void> {
-    await this.ask("Maintenance/Alarm", { action: 2, memberID, alarm: NO_SPACE });
+    await this.call("Maintenance/Alarm", { action: 2, memberID, alarm: NO_SPACE });
   }
 
   /**
@@ -197,9 +197,9 @@ export class DataOwner {
    */
   async clear(): Promise<void> {
     await this.disarm(this.member.id);
-    const { members } = await this.ask<etcdserverpb.MemberListResponse>("Cluster/MemberList");
+    const { members } = await this.call<etcdserverpb.MemberListResponse>("Cluster/MemberList");
     const learner = members.find(({ isLearner }) => isLearner);
-    if (learner !== undefined) await this.ask("Cluster/MemberRemove", { ID: learner.ID });
+    if (learner !== undefined) await this.call("Cluster/MemberRemove", { ID: learner.ID });
   }
 
   /**

@@ -26,7 +26,7 @@ interface Waiting {
 /** Lease renewals for the clients that share an auth token. */
 export class LeaseRenewals {
   /** The number of renewals requested by clients, and the number sent to the cluster. */
-  askedCount = 0;
+  requestedCount = 0;
   sentCount = 0;
   readonly #client: Client;
   readonly #token: string;
@@ -55,7 +55,7 @@ export class LeaseRenewals {
    * @throws ClientError
    */
   renew(id: bigint): Promise<Renewal> {
-    this.askedCount++;
+    this.requestedCount++;
     const recent = this.#recent.get(id);
     if (recent !== undefined) return Promise.resolve(recent);
     const known = this.#waiting.get(id);

@@ -19,19 +19,19 @@ test("a half-closed client gets the response to a write, but long-lived response
   await once(listeners, "listening");
   t.after(() => listeners.close());
   const { port } = listeners.address() as AddressInfo;
-  const ask = (request: string): Promise<string> => {
+  const send = (request: string): Promise<string> => {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
     socket.end(`${request} HTTP/1.1\r\nHost: a\r\n\r\n`);
     const response = text(socket);
     void response.finally(() => socket.destroy());
     return response;
   };
-  const written = ask("PUT /v2/keys/a?value=1");
+  const written = send("PUT /v2/keys/a?value=1");
   while (waiting.length === 0) await once(server, "request");
   // These two requests are cancelled when their clients half-close. The client of the write request
   // half-closed before them.
-  await ask("GET /v2/keys/a?wait=true");
-  await ask("POST http://a/v3/watch");
+  await send("GET /v2/keys/a?wait=true");
+  await send("POST http://a/v3/watch");
   waiting[0]!.end("done");
   assert.match(await written, /^HTTP\/1\.1 200 OK\r\n.*done/s);
 });

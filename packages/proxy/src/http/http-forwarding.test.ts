@@ -24,7 +24,7 @@ const echo = (name: string): Server =>
   createServer((incoming, response) => response.end(`${name} ${incoming.url}`));
 
 /** Sends a request with `target` verbatim, and returns the response body. */
-function ask(port: number, target: string): Promise<string> {
+function send(port: number, target: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: "127.0.0.1", port, path: target }, (response) => {
       text(response).then(resolve, reject);
@@ -67,7 +67,7 @@ test("HttpForwarding contacts only members, whichever host the request target na
       [`//${otherAddress}/hello`, `//${otherAddress}/hello`],
     ] as const;
     for (const [target, seen] of targets) {
-      assert.equal(await ask(port, target), `member ${seen}`, target);
+      assert.equal(await send(port, target), `member ${seen}`, target);
     }
   } finally {
     endpoints.stop();

@@ -276,7 +276,7 @@ export class LeasingKv implements KvService {
     for (let tries = 0; ; tries++) {
       const { succeeded, responses, header } = await this.#tryWrite(operations, written, call);
       if (succeeded) return encodeResponse(responses, header);
-      await this.#rightOfWay.ask(written, tries, call);
+      await this.#rightOfWay.requestRelease(written, tries, call);
       if (!call.isOpen) throw new Error("the call was canceled");
     }
   }

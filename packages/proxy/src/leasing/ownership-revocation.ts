@@ -41,7 +41,7 @@ export class OwnershipRevocation {
    * @param tries - the number of attempts so far
    * @throws ClientError
    */
-  async ask(written: WrittenKeys, tries: number, call: CallContext): Promise<void> {
+  async requestRelease(written: WrittenKeys, tries: number, call: CallContext): Promise<void> {
     const waitMs = Math.min(MIN_RELEASE_WAIT_MS * 2 ** tries, MAX_RELEASE_WAIT_MS);
     // At the maximum backoff, repeat the request in case an owner missed it.
     const isAgain = waitMs === MAX_RELEASE_WAIT_MS;

@@ -48,7 +48,7 @@ export class ReadChecks {
   }
 
   /** Checks the caller's read permission. The promise rejects only if there is a bug. */
-  ask(question: ReadQuestion): Promise<Verdict> {
+  check(question: ReadQuestion): Promise<Verdict> {
     const round = this.#rounds.get(question.id);
     if (round === undefined) return this.#begin(question);
     round.next ??= round.answer.then(() => this.#begin(question));

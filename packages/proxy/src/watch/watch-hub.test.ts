@@ -33,8 +33,13 @@ class Cluster {
   constructor() {
     const routes = new GrpcRoutes();
     routes.unary("/etcdserverpb.KV/Range", (message, call) => {
-      const { key: asked, rangeEnd, serializable, countOnly } = pb.decodeRangeRequest(message);
-      const range = `${bytesToUtf8(asked)}-${bytesToUtf8(rangeEnd)}`;
+      const {
+        key: requestedKey,
+        rangeEnd,
+        serializable,
+        countOnly,
+      } = pb.decodeRangeRequest(message);
+      const range = `${bytesToUtf8(requestedKey)}-${bytesToUtf8(rangeEnd)}`;
       this.reads.push(`${range} ${serializable} ${countOnly} ${call.metadata("token") ?? ""}`);
       const { status, text } = errorTable.PermissionDenied;
       if (this.isOverloaded) call.fail(GrpcStatus.ResourceExhausted, "too busy");

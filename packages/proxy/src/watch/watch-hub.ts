@@ -42,7 +42,7 @@ export interface HubWatcher extends SharedWatcher {
 }
 
 /** A watcher's request. */
-interface Asked {
+interface WatchRequestDetails {
   /** Identifies the group of watchers with identical requests. */
   readonly id: string;
   readonly keys: WatchedKeys;
@@ -148,7 +148,7 @@ export class WatchHub {
     return fitting.find((watch) => watch.isCurrent) ?? fitting[0];
   }
 
-  #place(watcher: HubWatcher, requested: Asked): void {
+  #place(watcher: HubWatcher, requested: WatchRequestDetails): void {
     (this.#find(requested.id, watcher) ?? this.#open(requested, watcher.nextRevision)).add(watcher);
   }
 
@@ -157,7 +157,7 @@ export class WatchHub {
    * watch is opened only after all watchers that share `verdict` have arrived, so the cluster's own
    * check covers all of them.
    */
-  #placeUnchecked(watcher: HubWatcher, requested: Asked, verdict: Verdict): void {
+  #placeUnchecked(watcher: HubWatcher, requested: WatchRequestDetails, verdict: Verdict): void {
     let watch = this.#unanswered.get(verdict);
     if (watch === undefined || !watch.canTake(watcher.nextRevision)) {
       watch = this.#open(requested, watcher.nextRevision);
@@ -167,12 +167,12 @@ export class WatchHub {
   }
 
   /** Whether the caller may watch the keys now. */
-  async #check({ id, keys, caller, callerId }: Asked): Promise<Verdict> {
+  async #check({ id, keys, caller, callerId }: WatchRequestDetails): Promise<Verdict> {
     const checked = this.#checked.get(callerId) ?? { count: 0, isProgressWanted: false };
     this.#checked.set(callerId, checked);
     checked.count++;
     try {
-      return await this.#checks.ask({ id, token: caller.token, ...this.#clusterRange(keys) });
+      return await this.#checks.check({ id, token: caller.token, ...this.#clusterRange(keys) });
     } finally {
       checked.count--;
       if (checked.count === 0) {
@@ -191,7 +191,7 @@ export class WatchHub {
       : { key: namespace.add(key), rangeEnd: namespace.addToEnd(rangeEnd) };
   }
 
-  #open({ id, keys, caller, callerId }: Asked, start: number): SharedWatch {
+  #open({ id, keys, caller, callerId }: WatchRequestDetails, start: number): SharedWatch {
     const watches = this.#groups.get(id) ?? new Set<SharedWatch>();
     this.#groups.set(id, watches);
     const connection = this.#connect(callerId, caller);

@@ -37,9 +37,9 @@ class WatchStream {
   /** Watchers whose creation has not been reported yet. Creations are reported in request order. */
   readonly #creating: ProxyWatcher[] = [];
   /** Watchers that must report progress before the client's progress request gets a response. */
-  #asked: Set<ProxyWatcher> | null = null;
-  /** The header with the lowest revision that the watchers in `#asked` have reported. */
-  #askedHeader: Header | null = null;
+  #awaitingProgress: Set<ProxyWatcher> | null = null;
+  /** The header with the lowest revision that the watchers in `#awaitingProgress` have reported. */
+  #progressHeader: Header | null = null;
 
   constructor(call: StreamCall, hub: WatchHub) {
     this.#call = call;
@@ -115,13 +115,14 @@ class WatchStream {
   }
 
   #answered(watcher: ProxyWatcher, header: Header | null): void {
-    if (this.#asked === null) return;
-    const isLeast = header !== null && header.revision < (this.#askedHeader?.revision ?? Infinity);
-    if (this.#asked.delete(watcher) && isLeast) this.#askedHeader = header;
-    if (this.#asked.size > 0) return;
-    const response = { header: this.#askedHeader, watchId: ALL_WATCHES };
-    this.#asked = null;
-    this.#askedHeader = null;
+    if (this.#awaitingProgress === null) return;
+    const isLeast =
+      header !== null && header.revision < (this.#progressHeader?.revision ?? Infinity);
+    if (this.#awaitingProgress.delete(watcher) && isLeast) this.#progressHeader = header;
+    if (this.#awaitingProgress.size > 0) return;
+    const response = { header: this.#progressHeader, watchId: ALL_WATCHES };
+    this.#awaitingProgress = null;
+    this.#progressHeader = null;
     if (response.header === null || !this.#call.isOpen) return;
     this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...response }));
   }
@@ -130,8 +131,8 @@ class WatchStream {
     if (createRequest !== null) this.#create(createRequest);
     else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId);
     else if (progressRequest !== null && this.#watchers.size > 0) {
-      this.#asked = new Set(this.#watchers.values());
-      this.#askedHeader = null;
+      this.#awaitingProgress = new Set(this.#watchers.values());
+      this.#progressHeader = null;
       this.#hub.requestProgress(this.caller);
     }
   }

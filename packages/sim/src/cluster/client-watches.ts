@@ -81,7 +81,7 @@ export class ClientWatches {
     } else this.#forget(watch, "canceled by the client");
   }
 
-  askProgress(): void {
+  requestProgress(): void {
     if (this.#stream !== null) this.#send({ progressRequest: {} });
   }
 

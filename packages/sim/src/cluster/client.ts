@@ -118,7 +118,7 @@ export class SimulatedClient {
         this.#watches.cancelOldest();
         break;
       case "progress":
-        this.#watches.askProgress();
+        this.#watches.requestProgress();
         break;
       case "call":
         this.#call(step.call, connection);

@@ -86,7 +86,7 @@ class Story {
   }
 
   /** Sends a request to the leader and asserts that it succeeds. */
-  async ask(name: string, request: object, metadata: CallMetadata = {}): Promise<Uint8Array> {
+  async call(name: string, request: object, metadata: CallMetadata = {}): Promise<Uint8Array> {
     const outcome = this.#send(this.leader, name, request, metadata);
     await this.until(() => !isOpen(outcome));
     assert.equal(outcome.error, null);
@@ -94,7 +94,7 @@ class Story {
   }
 
   async put(key: string, value: string): Promise<void> {
-    const response = await this.ask("Put", { key: utf8ToBytes(key), value: utf8ToBytes(value) });
+    const response = await this.call("Put", { key: utf8ToBytes(key), value: utf8ToBytes(value) });
     const { revision } = etcdserverpb.decodePutResponse(response).header!;
     this.#puts.push({ key, value, revision });
   }
@@ -150,7 +150,7 @@ test("reads overtaken by a compaction return all keys at their revision", async 
   const before = story.revision;
   const reads = await story.beginReads();
   await story.put(`k${100 + KEYS - 1}`, "new");
-  await story.ask("Compact", { revision: story.revision });
+  await story.call("Compact", { revision: story.revision });
   await story.until(() => story.follower.member!.store.compactRevision === story.revision);
   const overtaken = reads.filter(isOpen);
   await story.judge(reads);
@@ -192,22 +192,22 @@ test("reads in progress fail once their permission is revoked", async () => {
   const story = await Story.begin();
   const password = "secret";
   for (const name of ["root", "reader"]) {
-    await story.ask("UserAdd", { name, password });
-    await story.ask("RoleAdd", { name });
-    await story.ask("UserGrantRole", { user: name, role: name });
+    await story.call("UserAdd", { name, password });
+    await story.call("RoleAdd", { name });
+    await story.call("UserGrantRole", { user: name, role: name });
   }
   const perm = { permType: authpb.PermissionType.READ, ...ALL };
-  await story.ask("RoleGrantPermission", { name: "reader", perm });
-  await story.ask("AuthEnable", {});
+  await story.call("RoleGrantPermission", { name: "reader", perm });
+  await story.call("AuthEnable", {});
   const logIn = async (name: string): Promise<CallMetadata> => {
-    const response = await story.ask("Authenticate", { name, password });
+    const response = await story.call("Authenticate", { name, password });
     return { token: etcdserverpb.decodeAuthenticateResponse(response).token };
   };
   const [root, reader] = [await logIn("root"), await logIn("reader")];
   await story.pass(1000);
   const reads = await story.beginReads(reader);
   await story.until(() => reads.some(({ answer }) => answer !== null));
-  await story.ask("RoleRevokePermission", { role: "reader", ...ALL }, root);
+  await story.call("RoleRevokePermission", { role: "reader", ...ALL }, root);
   const { appliedIndex } = story.leader.member!.store;
   await story.until(() => story.follower.member!.store.appliedIndex >= appliedIndex);
   // Let responses that were already sent arrive.

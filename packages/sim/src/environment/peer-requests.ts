@@ -31,19 +31,19 @@ export class SimulatedPeerRequests implements PeerRequests {
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
     const clusterId = this.#clusterId;
-    return this.#ask(urls, limits, (services) =>
+    return this.#request(urls, limits, (services) =>
       Promise.resolve({ clusterId, members: services.members() }),
     );
   }
 
   versions(urls: readonly string[], limits: RequestLimits): Promise<PeerVersions> {
-    return this.#ask(urls, limits, (services) =>
+    return this.#request(urls, limits, (services) =>
       Promise.resolve({ ...services.versions(), isKvorum: true, appliesV2: true }),
     );
   }
 
   isDowngradeEnabled(urls: readonly string[], limits: RequestLimits): Promise<boolean> {
-    return this.#ask(urls, limits, (services) => services.isDowngradeEnabled());
+    return this.#request(urls, limits, (services) => services.isDowngradeEnabled());
   }
 
   /** Simulated members run no extensions. */
@@ -56,15 +56,15 @@ export class SimulatedPeerRequests implements PeerRequests {
     id: bigint,
     limits: RequestLimits & { readonly token?: string },
   ): Promise<readonly etcdserverpb.Member[]> {
-    return this.#ask(urls, limits, (services) => services.promote(id, limits.token ?? ""));
+    return this.#request(urls, limits, (services) => services.promote(id, limits.token ?? ""));
   }
 
   hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
-    return this.#ask(urls, limits, (services) => services.hashKv(revision));
+    return this.#request(urls, limits, (services) => services.hashKv(revision));
   }
 
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
-    return this.#ask(urls, limits, (services) => services.renewLease(id));
+    return this.#request(urls, limits, (services) => services.renewLease(id));
   }
 
   timeToLive(
@@ -72,7 +72,7 @@ export class SimulatedPeerRequests implements PeerRequests {
     request: { readonly id: bigint; readonly keys: boolean },
     limits: RequestLimits,
   ): Promise<PeerLease> {
-    return this.#ask(urls, limits, (services) => services.timeToLive(request));
+    return this.#request(urls, limits, (services) => services.timeToLive(request));
   }
 
   close(): void {
@@ -80,14 +80,14 @@ export class SimulatedPeerRequests implements PeerRequests {
     for (const abort of [...this.#open]) abort();
   }
 
-  #ask<T>(
+  #request<T>(
     urls: readonly string[],
     { timeoutMs }: RequestLimits,
-    ask: (services: PeerServices) => Promise<T>,
+    request: (services: PeerServices) => Promise<T>,
   ): Promise<T> {
     const network = this.#network;
-    const asker = this.#process;
-    asker.assertAlive();
+    const caller = this.#process;
+    caller.assertAlive();
     if (this.#isClosed) return Promise.reject(new PeerRequestError("closed"));
     return new Promise<T>((resolve, reject) => {
       let isOpen = true;
@@ -100,13 +100,13 @@ export class SimulatedPeerRequests implements PeerRequests {
       };
       const abort = (): void => settle(() => reject(new PeerRequestError("closed")));
       this.#open.add(abort);
-      const timer = asker.after(timeoutMs, () =>
+      const timer = caller.after(timeoutMs, () =>
         settle(() => reject(new PeerRequestError("context deadline exceeded"))),
       );
       const target = urls.map((url) => network.hostOf(url)).find((host) => host !== null) ?? null;
       const station = target?.station ?? null;
       if (target === null || station === null) {
-        asker.complete(network.delayMs(), () =>
+        caller.complete(network.delayMs(), () =>
           settle(() => reject(new PeerRequestError("connection refused"))),
         );
         return;
@@ -115,13 +115,13 @@ export class SimulatedPeerRequests implements PeerRequests {
         network.isCut(this.#host.name, target.name) || network.isCut(target.name, this.#host.name);
       const respond = (action: () => void): void => {
         network.scheduler.after(network.delayMs(), () => {
-          if (!isLost()) asker.deliver(() => settle(action));
+          if (!isLost()) caller.deliver(() => settle(action));
         });
       };
       network.scheduler.after(network.delayMs(), () => {
         if (isLost() || target.station !== station) return;
         station.process.deliver(() => {
-          ask(station.services()).then(
+          request(station.services()).then(
             (result) => respond(() => resolve(result)),
             (error: unknown) => {
               if (error instanceof RequestError || error instanceof PeerRequestError) {

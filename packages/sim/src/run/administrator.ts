@@ -96,7 +96,7 @@ export class Administrator {
   }
 
   /** Sends an arbitrary request to a random member. */
-  ask(path: string, request: Uint8Array, done: Done): void {
+  call(path: string, request: Uint8Array, done: Done): void {
     this.#call(path, request, done);
   }
 

@@ -202,12 +202,16 @@ export class AuthOperator {
     const next = this.#queue[0];
     if (next === undefined || (this.#isBusy && attempt === 1)) return;
     this.#isBusy = true;
-    this.#administrator.ask(`/etcdserverpb.Auth/${next.method}`, next.request, (_answer, error) => {
-      if (error === null || SETTLED.test(error) || attempt === MAX_ATTEMPTS) {
-        this.#queue.shift();
-        this.#isBusy = false;
-        this.#work(1);
-      } else this.#scheduler.after(RETRY_MS, () => this.#work(attempt + 1));
-    });
+    this.#administrator.call(
+      `/etcdserverpb.Auth/${next.method}`,
+      next.request,
+      (_answer, error) => {
+        if (error === null || SETTLED.test(error) || attempt === MAX_ATTEMPTS) {
+          this.#queue.shift();
+          this.#isBusy = false;
+          this.#work(1);
+        } else this.#scheduler.after(RETRY_MS, () => this.#work(attempt + 1));
+      },
+    );
   }
 }

@@ -63,7 +63,7 @@ export class Releases {
    * to cancel the downgrade.
    */
   #isDowngradeEnabled = false;
-  #isAsking = false;
+  #isCalling = false;
   #isPaused = false;
   /** The member being restarted, and the incarnation that must stop. */
   #current: { readonly member: SimulatedMember; readonly life: MemberIncarnation | null } | null =
@@ -144,7 +144,7 @@ export class Releases {
     this.#scheduler.after(LOOK_MS, () => {
       this.#look();
       this.#settleCurrent();
-      if (this.#isPaused || this.#isAsking || this.#current !== null) return;
+      if (this.#isPaused || this.#isCalling || this.#current !== null) return;
       if (this.#direction === "up") this.#goUp();
       else if (this.#direction === "down") this.#goDown();
     });
@@ -213,7 +213,7 @@ export class Releases {
   }
 
   #enable(): void {
-    this.#ask({ action: ENABLE, version: "3.6" }, (error) => {
+    this.#call({ action: ENABLE, version: "3.6" }, (error) => {
       if (this.#direction !== "down") return;
       if (error === null || error.includes("downgrade job in progress")) {
         this.#isDowngradeEnabled = true;
@@ -231,7 +231,7 @@ export class Releases {
   #cancel(): void {
     if (this.#direction === "down") this.#direction = "up";
     this.#isDowngradeEnabled = false;
-    this.#ask({ action: CANCEL, version: "" }, () => {});
+    this.#call({ action: CANCEL, version: "" }, () => {});
   }
 
   #hasDowngradeEnded(): boolean {
@@ -254,16 +254,16 @@ export class Releases {
     return furthest;
   }
 
-  #ask(
+  #call(
     request: { readonly action: number; readonly version: string },
     done: (error: string | null) => void,
   ): void {
-    this.#isAsking = true;
-    this.#administrator.ask(
+    this.#isCalling = true;
+    this.#administrator.call(
       "/etcdserverpb.Maintenance/Downgrade",
       etcdserverpb.encodeDowngradeRequest(request),
       (_answer, error) => {
-        this.#isAsking = false;
+        this.#isCalling = false;
         done(error);
       },
     );

@@ -164,7 +164,7 @@ export class DifferenceRun implements StepEnvironment {
     return [...(this.#streams.get(stream)?.watchers.keys() ?? [])];
   }
 
-  canAskProgress(stream: number): boolean {
+  canRequestProgress(stream: number): boolean {
     const watchers = [...(this.#streams.get(stream)?.watchers.values() ?? [])];
     return (
       watchers.length > 0 &&

@@ -28,7 +28,7 @@ test("StepGenerator produces the same steps for the same seed and server state",
     compactRevision: 7,
     leases: [1n, -1n],
     watchIds: () => [0n],
-    canAskProgress: () => true,
+    canRequestProgress: () => true,
   };
   const list = (seed: number): string[] => {
     const generator = new StepGenerator({ seed, watchStreams: 2 });

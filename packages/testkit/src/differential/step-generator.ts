@@ -25,7 +25,7 @@ export interface StepEnvironment {
   /** Returns the watch IDs in use on a stream. */
   watchIds(stream: number): readonly bigint[];
   /** Whether both servers must respond to a progress request on the stream. */
-  canAskProgress(stream: number): boolean;
+  canRequestProgress(stream: number): boolean;
 }
 
 export interface GeneratorOptions {
@@ -448,7 +448,7 @@ export class StepGenerator {
       return send({ cancelRequest: { watchId: random.pick(ids) } });
     }
     if (random.chance(1, 20)) return send({ cancelRequest: { watchId: 777n } });
-    if (random.chance(1, 6) && environment.canAskProgress(stream))
+    if (random.chance(1, 6) && environment.canRequestProgress(stream))
       return send({ progressRequest: {} });
     if (random.chance(1, 30)) return send({});
     const startRevision = random.chance(1, 2)

@@ -333,7 +333,7 @@ test("boundary values in each field return the documented error and consume no r
   const wrong: string[] = [];
   let calls = 0;
   for (const row of [...readings, ...rejections]) {
-    for (const fault of await askBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
+    for (const fault of await sendToBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
     calls++;
   }
   t.diagnostic(`${calls} requests, each over gRPC and JSON`);
@@ -374,7 +374,7 @@ const writings: readonly Row[] = [
 test("unusual but valid requests behave as in etcd", { skip }, async () => {
   const wrong: string[] = [];
   for (const row of writings) {
-    for (const fault of await askBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
+    for (const fault of await sendToBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
   }
   for (const ID of [-1n, MAX, MIN, 1n]) {
     const grant = { ID, TTL: 9_000_000_000n };
@@ -385,7 +385,7 @@ test("unusual but valid requests behave as in etcd", { skip }, async () => {
       { method: "Lease/LeaseRevoke", request: { ID }, error: "LeaseNotFound" },
     ];
     for (const row of rows) {
-      const fault = await askGrpc(row);
+      const fault = await sendGrpc(row);
       if (fault !== null) wrong.push(`${describe(row)}: ${fault}`);
     }
   }
@@ -692,8 +692,8 @@ async function endAllLeases(): Promise<void> {
   }
 }
 
-async function askBoth(row: Row): Promise<string[]> {
-  const faults = [await askGrpc(row), await askGateway(row)];
+async function sendToBoth(row: Row): Promise<string[]> {
+  const faults = [await sendGrpc(row), await sendToGateway(row)];
   return faults.filter((fault) => fault !== null);
 }
 
@@ -701,7 +701,7 @@ async function askBoth(row: Row): Promise<string[]> {
  * Sends the row's request over gRPC. Returns a description of the mismatch, or null if the response
  * is as expected.
  */
-async function askGrpc({ method: name, request, error, check }: Row): Promise<string | null> {
+async function sendGrpc({ method: name, request, error, check }: Row): Promise<string | null> {
   const method = etcdMethod(name);
   const reply = await client.call(method.path, encodeAny(method.request, request));
   const wanted = error === null ? { status: 0, text: "" } : errorTable[error];
@@ -717,7 +717,7 @@ async function askGrpc({ method: name, request, error, check }: Row): Promise<st
   }
 }
 
-async function askGateway({ method: name, request, error }: Row): Promise<string | null> {
+async function sendToGateway({ method: name, request, error }: Row): Promise<string | null> {
   const path = paths[name];
   assert.ok(path !== undefined, `no path for ${name}`);
   const body = JSON.stringify(gatewayJson(etcdMethod(name).request, request));

@@ -28,7 +28,7 @@ const VALUE = Buffer.from("integrity".repeat(400));
  */
 const ways: readonly (readonly [
   name: string,
-  ask: (client: RawClient, port: number) => Promise<Uint8Array>,
+  sendRequest: (client: RawClient, port: number) => Promise<Uint8Array>,
 ])[] = [
   ["Range", (client) => call(client, "KV/Range", { key: KEY })],
   ["RangeStream", (client) => firstMessage(client, "KV/RangeStream", { key: KEY }, hasKeys)],
@@ -67,13 +67,13 @@ test("a flipped bit in the store is detected on every read path", { skip }, asyn
   const rotten = Buffer.from(good);
   rotten[at + 40]! ^= 0x10;
 
-  for (const [name, ask] of ways) {
+  for (const [name, sendRequest] of ways) {
     await t.test(name, async () => {
       writeFileSync(path, rotten);
       await member.start();
       using client = await RawClient.connect({ port: member.clientPort });
       const ended = endOf(member, HANG_LIMIT_MS);
-      const got = Buffer.from(await ask(client, member.clientPort));
+      const got = Buffer.from(await sendRequest(client, member.clientPort));
       assert.ok(!got.includes(VALUE.subarray(0, 20)), "the value was served");
       assert.deepEqual((await ended).exit, { code: 1, signal: null });
       const reason = String(fatalLine(member.output).error);

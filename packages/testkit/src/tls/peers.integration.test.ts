@@ -135,11 +135,11 @@ test("three Kvorum members form a cluster with mutual TLS and an allowed CN", {
   const flags = [...mutual(memberPair), "--peer-cert-allowed-cn=member"];
   const members = await start(t, kvorums, () => flags);
   await exercise(members);
-  const outcome = await ask(members[0]!.member, otherPair);
+  const outcome = await sendRequest(members[0]!.member, otherPair);
   assert.equal(outcome, "refused");
   assert.match(members[0]!.member.output, /client certificate authentication failed/);
-  assert.equal(await ask(members[0]!.member, memberPair), "answered");
-  assert.equal(await ask(members[0]!.member, null), "refused");
+  assert.equal(await sendRequest(members[0]!.member, memberPair), "answered");
+  assert.equal(await sendRequest(members[0]!.member, null), "refused");
 });
 
 for (const [index, kind] of [
@@ -165,7 +165,7 @@ for (const [index, kind] of [
 }
 
 /** Requests /members from the peer port, with the given client certificate or none. */
-function ask(member: ClusterMember, pair: CertificateFiles | null): Promise<string> {
+function sendRequest(member: ClusterMember, pair: CertificateFiles | null): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({
       host: "127.0.0.1",

@@ -29,13 +29,13 @@ async function members(first: Behaviour, second: Behaviour) {
     ["a:1", { responseMs: 0 }],
     ["b:1", { responseMs: 0 }],
   ]);
-  const asked: string[] = [];
+  const requested: string[] = [];
   const client = new Client({
     endpoints: ["a:1", "b:1"],
     connect: ({ text }) => {
       const channel = new ScriptedChannel(() => noLeader);
       channel.unary = (_path, _request, { timeoutMs }) => {
-        asked.push(text);
+        requested.push(text);
         const { responseMs, refusal = null, bytesEveryMs } = behaviours.get(text)!;
         return new Promise((resolve, reject) => {
           const respond = (): void => {
@@ -59,26 +59,26 @@ async function members(first: Behaviour, second: Behaviour) {
   });
   const read = async (timeoutMs: number | null = 5_000): Promise<number> =>
     (await client.unary(kv.range, {}, { timeoutMs })).count;
-  while (asked.at(-1) !== "b:1") await read();
-  asked.length = 0;
+  while (requested.at(-1) !== "b:1") await read();
+  requested.length = 0;
   behaviours.set("a:1", first).set("b:1", second);
-  return { time, asked, read, behaviours };
+  return { time, requested, read, behaviours };
 }
 
 test("a slow response is used even if another member rejects the read first", async () => {
-  const { time, asked, read, behaviours } = await members(
+  const { time, requested, read, behaviours } = await members(
     { responseMs: 2_500 },
     { responseMs: 0, refusal: noLeader },
   );
   const response = read();
   await time.advanceSettled(2_500);
   assert.equal(await response, 1);
-  assert.deepEqual([asked[0], asked[1]], ["a:1", "b:1"]);
+  assert.deepEqual([requested[0], requested[1]], ["a:1", "b:1"]);
   // The slow member is still in the round-robin rotation.
   behaviours.set("a:1", { responseMs: 0 }).set("b:1", { responseMs: 0 });
-  asked.length = 0;
+  requested.length = 0;
   for (let i = 0; i < 4; i++) await read();
-  assert.equal(asked.filter((one) => one === "a:1").length, 2);
+  assert.equal(requested.filter((one) => one === "a:1").length, 2);
 });
 
 test("a read succeeds once the second member regains a leader while the first is dead", async () => {
@@ -101,23 +101,26 @@ test("a read fails when both members have failed", async () => {
 });
 
 test("a read is not hedged while a large response is still arriving", async () => {
-  const { time, asked, read } = await members(
+  const { time, requested, read } = await members(
     { responseMs: 4_000, bytesEveryMs: 100 },
     { responseMs: 0 },
   );
   const response = read();
   await time.advanceSettled(4_000);
   assert.equal(await response, 1);
-  assert.deepEqual(asked, ["a:1"]);
+  assert.deepEqual(requested, ["a:1"]);
 });
 
 test("a very short caller deadline does not mark a member as unresponsive", async () => {
-  const { time, asked, read, behaviours } = await members({ responseMs: 20 }, { responseMs: 20 });
+  const { time, requested, read, behaviours } = await members(
+    { responseMs: 20 },
+    { responseMs: 20 },
+  );
   const failed = assert.rejects(read(5), { code: "ContextDeadlineExceeded" });
   await time.advanceSettled(5);
   await failed;
   behaviours.set("a:1", { responseMs: 0 }).set("b:1", { responseMs: 0 });
-  asked.length = 0;
+  requested.length = 0;
   for (let i = 0; i < 4; i++) await read();
-  assert.equal(asked.filter((one) => one === "a:1").length, 2);
+  assert.equal(requested.filter((one) => one === "a:1").length, 2);
 });

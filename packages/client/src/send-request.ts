@@ -9,7 +9,11 @@ import { MAX_READ_WAIT_MS, READ_WAIT_FRACTION, REFUSED_READ_PAUSE_MS } from "./l
 export type Send = (channel: Channel) => Promise<Uint8Array>;
 
 /** Sends a request and reports to the pool whether the member responded in time. */
-export async function ask(pool: EndpointPool, channel: Channel, send: Send): Promise<Uint8Array> {
+export async function sendRequest(
+  pool: EndpointPool,
+  channel: Channel,
+  send: Send,
+): Promise<Uint8Array> {
   const since = pool.mark(channel);
   try {
     const response = await send(channel);
@@ -35,43 +39,43 @@ interface ChoiceOptions {
  * for long, and a slow member's response can still be used. An error from the second member fails
  * the call only if the first member has also failed.
  */
-export function askWithChoice(
+export function sendHedgedRead(
   pool: EndpointPool,
   channel: Channel,
   options: ChoiceOptions,
 ): Promise<Uint8Array> {
   const { send, leftMs, timers } = options;
-  const patienceMs =
+  const hedgeDelayMs =
     leftMs === null ? MAX_READ_WAIT_MS : Math.min(MAX_READ_WAIT_MS, leftMs * READ_WAIT_FRACTION);
   return new Promise((resolve, reject) => {
     let timer: TimerHandle;
     let since = pool.mark(channel);
     let hasResponded = false;
-    let isOtherAsked = false;
+    let isHedged = false;
     let failed: { readonly failure: unknown } | null = null;
-    const askOther = (): void => {
+    const hedge = (): void => {
       const isSilent = channel.receivedCount === since.receivedCount;
       if (!isSilent) since = pool.mark(channel);
       const other = isSilent ? pool.takeOther(channel) : null;
       if (other === null) {
-        timer = timers.after(patienceMs, askOther);
+        timer = timers.after(hedgeDelayMs, hedge);
         return;
       }
-      isOtherAsked = true;
-      ask(pool, other.channel, send).then(
+      isHedged = true;
+      sendRequest(pool, other.channel, send).then(
         (response) => {
           if (failed === null) pool.keepsSilent(since);
           resolve(response);
         },
         () => {
-          isOtherAsked = false;
+          isHedged = false;
           if (failed !== null) reject(failed.failure);
-          else if (!hasResponded) timer = timers.after(REFUSED_READ_PAUSE_MS, askOther);
+          else if (!hasResponded) timer = timers.after(REFUSED_READ_PAUSE_MS, hedge);
         },
       );
     };
-    timer = timers.after(patienceMs, askOther);
-    ask(pool, channel, send).then(
+    timer = timers.after(hedgeDelayMs, hedge);
+    sendRequest(pool, channel, send).then(
       (response) => {
         hasResponded = true;
         timer.cancel();
@@ -80,7 +84,7 @@ export function askWithChoice(
       (failure: unknown) => {
         failed = { failure };
         timer.cancel();
-        if (!isOtherAsked) reject(failure);
+        if (!isHedged) reject(failure);
       },
     );
   });
