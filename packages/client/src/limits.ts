@@ -53,7 +53,7 @@ export const MAX_READ_WAIT_MS = 5000;
  * If the second member rejects a hedged read, the client waits this long before hedging the read
  * again.
  */
-export const REFUSED_READ_PAUSE_MS = 250;
+export const REJECTED_READ_BACKOFF_MS = 250;
 
 /**
  * Minimum time without a received byte before a member is considered unresponsive. A call that
@@ -99,7 +99,7 @@ export const MAX_WATCH_QUEUE = 64;
  * The maximum number of auth rejections before a watch fails. The client logs in again after each
  * rejection.
  */
-export const MAX_WATCH_REFUSALS = 20;
+export const MAX_WATCH_REJECTIONS = 20;
 
 /** Delay before reopening a broken watch or keep-alive stream. */
 export const STREAM_RETRY_PAUSE_MS = 100;

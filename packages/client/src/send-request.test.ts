@@ -17,7 +17,7 @@ const late = new CallFailure({ status: 4, message: "context deadline exceeded", 
 interface Behaviour {
   /** Response delay, or null to never respond. */
   responseMs: number | null;
-  refusal?: CallFailure | null;
+  rejection?: CallFailure | null;
   /** Interval at which bytes arrive while the call is open. */
   bytesEveryMs?: number;
 }
@@ -36,12 +36,12 @@ async function members(first: Behaviour, second: Behaviour) {
       const channel = new ScriptedChannel(() => noLeader);
       channel.unary = (_path, _request, { timeoutMs }) => {
         requested.push(text);
-        const { responseMs, refusal = null, bytesEveryMs } = behaviours.get(text)!;
+        const { responseMs, rejection = null, bytesEveryMs } = behaviours.get(text)!;
         return new Promise((resolve, reject) => {
           const respond = (): void => {
             channel.receivedCount++;
-            if (refusal === null) resolve(pb.encodeRangeResponse({ count: 1 }));
-            else reject(refusal);
+            if (rejection === null) resolve(pb.encodeRangeResponse({ count: 1 }));
+            else reject(rejection);
           };
           if (responseMs === 0) respond();
           else if (responseMs !== null) time.after(responseMs, respond);
@@ -68,7 +68,7 @@ async function members(first: Behaviour, second: Behaviour) {
 test("a slow response is used even if another member rejects the read first", async () => {
   const { time, requested, read, behaviours } = await members(
     { responseMs: 2_500 },
-    { responseMs: 0, refusal: noLeader },
+    { responseMs: 0, rejection: noLeader },
   );
   const response = read();
   await time.advanceSettled(2_500);
@@ -84,7 +84,7 @@ test("a slow response is used even if another member rejects the read first", as
 test("a read succeeds once the second member regains a leader while the first is dead", async () => {
   const { time, read, behaviours } = await members(
     { responseMs: null },
-    { responseMs: 0, refusal: noLeader },
+    { responseMs: 0, rejection: noLeader },
   );
   const response = read();
   await time.advanceSettled(2_000);
@@ -94,7 +94,10 @@ test("a read succeeds once the second member regains a leader while the first is
 });
 
 test("a read fails when both members have failed", async () => {
-  const { time, read } = await members({ responseMs: null }, { responseMs: 0, refusal: noLeader });
+  const { time, read } = await members(
+    { responseMs: null },
+    { responseMs: 0, rejection: noLeader },
+  );
   const failed = assert.rejects(read(), { code: "ContextDeadlineExceeded" });
   await time.advanceSettled(5_000);
   await failed;

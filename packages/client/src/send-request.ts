@@ -4,7 +4,7 @@ import type { TimerHandle, Timers } from "@kvorum/base";
 import { GrpcStatus } from "@kvorum/proto";
 import { CallFailure, type Channel } from "./channel.ts";
 import type { EndpointPool } from "./endpoint-pool.ts";
-import { MAX_READ_WAIT_MS, READ_WAIT_FRACTION, REFUSED_READ_PAUSE_MS } from "./limits.ts";
+import { MAX_READ_WAIT_MS, READ_WAIT_FRACTION, REJECTED_READ_BACKOFF_MS } from "./limits.ts";
 
 export type Send = (channel: Channel) => Promise<Uint8Array>;
 
@@ -70,7 +70,7 @@ export function sendHedgedRead(
         () => {
           isHedged = false;
           if (failed !== null) reject(failed.failure);
-          else if (!hasResponded) timer = timers.after(REFUSED_READ_PAUSE_MS, hedge);
+          else if (!hasResponded) timer = timers.after(REJECTED_READ_BACKOFF_MS, hedge);
         },
       );
     };

@@ -278,7 +278,7 @@ test("a canceled watch yields the cancellation response last", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const compacted = connection.watch({ key: bytes("k"), startRevision: 1 });
-  const refused = connection.watch({ key: bytes("x") });
+  const rejected = connection.watch({ key: bytes("x") });
   const stream = await opened;
   await settled();
   stream.deliver(created(0n));
@@ -289,7 +289,7 @@ test("a canceled watch yields the cancellation response last", async () => {
   const all = await take(compacted, 5);
   assert.equal(all.length, 1);
   assert.equal(all[0]!.compactRevision, 4);
-  const none = await take(refused, 5);
+  const none = await take(rejected, 5);
   assert.deepEqual(
     none.map((response) => [response.canceled, response.cancelReason]),
     [[true, "no"]],
@@ -372,7 +372,7 @@ test("a watch rejected for a non-renewable token does not affect other watches",
   const { connection, nextStream } = scripted({ credentials: { kind: "token", token: "old" } });
   const opened = nextStream();
   const served = connection.watch({ key: bytes("a") });
-  const refused = connection.watch({ key: bytes("b") });
+  const rejected = connection.watch({ key: bytes("b") });
   const stream = await opened;
   await settled();
   stream.deliver(created(0n));
@@ -380,7 +380,7 @@ test("a watch rejected for a non-renewable token does not affect other watches",
   const rejection = { watchId: -1n, created: true, canceled: true, cancelReason };
   stream.deliver(pb.encodeWatchResponse(rejection));
   stream.deliver(event(6));
-  assert.equal((await take(refused, 1))[0]!.cancelReason, cancelReason);
+  assert.equal((await take(rejected, 1))[0]!.cancelReason, cancelReason);
   assert.equal((await take(served, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
@@ -440,13 +440,13 @@ test("a watch created right after the last one is cancelled gets a new stream", 
 test("a watch created after the server cancels the last one gets a new stream", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
-  const refused = connection.watch({ key: bytes("a"), startRevision: 1 });
+  const rejected = connection.watch({ key: bytes("a"), startRevision: 1 });
   const first = await opened;
   await settled();
   opened = nextStream();
   first.deliver(created(0n));
   first.deliver(pb.encodeWatchResponse({ watchId: 0n, canceled: true, compactRevision: 4 }));
-  assert.equal((await take(refused, 1))[0]!.compactRevision, 4);
+  assert.equal((await take(rejected, 1))[0]!.compactRevision, 4);
   const next = connection.watch({ key: bytes("a"), startRevision: 4 });
   const second = await opened;
   await settled();

@@ -22,7 +22,7 @@ import type { Client, MemberStream } from "./client.ts";
 import { ClientError, errorFromStatus } from "./errors.ts";
 import {
   MAX_WATCH_QUEUE,
-  MAX_WATCH_REFUSALS,
+  MAX_WATCH_REJECTIONS,
   STREAM_RETRY_PAUSE_MS,
   VERSION_TIMEOUT_MS,
 } from "./limits.ts";
@@ -256,9 +256,9 @@ export class WatchConnection {
    */
   #checkIdentity(state: WatchState, { cancelReason }: WatchResponse): void {
     const rejection = identityErrors.find((error) => cancelReason.endsWith(error.description));
-    if (rejection === undefined || state.refusalsCount >= MAX_WATCH_REFUSALS) return;
+    if (rejection === undefined || state.rejectionsCount >= MAX_WATCH_REJECTIONS) return;
     if (!this.#client.renewsIdentity(rejection)) return;
-    state.refusalsCount++;
+    state.rejectionsCount++;
     throw rejection;
   }
 
@@ -283,7 +283,7 @@ class WatchState implements Watch {
   nextRevision: number;
   isDone = false;
   /** The number of consecutive auth rejections. */
-  refusalsCount = 0;
+  rejectionsCount = 0;
   readonly #onCancel: () => void;
   #queue: WatchResponse[] = [];
   #parts: WatchResponse[] = [];
@@ -300,7 +300,7 @@ class WatchState implements Watch {
   }
 
   created(response: WatchResponse, isYielded: boolean): void {
-    this.refusalsCount = 0;
+    this.rejectionsCount = 0;
     if (this.nextRevision === 0) this.nextRevision = (response.header?.revision ?? 0) + 1;
     if (isYielded) this.#push(response);
   }

@@ -16,7 +16,7 @@ function parsed(...words: string[]): { flags: FlagSet; args: string[] } {
   return { flags, args: flags.parse(words) };
 }
 
-function refusal(...words: string[]): string {
+function rejection(...words: string[]): string {
   try {
     parsed(...words);
   } catch (error) {
@@ -65,26 +65,26 @@ test("FlagSet.parse() accumulates list values, and the first use replaces the de
   ]);
   assert.deepEqual(parsed("--endpoints=").flags.list("endpoints"), []);
   assert.deepEqual(parsed('--endpoints="a,1","b""c"').flags.list("endpoints"), ["a,1", 'b"c']);
-  assert.match(refusal('--endpoints=a"b'), /bare " in non-quoted field$/);
+  assert.match(rejection('--endpoints=a"b'), /bare " in non-quoted field$/);
 });
 
 test("FlagSet.parse() rejects invalid flags with cobra's error messages", () => {
-  assert.equal(refusal("--x"), "unknown flag: --x");
-  assert.equal(refusal("--x=1"), "unknown flag: --x");
-  assert.equal(refusal("-v2"), "unknown shorthand flag: 'v' in -v2");
-  assert.equal(refusal("--write-out"), "flag needs an argument: --write-out");
-  assert.equal(refusal("-w"), "flag needs an argument: 'w' in -w");
-  assert.equal(refusal("--=x"), "bad flag syntax: --=x");
+  assert.equal(rejection("--x"), "unknown flag: --x");
+  assert.equal(rejection("--x=1"), "unknown flag: --x");
+  assert.equal(rejection("-v2"), "unknown shorthand flag: 'v' in -v2");
+  assert.equal(rejection("--write-out"), "flag needs an argument: --write-out");
+  assert.equal(rejection("-w"), "flag needs an argument: 'w' in -w");
+  assert.equal(rejection("--=x"), "bad flag syntax: --=x");
   assert.equal(
-    refusal("--command-timeout", "5"),
+    rejection("--command-timeout", "5"),
     'invalid argument "5" for "--command-timeout" flag: time: missing unit in duration "5"',
   );
   assert.equal(
-    refusal("--limit=x"),
+    rejection("--limit=x"),
     'invalid argument "x" for "--limit" flag: strconv.ParseInt: parsing "x": invalid syntax',
   );
   assert.equal(
-    refusal("--prefix=x"),
+    rejection("--prefix=x"),
     'invalid argument "x" for "--prefix" flag: strconv.ParseBool: parsing "x": invalid syntax',
   );
 });

@@ -97,14 +97,14 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
       await runProxy({ ...config, initialCluster: error.initialCluster }, log);
       return;
     }
-    const isRefused = error instanceof StartRefused;
+    const isRejected = error instanceof StartRefused;
     if (error instanceof MemberRemoved) await endRemoved(config, log);
-    if (!isRefused) {
+    if (!isRejected) {
       const failure = describeStartupFailure(error);
       log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error) });
     }
     log.flush();
-    process.exit(isRefused ? error.exitCode : 1);
+    process.exit(isRejected ? error.exitCode : 1);
   }
   let isStopping = false;
   for (const signal of stopSignals) {

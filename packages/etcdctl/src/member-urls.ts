@@ -13,19 +13,19 @@ export function checkMemberUrls(urls: readonly string[]): void {
     const scheme = match?.[1]?.toLowerCase() ?? "";
     if (scheme === "unix" || scheme === "unixs") continue;
     if (match === null || (scheme !== "http" && scheme !== "https")) {
-      throw refused(`URL scheme must be http, https, unix, or unixs: ${url}`);
+      throw rejection(`URL scheme must be http, https, unix, or unixs: ${url}`);
     }
     const port = /:[^:\]]*$/.exec(match[2]!)?.[0] ?? "";
     if (!/^(?::[0-9]*)?$/.test(port)) {
-      throw refused(`parse ${quoteText(url)}: invalid port ${quoteText(port)} after host`);
+      throw rejection(`parse ${quoteText(url)}: invalid port ${quoteText(port)} after host`);
     }
     if (!/^(?:\[[^\]]*\]|[^:]*):[0-9]*$/.test(match[2]!)) {
-      throw refused(`URL address does not have the form "host:port": ${url}`);
+      throw rejection(`URL address does not have the form "host:port": ${url}`);
     }
-    if (match[3] !== "") throw refused(`URL must not contain a path: ${url}`);
+    if (match[3] !== "") throw rejection(`URL must not contain a path: ${url}`);
   }
 }
 
-function refused(message: string): CommandError {
+function rejection(message: string): CommandError {
   return new CommandError(ExitCode.Error, message);
 }

@@ -18,7 +18,7 @@ async function read(input: string) {
   return { request, prompts, terminal };
 }
 
-async function refusal(input: string): Promise<{ message: string; exitCode: number }> {
+async function rejection(input: string): Promise<{ message: string; exitCode: number }> {
   try {
     await read(input);
   } catch (error) {
@@ -78,7 +78,7 @@ test("readTransaction() rejects bad input with etcd's error messages and exit co
     ["\nput a 90\n\nput b 1\n", "EOF", 3],
   ];
   for (const [input, message, exitCode] of cases) {
-    assert.deepEqual(await refusal(input), { message, exitCode }, JSON.stringify(input));
+    assert.deepEqual(await rejection(input), { message, exitCode }, JSON.stringify(input));
   }
 });
 
@@ -161,10 +161,10 @@ test("quoted strings may span lines, with LF or CRLF line endings", async () => 
 
 test("a missing closing quote is an error, even if a later statement has quotes", async () => {
   for (const input of ['\nput a "x\n\n\n', '\nput a "x\nput b "y"\n\n\n']) {
-    assert.deepEqual(await refusal(input), {
+    assert.deepEqual(await rejection(input), {
       message: 'unterminated quoted string: put a "x',
       exitCode: 3,
     });
   }
-  assert.equal((await refusal('\nput a "x\\\ny"\n\n\n')).message, "invalid syntax");
+  assert.equal((await rejection('\nput a "x\\\ny"\n\n\n')).message, "invalid syntax");
 });

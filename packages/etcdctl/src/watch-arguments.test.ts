@@ -28,7 +28,7 @@ test("watchArguments() takes the key from the environment", () => {
 });
 
 test("watchArguments() rejects bad arguments with etcdctl's error messages", () => {
-  const refused = (words: string[], dashAt: number | null, environment: typeof none) => {
+  const rejected = (words: string[], dashAt: number | null, environment: typeof none) => {
     try {
       watchArguments(words, dashAt, environment);
     } catch (error) {
@@ -36,13 +36,13 @@ test("watchArguments() rejects bad arguments with etcdctl's error messages", () 
     }
     return "accepted";
   };
-  assert.equal(refused([], null, none), "bad number of arguments");
+  assert.equal(rejected([], null, none), "bad number of arguments");
   assert.equal(
-    refused(["k"], 1, none),
+    rejected(["k"], 1, none),
     "bad number of arguments (found separator --, but no commands)",
   );
   assert.equal(
-    refused(["k"], null, { key: "e", rangeEnd: "" }),
+    rejected(["k"], null, { key: "e", rangeEnd: "" }),
     "bad number of arguments (found conflicting environment key)",
   );
 });

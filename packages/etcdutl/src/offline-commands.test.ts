@@ -50,7 +50,7 @@ async function printed(...words: readonly string[]): Promise<string> {
 }
 
 /** Runs a command that must fail and returns its last line, without `Error: `. */
-async function refusal(exitCode: number, ...words: readonly string[]): Promise<string> {
+async function rejection(exitCode: number, ...words: readonly string[]): Promise<string> {
   const result = await etcdutl(...words);
   assert.equal(result.exitCode, exitCode, `${result.stdout}${result.stderr}`);
   assert.equal(result.stdout, "");
@@ -79,30 +79,30 @@ test("snapshot status counts live keys, in every output format, for both databas
 test("snapshot status reports why a file is invalid and the offset of any corruption", async () => {
   const { snapshot } = sample;
   assert.equal(
-    await refusal(128, "snapshot", "status"),
+    await rejection(128, "snapshot", "status"),
     "snapshot status requires exactly one argument",
   );
   assert.equal(
-    await refusal(1, "snapshot", "status", join(root, "none"), "-w", "bogus"),
+    await rejection(1, "snapshot", "status", join(root, "none"), "-w", "bogus"),
     `stat ${join(root, "none")}: no such file or directory`,
   );
   assert.equal(
-    await refusal(4, "snapshot", "status", snapshot, "-w", "bogus"),
+    await rejection(4, "snapshot", "status", snapshot, "-w", "bogus"),
     "unsupported output format",
   );
   assert.equal(
-    await refusal(4, "snapshot", "status", snapshot, "-w", "protobuf"),
+    await rejection(4, "snapshot", "status", snapshot, "-w", "protobuf"),
     "protobuf not supported as output format",
   );
   const text = join(root, "text.db");
   writeFileSync(text, "not a database\n".repeat(1000));
-  assert.match(await refusal(1, "snapshot", "status", text), /^invalid database: .*text\.db at/);
+  assert.match(await rejection(1, "snapshot", "status", text), /^invalid database: .*text\.db at/);
   const damaged = join(root, "damaged.db");
   const bytes = readFileSync(snapshot);
   bytes.fill(0xff, 2 * 4096 + 16, 2 * 4096 + 24);
   writeFileSync(damaged, bytes);
   assert.match(
-    await refusal(1, "snapshot", "status", damaged, "--skip-hash-check"),
+    await rejection(1, "snapshot", "status", damaged, "--skip-hash-check"),
     /^(invalid database: |snapshot file integrity check failed\. 1 errors found\.\n).*damaged\.db at offset 8192\)$/,
   );
 });
@@ -118,14 +118,14 @@ test("hashkv prints the server's hash at any revision and leaves the file unchan
   assert.notEqual(older.hash, sample.hash);
   assert.deepEqual(readFileSync(sample.snapshot), before);
   assert.equal(
-    await refusal(1, "hashkv", sample.snapshot, "--rev", "99"),
+    await rejection(1, "hashkv", sample.snapshot, "--rev", "99"),
     "mvcc: required revision is a future revision",
   );
-  assert.match(await refusal(1, "hashkv"), /accepts 1 arg\(s\), received 0/);
+  assert.match(await rejection(1, "hashkv"), /accepts 1 arg\(s\), received 0/);
   const cut = join(root, "cut.db");
   copyFileSync(sample.snapshot, cut);
   truncateSync(cut, 5000);
-  assert.match(await refusal(2, "hashkv", cut), /^invalid database: .*cut\.db at offset/);
+  assert.match(await rejection(2, "hashkv", cut), /^invalid database: .*cut\.db at offset/);
 });
 
 test("snapshot restore creates a data directory with the same keys", async () => {
@@ -148,7 +148,7 @@ test("snapshot restore creates a data directory with the same keys", async () =>
   assert.ok(statSync(join(directory, "member/snap/0000000000000001-0000000000000001.snap")));
   assert.equal(await printed("hashkv", database), `${sample.hash}, 7, -1\n`);
   assert.equal(
-    await refusal(1, "snapshot", "restore", sample.snapshot, "--data-dir", directory),
+    await rejection(1, "snapshot", "restore", sample.snapshot, "--data-dir", directory),
     `data-dir "${directory}" not empty or could not be read`,
   );
 });
@@ -173,12 +173,12 @@ test("snapshot restore bumps the revision and compacts earlier revisions", async
   const database = join(directory, "member/snap/db");
   assert.match(await printed("hashkv", database), /^\d+, 1007, 1007\n$/);
   assert.equal(
-    await refusal(1, "hashkv", database, "--rev", "7"),
+    await rejection(1, "hashkv", database, "--rev", "7"),
     "mvcc: required revision has been compacted",
   );
   for (const alone of [["--bump-revision", "5"], ["--mark-compacted"]]) {
     assert.equal(
-      await refusal(128, "snapshot", "restore", sample.snapshot, ...alone),
+      await rejection(128, "snapshot", "restore", sample.snapshot, ...alone),
       "--mark-compacted required if --revision-bump > 0",
     );
   }
@@ -187,10 +187,10 @@ test("snapshot restore bumps the revision and compacts earlier revisions", async
 test("snapshot restore validates flags, targets and the file in order, with etcd's error messages", async () => {
   const { snapshot } = sample;
   const restore = (...words: string[]): Promise<string> =>
-    refusal(1, "snapshot", "restore", ...words);
+    rejection(1, "snapshot", "restore", ...words);
   const target = ["--data-dir", fresh()];
   assert.equal(
-    await refusal(128, "snapshot", "restore"),
+    await rejection(128, "snapshot", "restore"),
     "snapshot restore requires exactly one argument",
   );
   assert.equal(
@@ -227,8 +227,8 @@ test("snapshot restore verifies the checksum unless --skip-hash-check is given",
   ] as const) {
     const directory = fresh();
     const words = ["snapshot", "restore", path, "--data-dir", directory];
-    assert.match(await refusal(1, ...words), message);
-    assert.match(await refusal(1, ...words, "--skip-hash-check"), /not empty/);
+    assert.match(await rejection(1, ...words), message);
+    assert.match(await rejection(1, ...words, "--skip-hash-check"), /not empty/);
     await printed("snapshot", "restore", path, "--data-dir", fresh(), "--skip-hash-check");
   }
 });
@@ -260,7 +260,7 @@ test("defrag and migrate work on both directory formats and preserve client-visi
 
 test("migrate rejects invalid target versions and WALs that the target cannot read", async () => {
   const migrate = (exitCode: number, version: string): Promise<string> =>
-    refusal(exitCode, "migrate", "--data-dir", sample.dataDirectory, "--target-version", version);
+    rejection(exitCode, "migrate", "--data-dir", sample.dataDirectory, "--target-version", version);
   assert.equal(
     await migrate(128, "3.6.0"),
     'wrong target version format, expected "X.Y", got "3.6.0"',
@@ -283,7 +283,7 @@ test("migrate rejects invalid target versions and WALs that the target cannot re
     /^cannot downgrade storage, WAL contains newer entries, .*\(3\.6\.0\).*\(3\.7\.0\) detected/,
   );
   assert.match(
-    await refusal(1, "defrag", "--data-dir", join(root, "none")),
+    await rejection(1, "defrag", "--data-dir", join(root, "none")),
     /^Failed to defragment etcd data\[.*none\] \(stat .*none\/member\/snap\/db: no such file or/,
   );
 });
@@ -359,7 +359,7 @@ test("a database is not modified while its WAL is locked", async () => {
   const segment = new NodeFileSystem().open(join(directory, "member/wal", name), "write");
   assert.ok(segment.lock());
   const before = statSync(join(directory, "member/snap/db")).ino;
-  assert.match(await refusal(2, "defrag", "--data-dir", directory), /a member is running\)$/);
+  assert.match(await rejection(2, "defrag", "--data-dir", directory), /a member is running\)$/);
   assert.equal(statSync(join(directory, "member/snap/db")).ino, before);
   segment.close();
   await printed("defrag", "--data-dir", directory);
@@ -375,7 +375,7 @@ test("snapshot status and hashkv verify the checksum of a backup", async () => {
     for (const content of [flipped, intact.subarray(0, -5)]) {
       writeFileSync(path, content);
       assert.match(
-        await refusal(1, ...command, path),
+        await rejection(1, ...command, path),
         /integrity check failed.*\n.*unverified\.db/,
       );
       await printed(...command, path, "--skip-hash-check");
@@ -429,7 +429,7 @@ test("offline commands support a WAL directory that is a symlink to a new volume
   assert.ok(lstatSync(log).isSymbolicLink());
 
   const migrate = ["migrate", ...data, "--target-version", "3.6"];
-  assert.match(await refusal(1, ...migrate), /pass --wal-dir/);
+  assert.match(await rejection(1, ...migrate), /pass --wal-dir/);
   await printed(...migrate, "--wal-dir", log);
   assert.match(
     (await etcdutl(...migrate)).stderr,
@@ -438,7 +438,7 @@ test("offline commands support a WAL directory that is a symlink to a new volume
 
   const segment = new NodeFileSystem().open(join(log, segmentName), "write");
   assert.ok(segment.lock());
-  assert.match(await refusal(2, "defrag", ...data, "--wal-dir", log), /a member is running/);
+  assert.match(await rejection(2, "defrag", ...data, "--wal-dir", log), /a member is running/);
   segment.close();
   await printed("defrag", ...data, "--wal-dir", log);
 

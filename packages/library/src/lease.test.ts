@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { CallFailure } from "@kvorum/client";
-import { refusal, SmallEtcd } from "./testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "./testing/small-etcd.ts";
 
 test("a lease re-authenticates when the server no longer accepts its token", async () => {
   const etcd = new SmallEtcd();
@@ -11,7 +11,7 @@ test("a lease re-authenticates when the server no longer accepts its token", asy
   const forgotten = "token 1";
   etcd.onCall = (method, metadata) => {
     const isForgotten = metadata.some(([name, value]) => name === "token" && value === forgotten);
-    if (method === "LeaseKeepAlive" && isForgotten) throw refusal("InvalidAuthToken");
+    if (method === "LeaseKeepAlive" && isForgotten) throw rejection("InvalidAuthToken");
   };
   await etcd.time.advanceSettled(60_000);
   assert.equal(lease.isAlive, true);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refusal, SmallEtcd } from "./testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "./testing/small-etcd.ts";
 
 test("a serializable scan continues if a member is behind the first page's revision", async () => {
   const etcd = new SmallEtcd();
@@ -8,13 +8,13 @@ test("a serializable scan continues if a member is behind the first page's revis
   for (const key of ["a", "b", "c"]) await store.put(key, "");
   let requested = 0;
   etcd.onCall = () => {
-    if (++requested === 2) throw refusal("FutureRev");
+    if (++requested === 2) throw rejection("FutureRev");
   };
   const keys: string[] = [];
   for await (const { key } of store.scan({}, { serializable: true, pageSize: 1 })) keys.push(key);
   assert.deepEqual([keys, requested], [["a", "b", "c"], 4]);
   etcd.onCall = () => {
-    throw refusal("FutureRev");
+    throw rejection("FutureRev");
   };
   await assert.rejects(store.scan({}, { revision: 99, serializable: true }).next());
 });

@@ -45,7 +45,7 @@ test("a gRPC proxy switches to a renewed certificate", {
     },
     (socket) => http2.accept(socket, null),
   );
-  const refused = new Promise((resolve) => member.once("tlsClientError", resolve));
+  const rejected = new Promise((resolve) => member.once("tlsClientError", resolve));
   const [memberPort, port] = await freePorts(2);
   await new Promise<void>((resolve) => member.listen(memberPort, "127.0.0.1", resolve));
 
@@ -68,7 +68,7 @@ test("a gRPC proxy switches to a renewed certificate", {
   };
   try {
     assert.match(await health(), /"false"/);
-    await refused;
+    await rejected;
     copyFileSync(renewed.cert, pair.cert);
     copyFileSync(renewed.key, pair.key);
     while (!(await health()).includes('"true"'));

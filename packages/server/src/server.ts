@@ -33,7 +33,7 @@ import { randomTokenPrefix } from "./auth/token-prefix.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
-import { dataDirectoryRefusal } from "./config/data-directory-kind.ts";
+import { dataDirectoryRejection } from "./config/data-directory-kind.ts";
 import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
@@ -124,7 +124,7 @@ async function start(
   ports: ServerDependencies,
 ): Promise<RunningServer> {
   const rejection =
-    ports.storage === undefined ? dataDirectoryRefusal(resolve(config.dataDir), logger) : null;
+    ports.storage === undefined ? dataDirectoryRejection(resolve(config.dataDir), logger) : null;
   if (rejection !== null) {
     logger.fatal(rejection.text, { "data-dir": config.dataDir });
     throw new StartRefused(rejection.text, rejection.exitCode);

@@ -24,14 +24,14 @@ function freeBytes(t: TestContext, statfs: () => object, uid: number): number {
 test("freeBytes() returns the space available to this process, or Infinity if it is unknown", (t) => {
   const disk = { blocks: 1000, bfree: 50, bavail: 0, bsize: 4096 };
   const tell = (): object => disk;
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new Error("function not implemented");
   };
   const hide = (): object => ({ ...disk, blocks: 0, bfree: 0 });
   assert.equal(freeBytes(t, tell, 1000), 0);
   assert.equal(freeBytes(t, tell, 0), 50 * 4096);
   assert.equal(freeBytes(t, hide, 0), Number.POSITIVE_INFINITY);
-  assert.equal(freeBytes(t, refuse, 0), Number.POSITIVE_INFINITY);
+  assert.equal(freeBytes(t, reject, 0), Number.POSITIVE_INFINITY);
 });
 
 test("a large file is unlinked immediately and freed on the thread pool, unless space is low", (t) => {

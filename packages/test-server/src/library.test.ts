@@ -273,13 +273,13 @@ test("users can access only what their roles permit", async () => {
 });
 
 test("an http:// endpoint uses plaintext when listed with an https:// endpoint", async () => {
-  const refusing = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
-  await once(refusing, "listening");
-  const other = `https://127.0.0.1:${(refusing.address() as AddressInfo).port}`;
+  const rejecting = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  await once(rejecting, "listening");
+  const other = `https://127.0.0.1:${(rejecting.address() as AddressInfo).port}`;
   using mixed = new Etcd([server.url, other]);
   using withTls = new Etcd({ endpoints: [server.url, other], tls: {} });
   for (const client of [mixed, withTls]) assert.ok((await client.put("k", "v")).revision > 0);
-  refusing.close();
+  rejecting.close();
 });
 
 test("with the tls option and only http:// endpoints, nothing is sent in plaintext", async () => {

@@ -70,12 +70,12 @@ export function applyNiceness(
 ): void {
   const isDefault = niceness === DEFAULT_NICENESS;
   if (niceness === 0 || (isDefault && ranking.current() !== 0)) return;
-  const attempt = (rank: (niceness: number) => void, refused: string): boolean => {
+  const attempt = (rank: (niceness: number) => void, failureMessage: string): boolean => {
     try {
       rank(niceness);
       return true;
     } catch (error) {
-      log[isDefault ? "info" : "warn"](refused, {
+      log[isDefault ? "info" : "warn"](failureMessage, {
         nice: niceness,
         error: error instanceof Error ? error.message : String(error),
       });

@@ -52,11 +52,11 @@ test("listenErrorText() formats a bind error as Go does", () => {
   assert.equal(listenErrorText("text"), null);
 });
 
-function ranked(niceness: number, { current = 0, refused = [] as string[] } = {}) {
+function ranked(niceness: number, { current = 0, denied = [] as string[] } = {}) {
   const applied: string[] = [];
   const logged: string[] = [];
   const rank = (what: string) => (value: number) => {
-    if (refused.includes(what)) throw new Error("EACCES");
+    if (denied.includes(what)) throw new Error("EACCES");
     applied.push(`${what} ${value}`);
   };
   applyNiceness(
@@ -80,10 +80,10 @@ test("applyNiceness() raises the priority by default unless the niceness was alr
 test("applyNiceness() logs a denied change and continues, warning if the value was explicit", () => {
   const stays = "failed to set process priority";
   const within = "process priority applies only within its session";
-  const refused = ["thread"];
-  assert.deepEqual(ranked(-10, { refused }), { applied: [], logged: [`info: ${stays}`] });
-  assert.deepEqual(ranked(-20, { refused }), { applied: [], logged: [`warn: ${stays}`] });
-  assert.deepEqual(ranked(-20, { refused: ["session"] }), {
+  const denied = ["thread"];
+  assert.deepEqual(ranked(-10, { denied }), { applied: [], logged: [`info: ${stays}`] });
+  assert.deepEqual(ranked(-20, { denied }), { applied: [], logged: [`warn: ${stays}`] });
+  assert.deepEqual(ranked(-20, { denied: ["session"] }), {
     applied: ["thread -20"],
     logged: [`warn: ${within}`],
   });

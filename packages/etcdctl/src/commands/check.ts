@@ -63,7 +63,7 @@ export async function perf(call: CommandCall): Promise<number> {
   return await withSession(call, async (session) => {
     const prefix = session.flags.string("prefix");
     const clients = await openClients(session, load.clientsCount);
-    await refuseOccupied(session, clients[0]!, prefix, "'");
+    await rejectOccupied(session, clients[0]!, prefix, "'");
     const recorder = new LoadRecorder();
     const elapsedSeconds = await writeAtRate(session, clients, { load, prefix, recorder });
     await cleanUp(session, clients[0]!, prefix);
@@ -80,7 +80,7 @@ export async function dataScale(call: CommandCall): Promise<number> {
     const { terminal } = session;
     const prefix = session.flags.string("prefix");
     const clients = await openClients(session, load.clientsCount);
-    await refuseOccupied(session, clients[0]!, prefix, "");
+    await rejectOccupied(session, clients[0]!, prefix, "");
     terminal.writeOut(
       `Start data scale check for work load [${load.keysCount} key-value pairs, ${2 * DATA_PART_BYTES} bytes per key-value, ${load.clientsCount} concurrent clients].\n`,
     );
@@ -113,7 +113,7 @@ async function openClients(session: Session, count: number): Promise<readonly Cl
   return clients;
 }
 
-async function refuseOccupied(
+async function rejectOccupied(
   session: Session,
   client: Client,
   prefix: string,

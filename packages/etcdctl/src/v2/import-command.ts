@@ -109,8 +109,8 @@ class Copying {
       form.set("ttl", String(Math.max(left, SHORTEST_TTL_SECONDS)));
     }
     const request = { method: "PUT", path: keyPath(path), body: String(form) } as const;
-    const { refusal } = parseResponse(await client.send(request));
-    if (refusal !== null) throw new Error(refusal);
+    const { rejection } = parseResponse(await client.send(request));
+    if (rejection !== null) throw new Error(rejection);
     this.keysCount++;
   }
 }

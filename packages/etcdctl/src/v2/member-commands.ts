@@ -52,7 +52,7 @@ export const add: Run = async (call) => {
     path: "/v2/members",
     ...jsonBody({ peerURLs: [peerUrl] }),
   });
-  if (response.status !== 201) throw refusal(response, [400, 409]);
+  if (response.status !== 201) throw rejection(response, [400, 409]);
   const added = JSON.parse(response.body) as Member;
   const cluster = (await readMembers(call)).flatMap((member) =>
     member.peerURLs.map((url) => `${member.id === added.id ? name : member.name}=${url}`),
@@ -89,7 +89,7 @@ export const remove: Run = async (call) => {
   }
   const response = await send(call, { method: "DELETE", path: `/v2/members/${id}` });
   if (response.status !== 204 && response.status !== 410) {
-    const { message } = refusal(response, []);
+    const { message } = rejection(response, []);
     throw new Failure(
       ExitCode.BadArguments,
       `Received an error trying to remove member ${id}: ${message.trimEnd()}`,
@@ -113,7 +113,7 @@ export const update: Run = async (call) => {
     path: `/v2/members/${encodeURIComponent(id)}`,
     ...jsonBody({ peerURLs: urls.split(",") }),
   });
-  if (response.status !== 204) throw refusal(response, [400, 404, 409]);
+  if (response.status !== 204) throw rejection(response, [400, 404, 409]);
   call.session.terminal.writeOut(`Updated member with ID ${id} in cluster\n`);
   return ExitCode.Success;
 };
@@ -182,7 +182,7 @@ async function readMembers(
   exitCode: number = ExitCode.BadArguments,
 ): Promise<readonly Member[]> {
   const response = await send(call, { method: "GET", path: "/v2/members" }, exitCode);
-  if (response.status !== 200) throw refusal(response, []);
+  if (response.status !== 200) throw rejection(response, []);
   return (JSON.parse(response.body) as { members: Member[] }).members;
 }
 
@@ -206,7 +206,7 @@ async function send(
  * @param reported - the HTTP statuses for which the server's message is shown. For any other
  *   status, the status code is shown.
  */
-export function refusal(response: HttpResponse, reported: readonly number[]): Failure {
+export function rejection(response: HttpResponse, reported: readonly number[]): Failure {
   if (reported.includes(response.status)) {
     try {
       const { message } = JSON.parse(response.body) as { message: unknown };

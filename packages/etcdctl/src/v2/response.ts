@@ -25,25 +25,25 @@ export interface KeyResponse {
 
 /** @throws Failure if the server returned an error. */
 export function readResponse(response: HttpResponse): KeyResponse {
-  const { body, refusal } = parseResponse(response);
-  if (refusal !== null) throw keyFailure(ExitCode.ServerError, refusal);
+  const { body, rejection } = parseResponse(response);
+  if (rejection !== null) throw keyFailure(ExitCode.ServerError, rejection);
   const index = response.headers["x-etcd-index"];
   return { ...(body as unknown as KeyResponse), index: typeof index === "string" ? index : "0" };
 }
 
 /**
- * Parses the response body. `refusal` is the server's error message, or null if there is no error.
+ * Parses the response body. `rejection` is the server's error message, or null if there is no error.
  */
-export function parseResponse(response: HttpResponse): { body: object; refusal: string | null } {
+export function parseResponse(response: HttpResponse): { body: object; rejection: string | null } {
   let body: { readonly [name: string]: unknown };
   try {
     body = JSON.parse(response.body) as typeof body;
   } catch {
-    return { body: {}, refusal: `unexpected status code ${response.status}` };
+    return { body: {}, rejection: `unexpected status code ${response.status}` };
   }
   const { errorCode, message, cause = "", index } = body;
-  const isRefused = errorCode !== undefined;
-  return { body, refusal: isRefused ? `${errorCode}: ${message} (${cause}) [${index}]` : null };
+  const isRejected = errorCode !== undefined;
+  return { body, rejection: isRejected ? `${errorCode}: ${message} (${cause}) [${index}]` : null };
 }
 
 export function printResponse(terminal: Terminal, format: string, response: KeyResponse): void {

@@ -30,7 +30,7 @@ export async function runV2(words: readonly string[], terminal: Terminal): Promi
   try {
     rest = globals.parse(words, "leading");
   } catch (error) {
-    return refuse(terminal, error, { prefix: "Incorrect Usage.", help: toolHelp(commands) });
+    return reject(terminal, error, { prefix: "Incorrect Usage.", help: toolHelp(commands) });
   }
   if (globals.flag("version")) {
     terminal.writeOut(`etcdctl version: ${VERSION}\nAPI version: 2\n`);
@@ -78,7 +78,7 @@ async function execute(
   try {
     args = options.parse(words, command.hasInnerCommand === true ? "leading" : "anywhere");
   } catch (error) {
-    return refuse(terminal, error, {
+    return reject(terminal, error, {
       prefix: "Incorrect Usage:",
       help: commandHelp(command, path),
     });
@@ -115,7 +115,7 @@ function noHelpTopic(terminal: Terminal, name: string): number {
   return UNKNOWN_COMMAND;
 }
 
-function refuse(
+function reject(
   terminal: Terminal,
   error: unknown,
   { prefix, help }: { prefix: string; help: string },

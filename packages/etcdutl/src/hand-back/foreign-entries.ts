@@ -25,7 +25,7 @@ export function applyForeign(task: {
   let position = entries.length - 1;
   let reason: string | null = null;
   for (; position >= 0; position--) {
-    reason = release.refusal(entries[position]!);
+    reason = release.rejection(entries[position]!);
     if (reason !== null) break;
   }
   if (position < 0) return;

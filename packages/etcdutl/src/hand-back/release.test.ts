@@ -9,7 +9,7 @@ const minors = [4, 5, 6, 7] as const;
 /** Returns the supported target minor versions that can apply this entry. */
 function appliedBy(entry: Pick<raftpb.Entry, "Type" | "Data">): number[] {
   return minors.filter(
-    (minor) => Release.parse(`3.${minor}`)!.refusal({ Term: 1, Index: 1, ...entry }) === null,
+    (minor) => Release.parse(`3.${minor}`)!.rejection({ Term: 1, Index: 1, ...entry }) === null,
   );
 }
 

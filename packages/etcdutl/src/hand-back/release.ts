@@ -84,7 +84,7 @@ export class Release {
   }
 
   /** Returns the reason why the release cannot apply this entry, or null if it can. */
-  refusal(entry: raftpb.Entry): string | null {
+  rejection(entry: raftpb.Entry): string | null {
     const { Data: data } = entry;
     if (data !== null && this.minor < 5 && data.length + RECORD_OVERHEAD_BYTES > OLD_RECORD_BYTES) {
       return `its ${data.length} bytes exceed the maximum WAL record size`;
@@ -94,7 +94,7 @@ export class Release {
     if (data === null || data.length === 0) return null;
     try {
       this.#parser.parse(data);
-      return this.#parser.isV2 ? this.#v2Refusal(data) : this.#requestRefusal();
+      return this.#parser.isV2 ? this.#v2Rejection(data) : this.#requestRejection();
     } catch (error) {
       const isUnreadable =
         error instanceof DecodeError ||
@@ -105,10 +105,10 @@ export class Release {
     }
   }
 
-  #v2Refusal(data: Uint8Array): string | null {
+  #v2Rejection(data: Uint8Array): string | null {
     const { command } = decodeV2Request(data);
     if (command.kind === "version") {
-      const rejection = this.#versionRefusal(command.version);
+      const rejection = this.#versionRejection(command.version);
       if (rejection !== null) return rejection;
     }
     if (this.minor >= 7) return "it is a v2 request";
@@ -116,13 +116,13 @@ export class Release {
     return this.minor === 6 && !isSetter ? "it is a v2 request" : null;
   }
 
-  #requestRefusal(): string | null {
+  #requestRejection(): string | null {
     const { field, body } = this.#parser;
     switch (field) {
       case RequestField.CLUSTER_VERSION_SET:
         return (
           this.#needs(5, field) ??
-          this.#versionRefusal(membershippb.decodeClusterVersionSetRequest(body).ver)
+          this.#versionRejection(membershippb.decodeClusterVersionSetRequest(body).ver)
         );
       case AUTH_STATUS:
       case RequestField.CLUSTER_MEMBER_ATTR_SET:
@@ -132,11 +132,11 @@ export class Release {
         return this.#needs(6, field);
       case AUTH_USER_ADD: {
         const { password, hashedPassword } = etcdserverpb.decodeAuthUserAddRequest(body);
-        return this.#passwordRefusal(password, hashedPassword);
+        return this.#passwordRejection(password, hashedPassword);
       }
       case AUTH_USER_CHANGE_PASSWORD: {
         const request = etcdserverpb.decodeAuthUserChangePasswordRequest(body);
-        return this.#passwordRefusal(request.password, request.hashedPassword);
+        return this.#passwordRejection(request.password, request.hashedPassword);
       }
       default:
         return null;
@@ -147,12 +147,12 @@ export class Release {
    * Rejects an entry that has only a hashed password, because etcd 3.4 would ignore the hash and
    * store a hash of the empty password.
    */
-  #passwordRefusal(password: string, hashedPassword: string): string | null {
+  #passwordRejection(password: string, hashedPassword: string): string | null {
     if (this.minor >= 5 || hashedPassword === "" || password !== "") return null;
     return "it carries a hashed password";
   }
 
-  #versionRefusal(version: string): string | null {
+  #versionRejection(version: string): string | null {
     return this.isBelow(version) ? `it sets the cluster version ${version}` : null;
   }
 

@@ -55,14 +55,14 @@ export function planMigration(
   current: MinorVersion,
   target: MinorVersion,
 ): readonly MinorVersion[] {
-  const refused = (reason: string): MigrationError =>
+  const rejection = (reason: string): MigrationError =>
     new MigrationError(`cannot create migration plan: ${reason}`);
   const { major } = target;
-  if (major !== current.major) throw refused("changing major storage version is not supported");
+  if (major !== current.major) throw rejection("changing major storage version is not supported");
   const direction = Math.sign(compareVersions(target, current));
   const later = direction > 0 ? target : current;
   if (compareVersions(later, NEWEST_SCHEMA) > 0) {
-    throw refused(`version "${formatVersion(later)}" is not supported`);
+    throw rejection(`version "${formatVersion(later)}" is not supported`);
   }
   const steps: MinorVersion[] = [];
   for (let { minor } = current; minor !== target.minor; ) {
@@ -77,11 +77,11 @@ export function checkLog(entries: readonly raftpb.Entry[], targetMinor: number):
   const target = Release.parse(`3.${targetMinor}`)!;
   let needed = targetMinor;
   for (const entry of entries) {
-    if (target.refusal(entry) === null) continue;
+    if (target.rejection(entry) === null) continue;
     // Report the entry only if a later release can apply it. If no release can, the entry is not
     // considered to come from a newer release.
     for (let minor = targetMinor + 1; minor <= NEWEST_SCHEMA.minor; minor++) {
-      if (Release.parse(`3.${minor}`)!.refusal(entry) !== null) continue;
+      if (Release.parse(`3.${minor}`)!.rejection(entry) !== null) continue;
       needed = Math.max(needed, minor);
       break;
     }

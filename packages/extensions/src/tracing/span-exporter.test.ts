@@ -88,11 +88,11 @@ test("close() flushes pending spans, with a timeout", async () => {
   await closed;
   assert.ok(silent.isClosed);
 
-  const refusing = new Site();
-  refusing.respond = away;
-  refusing.add(3);
-  await refusing.exporter.close();
-  assert.equal(refusing.dropped.value, 3);
+  const rejecting = new Site();
+  rejecting.respond = away;
+  rejecting.add(3);
+  await rejecting.exporter.close();
+  assert.equal(rejecting.dropped.value, 3);
   await settled();
-  assert.equal(refusing.time.waitingCount, 0);
+  assert.equal(rejecting.time.waitingCount, 0);
 });

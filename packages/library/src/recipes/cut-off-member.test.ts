@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
 import type { Store } from "../store.ts";
-import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Election } from "./election.ts";
 import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
@@ -23,7 +23,7 @@ for (const [name, take] of Object.entries(recipes)) {
     etcd.onCall = (method, metadata) => {
       if (method !== "Watch") return;
       assert.ok(metadata.some(([key, value]) => key === "hasleader" && value === "true"));
-      if (++requested <= 3) throw refusal("NoLeader");
+      if (++requested <= 3) throw rejection("NoLeader");
     };
     const second = take(store);
     await settled();

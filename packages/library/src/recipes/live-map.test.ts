@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { getEventListeners, getMaxListeners } from "node:events";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { LiveMap } from "./live-map.ts";
 
 test("LiveMap.reaches() resolves for a write outside the range, and when the map is closed", async () => {
@@ -82,7 +82,7 @@ test("LiveMap retries when the server is busy while it re-reads its range", asyn
   etcd.onCall = (method) => {
     if (etcd.calls.length === 2) etcd.compact();
     if (etcd.calls.length < 3 || method !== "Range" || ++rejections > 3) return;
-    throw refusal("TooManyRequests");
+    throw rejection("TooManyRequests");
   };
   const map = await LiveMap.open(store, { prefix: "f/" });
   await etcd.time.advanceSettled(2_000);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
-import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 
@@ -66,7 +66,7 @@ test("Mutex: the next caller with the same lease recovers from a failed release"
   const lease = await store.lease(9);
   const first = await mutex.acquire({ lease });
   etcd.onCall = () => {
-    throw refusal("NoLeader");
+    throw rejection("NoLeader");
   };
   await assert.rejects(first.release());
   etcd.onCall = () => {};

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
 import { CallFailure, ClientError } from "@kvorum/client";
-import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Schedule } from "./schedule.ts";
 
 const hourMs = 3_600_000;
@@ -57,7 +57,7 @@ test("Schedule: a full store or a dropped proposal does not stop the schedule", 
     const { runs, end, stop } = schedule(etcd);
     await etcd.time.advanceSettled(1_000);
     etcd.onCall = (method) => {
-      if (method === "Txn") throw refusal(code);
+      if (method === "Txn") throw rejection(code);
     };
     await etcd.time.advanceSettled(hourMs);
     etcd.onCall = () => {};
@@ -71,7 +71,7 @@ test("Schedule: a full store or a dropped proposal does not stop the schedule", 
 test("Schedule: a permission error stops the schedule", async () => {
   const etcd = new SmallEtcd();
   etcd.onCall = () => {
-    throw refusal("PermissionDenied");
+    throw rejection("PermissionDenied");
   };
   await assert.rejects(
     schedule(etcd).end,

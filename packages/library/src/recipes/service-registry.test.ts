@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
+import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { ServiceRegistry } from "./service-registry.ts";
 
-const refusePuts = (method: string): void => {
-  if (method === "Put") throw refusal("PermissionDenied");
+const rejectPuts = (method: string): void => {
+  if (method === "Put") throw rejection("PermissionDenied");
 };
 
 test("a failed registration leaks no lease", async () => {
   const etcd = new SmallEtcd();
   const registry = new ServiceRegistry(etcd.connect().store);
-  etcd.onCall = refusePuts;
+  etcd.onCall = rejectPuts;
   await assert.rejects(registry.register("web", { address: "a:1" }));
   assert.equal(etcd.leases.size, 0);
 });
@@ -19,7 +19,7 @@ test("repeated failures to restore a registration leak no leases", async () => {
   const etcd = new SmallEtcd();
   const registry = new ServiceRegistry(etcd.connect().store);
   const registration = await registry.register("web", { address: "a:1" }, { ttlSeconds: 3 });
-  etcd.onCall = refusePuts;
+  etcd.onCall = rejectPuts;
   for (const id of etcd.leases.keys()) etcd.endLease(id);
   await etcd.time.advanceSettled(10_000);
   assert.ok(etcd.calls.filter((method) => method === "Put").length > 2);

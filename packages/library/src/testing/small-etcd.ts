@@ -168,7 +168,7 @@ export class SmallEtcd {
       }
       case "LeaseRevoke": {
         const { ID } = pb.decodeLeaseRevokeRequest(bytes);
-        if (!this.leases.has(ID)) throw refusal("LeaseNotFound");
+        if (!this.leases.has(ID)) throw rejection("LeaseNotFound");
         this.endLease(ID);
         return pb.encodeLeaseRevokeResponse({});
       }
@@ -304,7 +304,7 @@ export class SmallEtcd {
   }
 
   #put({ key, value, lease }: pb.PutRequest): mvccpb.Event {
-    if (lease !== 0n && !this.leases.has(lease)) throw refusal("LeaseNotFound");
+    if (lease !== 0n && !this.leases.has(lease)) throw rejection("LeaseNotFound");
     const at = this.#entries.findIndex((one) => bytesToLatin1(one.key) === bytesToLatin1(key));
     const { createRevision = this.#revision, version = 0 } = this.#entries[at] ?? {};
     const modRevision = this.#revision;
@@ -329,7 +329,7 @@ export class SmallEtcd {
 const methodOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
 /** Returns the failure with which a server rejects a call for the given error code. */
-export function refusal(code: ErrorCode): CallFailure {
+export function rejection(code: ErrorCode): CallFailure {
   const { status, text } = errorTable[code];
   return new CallFailure({ status, message: text, isSent: true });
 }

@@ -20,7 +20,7 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   log.info("Running: ", { args: words });
   const source = sourceOf(flags, "trusted-ca-file");
   /** etcd prints address errors to stdout. */
-  const refuse = (text: string): number => {
+  const reject = (text: string): number => {
     terminal.writeOut(text);
     return 1;
   };
@@ -31,27 +31,27 @@ export const startGateway: RunProxy = async (flags, words, process) => {
     remotes = endpoints.map(parseRemote);
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return refuse(error.message);
+    return reject(error.message);
   }
   const listenText = flags.string("listen-addr");
   const listen = splitAddress(listenText);
-  if (listen === null) return refuse(`failed to validate listen address: ${listenText}\n`);
+  if (listen === null) return reject(`failed to validate listen address: ${listenText}\n`);
   const own = await addressOf(listen.host);
-  if (own === null) return refuse(`failed to resolve listen host: ${listen.host}\n`);
+  if (own === null) return reject(`failed to resolve listen host: ${listen.host}\n`);
   for (const { host, port, address } of remotes) {
     const resolved = await addressOf(host);
     // A member discovered through DNS may become resolvable later.
     if (resolved === null && source.srvDomain === "") {
-      return refuse(`failed to resolve endpoint host: ${host}\n`);
+      return reject(`failed to resolve endpoint host: ${host}\n`);
     }
     if (resolved === own && port === listen.port) {
       const whole = `${address}->${resolved}:${port}`;
-      return refuse(
+      return reject(
         `SRV or endpoint (${whole}) should not resolve to the gateway listen addr (${listenText})\n`,
       );
     }
   }
-  if (remotes.length === 0) return refuse("no endpoints found\n");
+  if (remotes.length === 0) return reject("no endpoints found\n");
   const members = new Remotes(remotes, log);
   const gateway = new TcpGateway({
     ...listen,

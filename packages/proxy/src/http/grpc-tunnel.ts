@@ -50,7 +50,7 @@ export class GrpcTunnel {
     const host = hostname.replace(/^\[(.*)\]$/, "$1");
     const target = { host, port: Number(port) };
     let isConnected = false;
-    let isRefused = false;
+    let isRejected = false;
     const onConnected = (): void => {
       isConnected = true;
       member.setTimeout(0);
@@ -64,7 +64,7 @@ export class GrpcTunnel {
         : connectPlain(target, onConnected);
     if (dialTimeoutMs > 0) member.setTimeout(dialTimeoutMs, () => member.destroy());
     member.on("error", ({ code }: NodeJS.ErrnoException) => {
-      isRefused = code?.includes("_ALERT_") ?? false;
+      isRejected = code?.includes("_ALERT_") ?? false;
     });
     member.on("close", () => {
       // A client disconnect does not mean that the member has failed.
@@ -72,7 +72,7 @@ export class GrpcTunnel {
       else {
         // A member that rejects the tunnel, for example for a missing certificate, may still accept
         // HTTP requests.
-        if (!isRefused) endpoints.fail(url);
+        if (!isRejected) endpoints.fail(url);
         this.#connect(client, others);
       }
     });

@@ -229,8 +229,8 @@ export class LeasingKv implements KvService {
       else if (lease === this.#session.lease) this.#keys.own(read, ownership, found);
       return { header: response.header, kv: found };
     } catch (error) {
-      const isRefused = error instanceof ClientError && error.outcome === "did not happen";
-      if (!isRefused || !call.isOpen) throw error;
+      const isRejected = error instanceof ClientError && error.outcome === "did not happen";
+      if (!isRejected || !call.isOpen) throw error;
       // The cluster may still serve plain reads, for example when it is out of space.
       this.#keys.decline(read.name);
       if (error.code === "LeaseNotFound" && lease === this.#session.lease) {

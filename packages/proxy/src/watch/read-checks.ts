@@ -16,7 +16,7 @@ import { OWN_CALL_TIMEOUT_MS } from "../limits.ts";
  */
 export type Verdict =
   | { readonly kind: "permitted" | "unknown" }
-  | { readonly kind: "refused"; readonly reason: string };
+  | { readonly kind: "rejected"; readonly reason: string };
 
 export interface ReadQuestion {
   /** Identifies the caller and the key range. */
@@ -80,7 +80,7 @@ export class ReadChecks {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       if (!rejections.has(error.code)) return { kind: "unknown" };
-      return { kind: "refused", reason: statusText(error.status, error.description) };
+      return { kind: "rejected", reason: statusText(error.status, error.description) };
     }
   }
 }

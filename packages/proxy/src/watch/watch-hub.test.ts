@@ -118,10 +118,10 @@ test("a watcher joins an open watch only if it has read permission, and is not r
     assert.deepEqual(cluster.reads, ["n/key- true true t"]);
 
     cluster.isPermitted = false;
-    const refused = await next(open());
-    assert.deepEqual([refused.created, refused.canceled], [true, true]);
+    const rejected = await next(open());
+    assert.deepEqual([rejected.created, rejected.canceled], [true, true]);
     assert.equal(
-      refused.cancelReason,
+      rejected.cancelReason,
       "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
     );
 

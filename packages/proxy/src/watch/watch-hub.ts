@@ -111,7 +111,7 @@ export class WatchHub {
     } else {
       void this.#check(requested).then((verdict) => {
         if (!isIn || this.#isClosed) return;
-        if (verdict.kind === "refused") watcher.canceled(refusal(verdict.reason));
+        if (verdict.kind === "rejected") watcher.canceled(rejection(verdict.reason));
         else if (verdict.kind === "permitted") this.#place(watcher, requested);
         else this.#placeUnchecked(watcher, requested, verdict);
       });
@@ -280,6 +280,6 @@ function callerIdOf({ requireLeader, token }: WatchCaller): string {
   return `${requireLeader} ${token}`;
 }
 
-function refusal(cancelReason: string): WatchResponse {
+function rejection(cancelReason: string): WatchResponse {
   return { ...pb.createWatchResponse(), created: true, canceled: true, cancelReason };
 }

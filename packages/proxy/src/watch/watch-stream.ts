@@ -287,9 +287,9 @@ class ProxyWatcher implements HubWatcher {
     this.leave();
     this.#stream.remove(this);
     // A watch that was never created has no ID, and clients do not expect one.
-    const isRefused = response.created && !this.#isCreated;
-    if (isRefused) this.idBytes = encodeWatchId(INVALID_WATCH);
-    const encoded = pb.encodeWatchResponse({ ...response, watchId: 0n, created: isRefused });
+    const isRejected = response.created && !this.#isCreated;
+    if (isRejected) this.idBytes = encodeWatchId(INVALID_WATCH);
+    const encoded = pb.encodeWatchResponse({ ...response, watchId: 0n, created: isRejected });
     this.#stream.send(encoded, this);
   }
 

@@ -31,7 +31,7 @@ import {
 } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { parseServerUrl, type ServerUrl } from "../config/server-url.ts";
-import { checkFreshStart, logBootstrapRefusal } from "../config/start-checks.ts";
+import { checkFreshStart, logBootstrapRejection } from "../config/start-checks.ts";
 
 export type BootstrapConfig = Pick<
   ServerConfig,
@@ -80,7 +80,7 @@ export async function decideBootstrap(
       ? await foundNew(config, ports)
       : await joinExisting(config, ports);
   if (typeof decided !== "string") return decided;
-  logBootstrapRefusal(ports.log, decided);
+  logBootstrapRejection(ports.log, decided);
   return null;
 }
 
@@ -102,7 +102,7 @@ export async function adoptCluster(
   const others = found.members.flatMap((member) => (member === own ? [] : member.peerURLs));
   const decided = await joinAs(config, ports, { found, own, others });
   if (typeof decided !== "string") return decided;
-  logBootstrapRefusal(ports.log, decided);
+  logBootstrapRejection(ports.log, decided);
   return null;
 }
 
@@ -171,7 +171,7 @@ async function foundNew(
   const bootstrap = newBootstrap(config);
   const others = otherUrls(parseInitialCluster(config.initialCluster), config.name);
   const isStarted = await hasBeenStarted(bootstrap.memberId, others, ports.requests);
-  return isStarted ? startedRefusal(bootstrap.memberId) : bootstrap;
+  return isStarted ? startedRejection(bootstrap.memberId) : bootstrap;
 }
 
 /**
@@ -218,7 +218,7 @@ function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
  * has published its attributes. A learner does not count toward any quorum, so the ID is safe if
  * every other voter confirms that the ID belongs to a learner that has not started.
  */
-async function inMemoryJoinRefusal(
+async function inMemoryJoinRejection(
   own: etcdserverpb.Member,
   { members }: PeerMembership,
   requests: BootstrapPorts["requests"],
@@ -238,7 +238,7 @@ async function inMemoryJoinRefusal(
     // member.
     const known = view.members.find((member) => member.ID === own.ID);
     if (known === undefined) continue;
-    if (known.clientURLs.length > 0) return startedRefusal(own.ID);
+    if (known.clientURLs.length > 0) return startedRejection(own.ID);
     if (!known.isLearner) {
       return `an --in-memory member cannot join as a voter; remove member ${memberIdText(own.ID)}, then ${JOIN_AS_LEARNER}`;
     }
@@ -246,7 +246,7 @@ async function inMemoryJoinRefusal(
   return null;
 }
 
-function startedRefusal(memberId: bigint): string {
+function startedRejection(memberId: bigint): string {
   return `member ${memberIdText(memberId)} has already been bootstrapped`;
 }
 
@@ -290,9 +290,9 @@ async function joinAs(
   }: { found: PeerMembership; own: etcdserverpb.Member; others: readonly string[] },
 ): Promise<Bootstrap | string> {
   const { requests } = ports;
-  if (await hasBeenStarted(own.ID, others, requests)) return startedRefusal(own.ID);
+  if (await hasBeenStarted(own.ID, others, requests)) return startedRejection(own.ID);
   const rejection =
-    config.inMemory === true ? await inMemoryJoinRefusal(own, found, requests) : null;
+    config.inMemory === true ? await inMemoryJoinRejection(own, found, requests) : null;
   if (rejection !== null) return rejection;
   if (!(await isCompatible(config, ports, { found, own }))) {
     return "incompatible with current running cluster";

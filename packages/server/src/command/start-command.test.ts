@@ -40,9 +40,9 @@ test("decideStart() rejects Windows and suggests WSL", () => {
 
 test("decideStart() lets a proxy listen without an advertised URL", () => {
   const listen = "--listen-client-urls=http://127.0.0.1:1";
-  const refused = startOn("linux", listen);
-  assert.equal(refused.exitCode, 1);
-  assert.match(refused.log, /--advertise-client-urls is required/);
+  const rejected = startOn("linux", listen);
+  assert.equal(rejected.exitCode, 1);
+  assert.match(rejected.log, /--advertise-client-urls is required/);
   assert.equal(startOn("linux", listen, "--proxy=on").exitCode, 0);
 });
 

@@ -30,8 +30,8 @@ import { applyEnvironment, type Environment } from "../config/environment.ts";
 import { secretFlags } from "../config/flags.ts";
 import { readLogSettings } from "../config/log-settings.ts";
 import { type ServerConfig, toServerConfig } from "../config/server-config.ts";
-import { ignoredTlsWarnings, startRefusal } from "../config/start-checks.ts";
-import { unsupportedRefusal } from "../config/unsupported.ts";
+import { ignoredTlsWarnings, startRejection } from "../config/start-checks.ts";
+import { unsupportedRejection } from "../config/unsupported.ts";
 import type { Extension } from "../extensions/extension.ts";
 import { flagsOf, validateExtensions } from "../extensions/settings.ts";
 import { type Platform, supportedArchitectures, versionText } from "../process/version.ts";
@@ -74,12 +74,12 @@ export function decideStart(context: CommandContext): StartDecision {
   if (!isArchitectureAllowed(context, early)) return exit(1);
   const parsed = collect(context, early);
   if ("action" in parsed) return parsed;
-  const { refusal, refusedKey } = parsed;
+  const { refusal: rejection, refusedKey } = parsed;
   const shownArguments = context.argv.map(withoutSecret);
-  if (refusal !== null) {
+  if (rejection !== null) {
     early.info("Running: ", { args: shownArguments });
     early.warn("failed to verify flags", {
-      error: refusal,
+      error: rejection,
       ...(refusedKey === undefined ? {} : { key: refusedKey }),
     });
     return exit(1);
@@ -214,11 +214,11 @@ function collectVariables(
     settings.discovery !== "";
   if (discovers && !draft.isSet("initial-cluster")) draft.adjust("initial-cluster", "");
   letSurplusBeProxy(draft);
-  const refusal =
+  const rejection =
     settings["discovery-fallback"] === "proxy" && settings.discovery === ""
       ? 'v2 proxy is deprecated, and --discovery-fallback can\'t be configured as "proxy"'
       : null;
-  return { draft, fromFile: false, refusal };
+  return { draft, fromFile: false, refusal: rejection };
 }
 
 /** Defaults --discovery-fallback to "proxy", as in the releases that had --discovery. */
@@ -242,25 +242,25 @@ function judge(
   { draft, fromFile }: Collected,
   shownArguments: readonly string[],
 ): StartDecision {
-  const refuse = (log: Logger, error: string): StartDecision => {
+  const reject = (log: Logger, error: string): StartDecision => {
     log.info("Running: ", { args: shownArguments });
     log.warn("failed to verify flags", { error });
     if (error === ADVERTISE_REQUIRED) log.warn("advertise client URLs are not set", { error });
     return exit(1);
   };
-  if (context.platform.operatingSystem === "win32") return refuse(early, NO_WINDOWS);
+  if (context.platform.operatingSystem === "win32") return reject(early, NO_WINDOWS);
   const logSettings = readLogSettings(draft.settings);
   if (logSettings.badLevel !== null) {
     context.writeStderr(`${logSettings.badLevel}\n`);
     return exit(2);
   }
-  if (logSettings.refusal !== null) return refuse(early, logSettings.refusal);
+  if (logSettings.refusal !== null) return reject(early, logSettings.refusal);
   let log: Logger;
   try {
     log = openLog(context, logSettings.settings);
   } catch (error) {
     if (!(error instanceof LogOutputError)) throw error;
-    return refuse(early, error.message);
+    return reject(early, error.message);
   }
   const warn: WarningSink = (message, fields) => log.warn(message, fields);
   const checked: Checked = {
@@ -271,11 +271,11 @@ function judge(
       !fromFile && draft.isSet("listen-client-urls") && !draft.isSet("advertise-client-urls"),
   };
   const rejection = checkSettings(checked, warn);
-  if (rejection !== null) return refuse(log, rejection);
-  const started = startRefusal(toServerConfig(draft.settings));
+  if (rejection !== null) return reject(log, rejection);
+  const started = startRejection(toServerConfig(draft.settings));
   if (started === null) {
-    const unsupported = unsupportedRefusal(draft.settings, draft.older);
-    if (unsupported !== null) return refuse(log, unsupported);
+    const unsupported = unsupportedRejection(draft.settings, draft.older);
+    if (unsupported !== null) return reject(log, unsupported);
   }
   log.info("Running: ", { args: shownArguments });
   const host = adjustAdvertised(draft, context.defaultHost());

@@ -11,7 +11,7 @@ import { quoteText } from "@kvorum/base";
 import { gateRefusal, resolveGates } from "./feature-gates.ts";
 import { DEFAULT_NAME, type Settings } from "./flags.ts";
 import { formatDurationMs } from "./go-values.ts";
-import { bindRefusal, emptyHostRefusal, joinUrls, splitHostPort } from "./server-url.ts";
+import { bindRejection, emptyHostRejection, joinUrls, splitHostPort } from "./server-url.ts";
 
 export type WarningSink = (message: string, fields: { readonly [name: string]: string }) => void;
 
@@ -73,9 +73,9 @@ function checkInMemory(settings: Settings, warn: WarningSink): string | null {
 
 function checkListeners(settings: Settings, warn: WarningSink): string | null {
   const rejection =
-    bindRefusal(settings["listen-peer-urls"]) ??
-    bindRefusal(settings["listen-client-urls"]) ??
-    bindRefusal(settings["listen-client-http-urls"]);
+    bindRejection(settings["listen-peer-urls"]) ??
+    bindRejection(settings["listen-client-urls"]) ??
+    bindRejection(settings["listen-client-http-urls"]);
   if (rejection !== null) return rejection;
   if (settings["listen-client-http-urls"].length === 0) {
     warn(
@@ -83,21 +83,21 @@ function checkListeners(settings: Settings, warn: WarningSink): string | null {
       {},
     );
   }
-  return bindRefusal(settings["listen-metrics-urls"]);
+  return bindRejection(settings["listen-metrics-urls"]);
 }
 
 function checkAdvertised({ settings, advertiseDropped }: Checked): string | null {
   const peerUrls = settings["initial-advertise-peer-urls"];
-  const peerRefusal = emptyHostRefusal(peerUrls);
-  if (peerRefusal !== null) {
-    return `--initial-advertise-peer-urls ${quoteText(joinUrls(peerUrls))} must be "host:port" (${peerRefusal})`;
+  const peerRejection = emptyHostRejection(peerUrls);
+  if (peerRejection !== null) {
+    return `--initial-advertise-peer-urls ${quoteText(joinUrls(peerUrls))} must be "host:port" (${peerRejection})`;
   }
   const clientUrls = settings["advertise-client-urls"];
-  const clientRefusal = advertiseDropped ? null : emptyHostRefusal(clientUrls);
-  if (clientRefusal !== null) {
+  const clientRejection = advertiseDropped ? null : emptyHostRejection(clientUrls);
+  if (clientRejection !== null) {
     return (
       `--advertise-client-urls ${quoteText(joinUrls(clientUrls))} must be in the format "host:port", ` +
-      `"unix:/path/to/socket" or "unixs:/path/to/socket" (${clientRefusal})`
+      `"unix:/path/to/socket" or "unixs:/path/to/socket" (${clientRejection})`
     );
   }
   return null;

@@ -9,7 +9,7 @@ import { SettingsDraft } from "./draft.ts";
 import { olderFlags } from "./older-flags.ts";
 import { toServerConfig } from "./server-config.ts";
 
-function refusal(text: string): string {
+function rejection(text: string): string {
   try {
     parseConfigFile(text);
   } catch (error) {
@@ -110,7 +110,7 @@ initial-cluster-token: 12:30
   assert.equal(settings.name, "2026-11-20");
   assert.equal(settings["initial-cluster-token"], "12:30");
   for (const text of ["0.5", "-1.0", "1e400", ".nan"]) {
-    assert.match(refusal(`heartbeat-interval: ${text}`), /cannot unmarshal number/, text);
+    assert.match(rejection(`heartbeat-interval: ${text}`), /cannot unmarshal number/, text);
   }
 });
 
@@ -158,7 +158,7 @@ test("parseConfigFile() rejects wrong types with etcd's messages", () => {
     ["feature-gates: foo=true", "unrecognized feature gate: foo"],
     ["proxy: foo", "plain: unexpected error setting up proxy: invalid value"],
   ];
-  for (const [text, message] of cases) assert.equal(refusal(text), message, text);
+  for (const [text, message] of cases) assert.equal(rejection(text), message, text);
 });
 
 test("parseConfigFile() handles alias bombs, deep nesting and unusual keys", () => {
@@ -170,10 +170,10 @@ test("parseConfigFile() handles alias bombs, deep nesting and unusual keys", () 
       return `${name}: &${name} [${new Array(10).fill(`*${before}`).join(",")}]`;
     }),
   ].join("\n");
-  assert.match(refusal(bomb), /^error converting YAML to JSON: yaml: /);
-  assert.equal(refusal(`x: ${"[".repeat(50)}${"]".repeat(50)}`), "accepted");
-  assert.match(refusal(`x: ${"[".repeat(100_000)}`), /^error converting YAML to JSON: yaml: /);
-  assert.equal(refusal("__proto__: {a: 1}\nconstructor: 2\n? [1, 2]\n: 3"), "accepted");
+  assert.match(rejection(bomb), /^error converting YAML to JSON: yaml: /);
+  assert.equal(rejection(`x: ${"[".repeat(50)}${"]".repeat(50)}`), "accepted");
+  assert.match(rejection(`x: ${"[".repeat(100_000)}`), /^error converting YAML to JSON: yaml: /);
+  assert.equal(rejection("__proto__: {a: 1}\nconstructor: 2\n? [1, 2]\n: 3"), "accepted");
 });
 
 test("readConfigFile() names a file that is missing and rejects one that is too large", () => {

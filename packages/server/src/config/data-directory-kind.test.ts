@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Logger } from "@kvorum/telemetry";
-import { dataDirectoryRefusal } from "./data-directory-kind.ts";
+import { dataDirectoryRejection } from "./data-directory-kind.ts";
 
 test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directories", (t) => {
   const root = mkdtempSync(join(tmpdir(), "kvorum-kind-"));
@@ -21,22 +21,22 @@ test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directori
     return join(root, name);
   };
 
-  assert.equal(dataDirectoryRefusal(join(root, "none"), logger), null);
-  assert.equal(dataDirectoryRefusal(directory("member", "member"), logger), null);
-  assert.deepEqual(dataDirectoryRefusal(directory("proxy", "proxy"), logger), {
+  assert.equal(dataDirectoryRejection(join(root, "none"), logger), null);
+  assert.equal(dataDirectoryRejection(directory("member", "member"), logger), null);
+  assert.deepEqual(dataDirectoryRejection(directory("proxy", "proxy"), logger), {
     text: "v2 http proxy has already been deprecated in 3.6",
     exitCode: 2,
   });
-  assert.deepEqual(dataDirectoryRefusal(directory("both", "member", "proxy"), logger), {
+  assert.deepEqual(dataDirectoryRejection(directory("both", "member", "proxy"), logger), {
     text: "invalid datadir; both member and proxy directories exist",
     exitCode: 1,
   });
   assert.deepEqual(lines, []);
-  assert.equal(dataDirectoryRefusal(directory("stranger", "member", "lost+found"), logger), null);
+  assert.equal(dataDirectoryRejection(directory("stranger", "member", "lost+found"), logger), null);
   assert.equal(lines.length, 1);
   assert.match(lines[0]!, /"found invalid file under data directory","filename":"lost\+found"/);
 
-  assert.deepEqual(dataDirectoryRefusal(directory("restoring", "member.tmp"), logger), {
+  assert.deepEqual(dataDirectoryRejection(directory("restoring", "member.tmp"), logger), {
     text: "invalid datadir; a restore has not been completed in it",
     exitCode: 1,
   });
@@ -44,7 +44,7 @@ test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directori
   const file = join(root, "file");
   writeFileSync(file, "");
   assert.throws(
-    () => dataDirectoryRefusal(file, logger),
+    () => dataDirectoryRejection(file, logger),
     new RegExp(`^Error: cannot access data directory: scandir ${file}: not a directory$`),
   );
 });

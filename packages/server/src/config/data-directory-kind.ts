@@ -11,7 +11,7 @@ import { goErrorText } from "@kvorum/telemetry";
 const MEMBER = "member";
 const PROXY = "proxy";
 
-export interface DirectoryRefusal {
+export interface DirectoryRejection {
   readonly text: string;
   /**
    * The exit code is 2 if the directory holds only proxy data, because etcd panics in that case.
@@ -24,7 +24,10 @@ export interface DirectoryRefusal {
  * unexpected file.
  * @throws Error if the directory cannot be read. A missing directory is not an error.
  */
-export function dataDirectoryRefusal(directory: string, logger: Logger): DirectoryRefusal | null {
+export function dataDirectoryRejection(
+  directory: string,
+  logger: Logger,
+): DirectoryRejection | null {
   let names: readonly string[];
   try {
     names = readdirSync(directory).sort();

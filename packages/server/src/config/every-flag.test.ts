@@ -19,7 +19,7 @@ import { type FeatureGate, featureGates, gatesWithoutEffect } from "./feature-ga
 import type { FlagKind } from "./flag-kinds.ts";
 import { environmentName, type FlagName, flagNames, serverFlags } from "./flags.ts";
 import { toServerConfig } from "./server-config.ts";
-import { unsupportedRefusal } from "./unsupported.ts";
+import { unsupportedRejection } from "./unsupported.ts";
 
 const packages = fileURLToPath(new URL("../../..", import.meta.url));
 
@@ -139,7 +139,7 @@ for (const flag of flagNames) {
       return;
     }
     if (notices.some(({ level, message }) => level === "warn" && message.includes(flag))) return;
-    if (unsupportedRefusal(draft.settings, draft.older) !== null) return;
+    if (unsupportedRejection(draft.settings, draft.older) !== null) return;
     const isTracing = flag.startsWith("distributed-tracing-");
     const beside = isTracing ? { "enable-distributed-tracing": true } : {};
     const changed = differences(

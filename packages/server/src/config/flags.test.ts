@@ -10,7 +10,7 @@ import type { FlagKind } from "./flag-kinds.ts";
 import { environmentName, flagNames, isFlagName, serverFlags } from "./flags.ts";
 import { olderFlags } from "./older-flags.ts";
 import { toServerConfig } from "./server-config.ts";
-import { unsupportedRefusal } from "./unsupported.ts";
+import { unsupportedRejection } from "./unsupported.ts";
 
 const samples: { readonly [K in FlagKind]: string } = {
   text: "abc",
@@ -41,7 +41,7 @@ function parsed(...argv: readonly string[]): SettingsDraft {
   return result.draft;
 }
 
-function refused(...argv: readonly string[]): string {
+function rejected(...argv: readonly string[]): string {
   const result = parseArguments(argv);
   return result.outcome === "error" ? result.message : result.outcome;
 }
@@ -126,25 +126,25 @@ test("parsing follows Go: last value wins, booleans need =, a positional argumen
   const dashes = parseArguments(["--name=x", "--", "--bogus"]);
   assert.ok(dashes.outcome === "parsed");
   assert.deepEqual(dashes.words, ["--bogus"]);
-  assert.equal(refused("--bogus"), "flag provided but not defined: -bogus");
-  assert.equal(refused("---name"), "bad flag syntax: ---name");
-  assert.equal(refused("--=x"), "bad flag syntax: --=x");
-  assert.equal(refused("--name"), "flag needs an argument: -name");
-  assert.equal(refused("--help"), "help");
-  assert.equal(refused("-h"), "help");
+  assert.equal(rejected("--bogus"), "flag provided but not defined: -bogus");
+  assert.equal(rejected("---name"), "bad flag syntax: ---name");
+  assert.equal(rejected("--=x"), "bad flag syntax: --=x");
+  assert.equal(rejected("--name"), "flag needs an argument: -name");
+  assert.equal(rejected("--help"), "help");
+  assert.equal(rejected("-h"), "help");
   assert.equal(
-    refused("--max-txn-ops", "99999999999999999999999"),
+    rejected("--max-txn-ops", "99999999999999999999999"),
     'invalid value "99999999999999999999999" for flag -max-txn-ops: value out of range',
   );
   assert.equal(
-    refused("--listen-client-urls", "127.0.0.1:2379"),
+    rejected("--listen-client-urls", "127.0.0.1:2379"),
     'invalid value "127.0.0.1:2379" for flag -listen-client-urls: parse "127.0.0.1:2379": first path segment in URL cannot contain colon',
   );
   assert.equal(
-    refused("--v2-deprecation=foo"),
+    rejected("--v2-deprecation=foo"),
     'invalid value "foo" for flag -v2-deprecation: invalid value "foo"',
   );
-  assert.equal(refused("--__proto__=1"), "flag provided but not defined: -__proto__");
+  assert.equal(rejected("--__proto__=1"), "flag provided but not defined: -__proto__");
 });
 
 test("repeated --feature-gates flags accumulate, while other lists are replaced", () => {
@@ -258,15 +258,15 @@ test("toServerConfig() replaces zero values with their defaults", () => {
 });
 
 test("unsupported features are rejected by flag name, and only when enabled", () => {
-  const refusal = (...argv: readonly string[]): string | null => {
+  const rejection = (...argv: readonly string[]): string | null => {
     const draft = parsed(...argv);
     draft.settle();
-    return unsupportedRefusal(draft.settings, draft.older);
+    return unsupportedRejection(draft.settings, draft.older);
   };
-  assert.equal(refusal(), null);
-  assert.equal(refusal("--enable-v2=false", "--proxy=off", "--discovery="), null);
+  assert.equal(rejection(), null);
+  assert.equal(rejection("--enable-v2=false", "--proxy=off", "--discovery="), null);
   assert.equal(
-    refusal(
+    rejection(
       "--initial-cluster=a=http://h:1,b=http://h:2",
       "--initial-cluster-state=existing",
       "--force-new-cluster",
@@ -276,7 +276,7 @@ test("unsupported features are rejected by flag name, and only when enabled", ()
     null,
   );
   for (const flag of ["--experimental-enable-v2v3=x", "--peers=x"]) {
-    const text = refusal(flag);
+    const text = rejection(flag);
     assert.match(String(text), / is not supported by this build$/, flag);
     const name = /^--([a-z0-9-]+)/.exec(flag)![1]!;
     assert.ok(text!.includes(`--${name}`), `${text} does not name ${flag}`);

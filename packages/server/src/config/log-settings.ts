@@ -18,7 +18,7 @@ export interface LogSettings {
 export type LogSettingsResult =
   | { readonly settings: LogSettings; readonly refusal: null; readonly badLevel: null }
   /**
-   * Invalid settings. `refusal` is logged in the `failed to verify flags` line, and the exit code
+   * Invalid settings. `rejection` is logged in the `failed to verify flags` line, and the exit code
    * is 1.
    */
   | { readonly settings: null; readonly refusal: string; readonly badLevel: null }
@@ -29,27 +29,27 @@ export type LogSettingsResult =
 
 export function readLogSettings(settings: Settings): LogSettingsResult {
   const outputs = settings["log-outputs"].length === 0 ? ["default"] : settings["log-outputs"];
-  if (settings.logger === "capnslog") return refused("--logger=capnslog is removed in v3.5");
+  if (settings.logger === "capnslog") return rejected("--logger=capnslog is removed in v3.5");
   if (settings.logger !== "zap") {
-    return refused(`unknown logger option ${quoteText(settings.logger)}`);
+    return rejected(`unknown logger option ${quoteText(settings.logger)}`);
   }
   if (outputs.length > 1 && outputs.includes("default")) {
-    return refused('multi logoutput for "default" is not supported yet');
+    return rejected('multi logoutput for "default" is not supported yet');
   }
   let rotation: RotationSettings | null = null;
   if (settings["enable-log-rotation"]) {
     if (outputs.filter(isFileOutput).length !== 1 || outputs.length !== 1) {
-      return refused(
+      return rejected(
         "--log-outputs requires a single file path when --log-rotate-config-json is defined",
       );
     }
     const parsed = parseRotation(settings["log-rotation-config-json"]);
-    if (typeof parsed === "string") return refused(parsed);
+    if (typeof parsed === "string") return rejected(parsed);
     rotation = parsed;
   }
   const format = settings["log-format"];
   if (format !== "json" && format !== "console") {
-    return refused(`unknown log format: ${format}, supported values json, console`);
+    return rejected(`unknown log format: ${format}, supported values json, console`);
   }
   const level = parseLogLevel(settings["log-level"]);
   if (level === null) {
@@ -62,8 +62,8 @@ export function readLogSettings(settings: Settings): LogSettingsResult {
   return { settings: { level, format, outputs, rotation }, refusal: null, badLevel: null };
 }
 
-function refused(refusal: string): LogSettingsResult {
-  return { settings: null, refusal, badLevel: null };
+function rejected(rejection: string): LogSettingsResult {
+  return { settings: null, refusal: rejection, badLevel: null };
 }
 
 /** Returns the rotation settings, or an error message. */

@@ -157,7 +157,7 @@ export function parseServerUrls(text: string): readonly ServerUrl[] {
 }
 
 /** Returns the reason why a listen URL cannot be bound, or null. */
-export function bindRefusal(urls: readonly ServerUrl[]): string | null {
+export function bindRejection(urls: readonly ServerUrl[]): string | null {
   for (const url of urls) {
     if (unixSocketPath(url) !== null || url.hostname === "localhost") continue;
     if (isIP(url.hostname) === 0) return `expected IP in URL for binding (${url.text})`;
@@ -166,7 +166,7 @@ export function bindRefusal(urls: readonly ServerUrl[]): string | null {
 }
 
 /** Returns an error message if an advertised URL has an empty host, or else null. */
-export function emptyHostRefusal(urls: readonly ServerUrl[]): string | null {
+export function emptyHostRejection(urls: readonly ServerUrl[]): string | null {
   for (const url of urls) {
     if (unixSocketPath(url) !== null) continue;
     if (url.hostname === "") return `unexpected empty host (${url.text})`;

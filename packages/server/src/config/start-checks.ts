@@ -14,7 +14,7 @@ import type { ServerConfig } from "./server-config.ts";
 import { isSecureUrl, type ServerUrl } from "./server-url.ts";
 
 /** Returns the reason why the listeners cannot be set up, or null. */
-export function listenersRefusal(config: ServerConfig): string | null {
+export function listenersRejection(config: ServerConfig): string | null {
   const unknownSuite = config.cipherSuites.find((suite) => !isCipherSuite(suite));
   if (unknownSuite !== undefined) return `unexpected TLS cipher suite ${quoteText(unknownSuite)}`;
   const { clientTls, peerTls } = config;
@@ -104,7 +104,7 @@ export function parseCompactionRetention(
 }
 
 /** An error that aborts startup before anything is opened. */
-export interface StartRefusal {
+export interface StartRejection {
   readonly refusal: string;
   /** The messages that etcd logs before the fatal error. */
   readonly before: readonly Notice[];
@@ -114,12 +114,12 @@ export interface StartRefusal {
  * Checks the settings in the same order as etcd. Returns the first error that prevents startup, or
  * null.
  */
-export function startRefusal(config: ServerConfig): StartRefusal | null {
-  const refusal = listenersRefusal(config) ?? retentionRefusal(config);
-  return refusal === null ? tokenRefusal(config.authToken) : { refusal, before: [] };
+export function startRejection(config: ServerConfig): StartRejection | null {
+  const rejection = listenersRejection(config) ?? retentionRejection(config);
+  return rejection === null ? tokenRejection(config.authToken) : { refusal: rejection, before: [] };
 }
 
-function retentionRefusal(config: ServerConfig): string | null {
+function retentionRejection(config: ServerConfig): string | null {
   try {
     parseCompactionRetention(config.autoCompactionMode, config.autoCompactionRetention);
     return null;
@@ -132,7 +132,7 @@ function retentionRefusal(config: ServerConfig): string | null {
 const INVALID_OPTIONS = "auth: invalid auth options";
 
 /** Returns the reason why the token provider cannot be created, or null. */
-function tokenRefusal(authToken: string): StartRefusal | null {
+function tokenRejection(authToken: string): StartRejection | null {
   const [type, ...optionTexts] = authToken.split(",");
   if (type === "" || type === "simple") return null;
   if (type !== "jwt") {
@@ -158,13 +158,13 @@ function tokenRefusal(authToken: string): StartRefusal | null {
     : null;
 }
 
-function noProvider(refusal: string, ...before: readonly Notice[]): StartRefusal {
+function noProvider(rejection: string, ...before: readonly Notice[]): StartRejection {
   const last: Notice = {
     level: "warn",
     message: "failed to create token provider",
-    fields: { error: refusal },
+    fields: { error: rejection },
   };
-  return { refusal, before: [...before, last] };
+  return { refusal: rejection, before: [...before, last] };
 }
 
 /**
@@ -193,12 +193,12 @@ export async function checkFreshStart(
   const { name, initialClusterState: state, initialAdvertisePeerUrls: peerUrls } = config;
   const rejection = await bootstrapRefusal({ name, state, peerUrls, cluster }, resolveHost);
   if (rejection === null) return true;
-  logBootstrapRefusal(log, rejection);
+  logBootstrapRejection(log, rejection);
   return false;
 }
 
 /** Logs the final lines of a failed bootstrap. */
-export function logBootstrapRefusal(log: Logger, rejection: string): void {
+export function logBootstrapRejection(log: Logger, rejection: string): void {
   log.error("bootstrap failed", { error: rejection });
   log.fatal("failed to bootstrap the member", { error: rejection });
 }

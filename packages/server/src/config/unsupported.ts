@@ -41,7 +41,7 @@ function older(
 }
 
 /** Returns the reason why this build does not support the settings, or null. */
-export function unsupportedRefusal(
+export function unsupportedRejection(
   settings: Settings,
   olderTexts: ReadonlyMap<string, string>,
 ): string | null {

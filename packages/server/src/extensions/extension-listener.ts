@@ -3,7 +3,7 @@
 import type { Timers } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
-import { bindRefusal, isSecureUrl, type ServerUrl } from "../config/server-url.ts";
+import { bindRejection, isSecureUrl, type ServerUrl } from "../config/server-url.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
 import { plainError } from "../http/plain-response.ts";
 import { parseTarget } from "../http/request-path.ts";
@@ -34,7 +34,7 @@ export async function listenHttp(
   options: ExtensionListenerOptions,
 ): Promise<void> {
   const { config, log, maxConnections, stopping, supervisor, timers } = options;
-  const error = bindRefusal(urls) ?? missingCertificate(urls, config);
+  const error = bindRejection(urls) ?? missingCertificate(urls, config);
   if (error !== null) throw new Error(error);
   const { listeners } = listenersOf(urls, await options.tls.clientFor(urls), {
     maxConnections,

@@ -11,7 +11,7 @@ import { authpb, etcdserverpb, type Init, v3electionpb, v3lockpb } from "@kvorum
 import { AuthField, RequestField } from "@kvorum/store";
 import {
   type Access,
-  expectedRefusal,
+  expectedRejection,
   type Identity,
   type KnownUser,
   type Need,
@@ -601,7 +601,7 @@ test("every RPC authorizes every caller as the oracle predicts", async (t) => {
         const record = await member.call(path, request, side);
         const isApplied = member.beforeApply === null;
         member.beforeApply = null;
-        const expected = expectedRefusal(users, identity, need, hasChanged);
+        const expected = expectedRejection(users, identity, need, hasChanged);
         const actual = refusalOf(path, need, record);
         count++;
         counts.set(String(expected), (counts.get(String(expected)) ?? 0) + 1);

@@ -56,7 +56,7 @@ export interface Access extends Span {
 }
 
 /** Returns the expected error message, or null if the request is authorized. */
-export function expectedRefusal(
+export function expectedRejection(
   users: ReadonlyMap<string, KnownUser>,
   identity: Identity,
   need: Need,

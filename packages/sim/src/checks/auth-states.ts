@@ -11,7 +11,7 @@
 
 import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
 import { authpb, DecodeError, errorTable, etcdserverpb } from "@kvorum/proto";
-import { expectedRefusal, type KnownUser, span } from "@kvorum/server/authorization-oracle";
+import { expectedRejection, type KnownUser, span } from "@kvorum/server/authorization-oracle";
 import type { Auth, CommittedEntry, Store } from "@kvorum/store";
 import { followEntries } from "./applied-entries.ts";
 import { type KeyRequest, needOf } from "./key-requests.ts";
@@ -104,7 +104,7 @@ export class AuthStates {
     const { need, isWhole } = needOf(call);
     const { users } = this.states.findLast(({ index }) => index < entry.index)!;
     const identity = username === "" ? ({ nobody: true } as const) : { name: username };
-    const expected = expectedRefusal(users, identity, need, authRevision < revision);
+    const expected = expectedRejection(users, identity, need, authRevision < revision);
     this.counts.judged++;
     if (expected === errorTable.PermissionDenied.text) this.counts.denied++;
     if (expected === errorTable.AuthOldRevision.text) this.counts.outdated++;

@@ -7,7 +7,7 @@
  */
 
 import { errorTable } from "@kvorum/proto";
-import { expectedRefusal } from "@kvorum/server/authorization-oracle";
+import { expectedRejection } from "@kvorum/server/authorization-oracle";
 import type { Operation } from "@kvorum/testkit";
 import type { AuthState } from "./auth-states.ts";
 import { type KeyRequest, mayBeStale, needOf } from "./key-requests.ts";
@@ -31,7 +31,7 @@ export function checkClientPermissions(
       const untilMs = states[i + 1]?.sinceMs ?? Number.POSITIVE_INFINITY;
       if (state.sinceMs > operation.endedMs! || untilMs < fromMs) return false;
       const rejection = state.isEnabled
-        ? expectedRefusal(state.users, { name: user }, need, false)
+        ? expectedRejection(state.users, { name: user }, need, false)
         : null;
       return isDenied ? rejection === errorTable.PermissionDenied.text : rejection === null;
     });

@@ -203,7 +203,7 @@ export class ClientWatches {
 
   #ended(reason: string): void {
     this.#stream = null;
-    this.#options.credentials?.refused(reason);
+    this.#options.credentials?.rejected(reason);
     for (const watch of this.#watches) {
       if (!watch.isOnStream) continue;
       watch.isOnStream = false;

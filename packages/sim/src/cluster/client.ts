@@ -187,7 +187,7 @@ export class SimulatedClient {
       end((nowMs) => recorder.doneAny(operation, codecs[method].decode(message), nowMs));
     const metadata = credentials?.metadata ?? {};
     const failed = (error: { status: number; message: string }): void => {
-      const triesAgain = credentials?.refused(error.message) === true && !isRetry;
+      const triesAgain = credentials?.rejected(error.message) === true && !isRetry;
       end((nowMs) => recorder.failed(operation, error, nowMs), triesAgain);
     };
     const lost = (reason: string): void =>

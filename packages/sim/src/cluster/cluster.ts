@@ -67,7 +67,7 @@ export class SimulatedMember {
    * A callback that runs when startup fails. It is set only if startup is expected to fail because
    * the member's version is older than the cluster version.
    */
-  refused: (() => void) | null = null;
+  rejected: (() => void) | null = null;
   life: MemberIncarnation | null = null;
   /** CPU time per event. Higher for a slow member. */
   eventCostMs = 0;
@@ -327,8 +327,8 @@ export class SimulatedCluster {
    * Notifies the member that it has been removed. This simulates a peer that has applied the
    * removal.
    */
-  refuse(member: SimulatedMember): void {
-    this.#options.network.refuse(member.host, member.id);
+  reject(member: SimulatedMember): void {
+    this.#options.network.reject(member.host, member.id);
   }
 
   /** Sets the member's CPU time per event. */
@@ -373,9 +373,9 @@ export class SimulatedCluster {
     this.#note(`${member.name} fails: ${text(error)}`);
     if (member.disk.damage.explains(error)) this.counts.damaged++;
     else if (isInjected) member.disk.faultsCount = 0;
-    else if (error instanceof OutdatedRelease && member.refused !== null) {
-      member.refused();
-      member.refused = null;
+    else if (error instanceof OutdatedRelease && member.rejected !== null) {
+      member.rejected();
+      member.rejected = null;
     } else this.violations.push(`${member.name} failed without a fault: ${stackOf(error)}`);
     this.#end(member, life);
     member.disk.crash("exit");
@@ -388,7 +388,7 @@ export class SimulatedCluster {
     if (member.life !== life) return;
     this.counts.removals++;
     this.#note(`${member.name} leaves`);
-    if (!network.refusedIds.has(member.id) && !this.#isRemovedSomewhere(member)) {
+    if (!network.rejectedIds.has(member.id) && !this.#isRemovedSomewhere(member)) {
       this.violations.push(`${member.name} left the cluster, but nobody has removed it`);
     }
     member.isRemoved = true;

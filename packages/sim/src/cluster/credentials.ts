@@ -46,7 +46,7 @@ export class Credentials {
   }
 
   /** Handles the error message of a failed call. Returns true if logging in again may help. */
-  refused(text: string): boolean {
+  rejected(text: string): boolean {
     const isOfToken = [...renewing].some((known) => text.includes(known));
     if (isOfToken) this.#needsLogin = true;
     return isOfToken;

@@ -72,7 +72,7 @@ class Link {
 export class Network {
   settings: NetworkSettings = calmNetwork;
   /** Members that were notified of their removal. The notifying peer may have gone down since. */
-  readonly refusedIds = new Set<bigint>();
+  readonly rejectedIds = new Set<bigint>();
   readonly counts = { delivered: 0, lost: 0, doubled: 0, snapshots: 0, snapshotsCut: 0 };
   /** Probability, per thousand, that a snapshot transfer is interrupted. */
   snapshotCutPermille = 0;
@@ -248,7 +248,7 @@ export class Network {
       const message = raftpb.decodeMessage(bytes.slice());
       if (message.to !== station.memberId) continue;
       if (station.receiver.isRemoved(message.from)) {
-        this.refuse(from, message.from);
+        this.reject(from, message.from);
         continue;
       }
       this.counts.delivered++;
@@ -263,8 +263,8 @@ export class Network {
   }
 
   /** Notifies the sender that it has been permanently removed from the cluster. */
-  refuse(sender: Host, senderId: bigint): void {
-    this.refusedIds.add(senderId);
+  reject(sender: Host, senderId: bigint): void {
+    this.rejectedIds.add(senderId);
     this.scheduler.after(this.delayMs(), () => {
       const station = sender.station;
       if (station === null || station.memberId !== senderId) return;

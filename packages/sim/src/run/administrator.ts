@@ -29,7 +29,7 @@ export class Administrator {
   readonly #random: SeededRandom;
   /** Hosts that have been, or may have been, added to the cluster. */
   readonly #prepared: Host[] = [];
-  readonly counts = { added: 0, promoted: 0, removed: 0, refused: 0 };
+  readonly counts = { added: 0, promoted: 0, removed: 0, rejected: 0 };
   /** Members with a pending removal request that the cluster may still apply. */
   readonly #removing = new Set<bigint>();
   /** Returns whether the cluster can tolerate the removal of a healthy member. */
@@ -187,7 +187,7 @@ export class Administrator {
       }
       for (const member of this.#cluster.members) {
         if (member.isRemoved || !members.isRemoved(member.id)) continue;
-        if (member.isUp) this.#refuseStreams(member, furthest);
+        if (member.isUp) this.#rejectStreams(member, furthest);
         else {
           this.#note(`${member.name} is not started again: it was removed`);
           member.isRemoved = true;
@@ -200,8 +200,8 @@ export class Administrator {
    * Simulates a removed member that connects to a peer's streams and is notified of its own
    * removal.
    */
-  #refuseStreams(member: SimulatedMember, by: SimulatedMember): void {
-    if (!this.#cluster.isCut(member, by)) this.#cluster.refuse(member);
+  #rejectStreams(member: SimulatedMember, by: SimulatedMember): void {
+    if (!this.#cluster.isCut(member, by)) this.#cluster.reject(member);
   }
 
   #call(path: string, request: Uint8Array, done: Done): void {
@@ -232,8 +232,8 @@ export class Administrator {
       timer.cancel();
       this.#note(`${name} at ${member.name}: ${error ?? "done"}`);
       if (error !== null) {
-        this.counts.refused++;
-        credentials?.refused(error);
+        this.counts.rejected++;
+        credentials?.rejected(error);
       }
       done(response, error);
     };

@@ -289,7 +289,7 @@ export class Releases {
       this.counts.mistakes++;
       this.#note(`${member.name} gets ${OLD_RELEASE} by mistake`);
       member.release = OLD_RELEASE;
-      member.refused = () => {
+      member.rejected = () => {
         member.release = NEW_RELEASE;
       };
     });

@@ -356,7 +356,7 @@ class Run {
         // progress.
         failed: (error) =>
           end(() => {
-            credentials?.refused(error.message);
+            credentials?.rejected(error.message);
             this.#recorder.failed(any, error, nowMs());
             if (error.message.includes("database space exceeded")) state.isDone = true;
           }, 20),
@@ -589,7 +589,7 @@ class Run {
         ...checkClientPermissions(history.operations, this.#authStates.states, userOf),
       );
     }
-    const outcomes = { done: 0, refused: 0, unknown: 0 };
+    const outcomes = { done: 0, rejected: 0, unknown: 0 };
     for (const { outcome } of history.operations) {
       if (outcome !== "open") outcomes[outcome]++;
     }

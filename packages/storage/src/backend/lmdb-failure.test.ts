@@ -44,7 +44,7 @@ interface ChildEvent {
   readonly code?: string;
   readonly text?: string;
   readonly durable?: number;
-  readonly refused?: string;
+  readonly rejected?: string;
 }
 
 /** A child process whose JSON output lines are collected as events that a test can wait for. */
@@ -138,7 +138,7 @@ for (const { fault, code, timeoutMs } of [
       failures.map((event) => event.code),
       [code],
     );
-    assert.equal(end.refused, "closed");
+    assert.equal(end.rejected, "closed");
     assert.deepEqual(
       child.events.filter(({ event }) => event === "escaped"),
       [],

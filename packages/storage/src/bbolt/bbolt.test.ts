@@ -233,14 +233,14 @@ test("validateBbolt() accepts a stored freelist, short and long", async () => {
 });
 
 test("validateBbolt() detects invalid freelists", async () => {
-  const refuses = async (ids: (used: number) => number[], what: RegExp): Promise<void> => {
+  const assertRejected = async (ids: (used: number) => number[], what: RegExp): Promise<void> => {
     const file = await withFreelist(ids);
     assert.throws(() => validate(file), what);
   };
-  await refuses(() => [2], /in use and free/);
-  await refuses((used) => [used + 3], /neither in use nor free/);
-  await refuses((used) => [used + 1, used + 1], /duplicate page in the freelist/);
-  await refuses(() => [1], /free page 1/);
+  await assertRejected(() => [2], /in use and free/);
+  await assertRejected((used) => [used + 3], /neither in use nor free/);
+  await assertRejected((used) => [used + 1, used + 1], /duplicate page in the freelist/);
+  await assertRejected(() => [1], /free page 1/);
 });
 
 test("validateBbolt() detects double references, wrong IDs, wrong order and truncated files", async () => {
@@ -254,7 +254,7 @@ test("validateBbolt() detects double references, wrong IDs, wrong order and trun
     file.write(0, bytes);
     return file;
   };
-  const refuses = async (
+  const assertRejected = async (
     what: RegExp,
     edit: (bytes: Uint8Array, reader: BboltReader) => void,
   ): Promise<void> => {
@@ -265,18 +265,18 @@ test("validateBbolt() detects double references, wrong IDs, wrong order and trun
     reader.treePage(reader.bucket(name)!.rootId!, true);
   const view = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset);
   const branchChild = (page: { id: number }, i: number): number => page.id * 1024 + 16 + i * 16 + 8;
-  await refuses(/referenced twice/, (bytes, reader) => {
+  await assertRejected(/referenced twice/, (bytes, reader) => {
     const [a, b] = [rootOf(reader, "a"), rootOf(reader, "b")];
     view(bytes).setBigUint64(branchChild(a, 1), BigInt(reader.child(b, 1)), true);
   });
-  await refuses(/referenced twice|key outside its range|out of order/, (bytes, reader) => {
+  await assertRejected(/referenced twice|key outside its range|out of order/, (bytes, reader) => {
     const a = rootOf(reader, "a");
     view(bytes).setBigUint64(branchChild(a, 1), BigInt(reader.child(a, 2)), true);
   });
-  await refuses(/has id 3 in its header/, (bytes, reader) => {
+  await assertRejected(/has id 3 in its header/, (bytes, reader) => {
     view(bytes).setUint32(rootOf(reader, "a").id * 1024, 3, true);
   });
-  await refuses(/out of order/, (bytes, reader) => {
+  await assertRejected(/out of order/, (bytes, reader) => {
     const leaf = reader.child(rootOf(reader, "a"), 1);
     const key = reader.key(reader.treePage(leaf, false), 2);
     bytes[Buffer.from(bytes).indexOf(Buffer.from(key), leaf * 1024)] = 0;
@@ -296,7 +296,7 @@ test("the reader and the validator handle any corrupt byte without crashing", as
   };
   const file = await write(content, 1024);
   const whole = file.read(0, file.sizeBytes());
-  let refused = 0;
+  let rejected = 0;
   for (let round = 0; round < 4000; round++) {
     const bytes = whole.slice();
     for (let i = 0; i <= random.below(2); i++) {
@@ -310,11 +310,11 @@ test("the reader and the validator handle any corrupt byte without crashing", as
         if (!(error instanceof CorruptionError)) {
           throw new Error(`seed ${seed}, round ${round}`, { cause: error });
         }
-        refused++;
+        rejected++;
       }
     }
   }
-  assert.ok(refused > 1000, `${refused} refused`);
+  assert.ok(rejected > 1000, `${rejected} refused`);
 });
 
 test("BboltWriter rejects out-of-order keys and keys that bbolt cannot store", async () => {

@@ -185,7 +185,7 @@ test("importBbolt() lets amend() modify the store, and leaves no files if it thr
   const path = join(freshDirectory(), "db");
   const values = await sample(path, 20);
   const ports = { path, directory, fileSystem, timers };
-  const refused = importBbolt({
+  const rejected = importBbolt({
     ...ports,
     amend: (backend, { appliedIndex }) => {
       assert.equal(appliedIndex, 20);
@@ -193,7 +193,7 @@ test("importBbolt() lets amend() modify the store, and leaves no files if it thr
       throw new Error("not this one");
     },
   });
-  await assert.rejects(refused, /not this one/);
+  await assert.rejects(rejected, /not this one/);
   assert.deepEqual(fs.readdirSync(directory), []);
   await importBbolt({
     ...ports,

@@ -86,8 +86,8 @@ test("a Go member's directory can be read, locked and appended to, then reused b
   const { wal, entries, hardState } = Wal.open({ directory, fileSystem, snapshot: start.marker });
   assert.equal(entries[0]!.Index, start.marker.index + 1);
   assert.ok(hardState!.commit >= start.marker.index);
-  const refused = await GoMember.start({ dataDirectory, peerUrl: first.peerUrl });
-  const outcome = await refused.outcome();
+  const rejected = await GoMember.start({ dataDirectory, peerUrl: first.peerUrl });
+  const outcome = await rejected.outcome();
   assert.notEqual(outcome.code, 0);
   assert.match(outcome.log, /locked/);
 

@@ -39,15 +39,15 @@ async function commitAll(): Promise<void> {
     const error = await new Promise<Error | null>((resolve) => backend.flush(resolve));
     if (error !== null) break;
   }
-  let refused = "";
+  let rejected = "";
   try {
     backend.putRevision(1000, 0, false, new Uint8Array(1));
   } catch (error) {
-    refused = (error as { code: string }).code;
+    rejected = (error as { code: string }).code;
   }
   // Unhandled rejections are reported at the end of the event-loop iteration.
   await new Promise((resolve) => setImmediate(resolve));
-  report({ event: "end", durable: backend.durableAppliedIndex, refused });
+  report({ event: "end", durable: backend.durableAppliedIndex, rejected });
   // Skip graceful shutdown, because LMDB's in-memory state is unreliable after an error.
   process.kill(process.pid, "SIGKILL");
 }

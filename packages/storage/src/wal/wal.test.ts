@@ -575,11 +575,11 @@ for (const isAsync of [false, true]) {
         assert.deepEqual(seen, [code, code]);
       } else assert.throws(() => wal.sync(), { name: "StorageError", code, systemCode: "EIO" });
       disk.fault = null;
-      const refused = { name: "StorageError", code: "closed" };
-      assert.throws(() => wal.sync(), refused);
-      assert.throws(() => wal.append({ entries: [], hardState: null }), refused);
-      assert.throws(() => wal.syncAsync(() => {}), refused);
-      assert.throws(() => wal.release(1), refused);
+      const rejected = { name: "StorageError", code: "closed" };
+      assert.throws(() => wal.sync(), rejected);
+      assert.throws(() => wal.append({ entries: [], hardState: null }), rejected);
+      assert.throws(() => wal.syncAsync(() => {}), rejected);
+      assert.throws(() => wal.release(1), rejected);
       assert.equal((wal.failure as StorageError).code, code);
       const syncs = disk.counts.get("sync");
       wal.close();
@@ -741,7 +741,7 @@ test("every corrupt byte of a small WAL is repaired or rejected, never accepted"
   const original = open(build());
   const truth = original.entries.map((item) => `${shape([item])}=${bytesToHex(item.Data!)}`);
   const random = new SeededRandom(77);
-  const outcomes = { refused: 0, repaired: 0, harmless: 0 };
+  const outcomes = { rejected: 0, repaired: 0, harmless: 0 };
   const segments = listSegments(build().fileSystem(), directory).map(({ name }) => name);
   assert.equal(segments.length, 2);
   for (const name of segments) {
@@ -765,11 +765,11 @@ test("every corrupt byte of a small WAL is repaired or rejected, never accepted"
       } catch (error) {
         if (!(error instanceof CorruptionError)) throw error;
         assert.ok(error.file.startsWith(directory), where);
-        outcomes.refused++;
+        outcomes.rejected++;
       }
     }
   }
-  assert.ok(outcomes.refused > 1500, JSON.stringify(outcomes));
+  assert.ok(outcomes.rejected > 1500, JSON.stringify(outcomes));
   assert.equal(outcomes.harmless, 0, JSON.stringify(outcomes));
 });
 

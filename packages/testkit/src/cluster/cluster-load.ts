@@ -39,13 +39,13 @@ const MIN_MEASURED_REQUESTS = 50;
 /** Counts of completed requests, by outcome. */
 export interface LoadCounts {
   done: number;
-  refused: number;
+  rejected: number;
   unknown: number;
 }
 
 export class ClusterLoad {
   readonly recorder: HistoryRecorder;
-  readonly counts: LoadCounts = { done: 0, refused: 0, unknown: 0 };
+  readonly counts: LoadCounts = { done: 0, rejected: 0, unknown: 0 };
   /** Number of occurrences of each error, by message. */
   readonly errors = new Map<string, number>();
   readonly #options: ClusterLoadOptions;
@@ -166,7 +166,7 @@ export class ClusterLoad {
   /** @internal Counts a completed operation. */
   count(operation: Operation): void {
     if (operation.outcome === "done") this.counts.done++;
-    else if (operation.outcome === "refused") this.counts.refused++;
+    else if (operation.outcome === "rejected") this.counts.rejected++;
     else this.counts.unknown++;
     if (operation.outcome !== "done") {
       const text = operation.reason.replace(/\d{3,}/g, "N");

@@ -124,11 +124,11 @@ test("a learner is added, catches up, is promoted and becomes the leader", { ski
       },
       { limitMs: HANG_LIMIT_MS, what: "the learner's copy" },
     );
-    for (const refused of [
+    for (const rejected of [
       ["get", "before"],
       ["put", "x", "1"],
     ]) {
-      const { code, stderr } = await etcdctl(learner, ...refused);
+      const { code, stderr } = await etcdctl(learner, ...rejected);
       assert.notEqual(code, 0);
       assert.match(stderr, /etcdserver: rpc not supported for learner/);
     }

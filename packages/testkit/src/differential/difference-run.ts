@@ -372,13 +372,13 @@ export class DifferenceRun implements StepEnvironment {
    * Checks that Kvorum rejects a negative start revision, which etcd 3.4 accepts and 3.7 rejects.
    */
   #negativeStart(step: Step & { kind: "watch" }, b: etcdserverpb.WatchResponse): void {
-    const isRefused =
+    const isRejected =
       b.created &&
       b.canceled &&
       b.watchId === -1n &&
       b.compactRevision === 0 &&
       b.cancelReason === watchDifferences.negativeStartRevision;
-    if (!isRefused) {
+    if (!isRejected) {
       throw new DifferenceError("negative start revision must be refused", step, [plainText(b)]);
     }
     const id = "negative watch start revision";

@@ -36,7 +36,7 @@ export interface GeneratorOptions {
 
 const MAX_WATCHERS_PER_STREAM = 6;
 const LONG_TTLS_SECONDS = [3600, 86_400, 1_000_000, 9_000_000_000];
-const REFUSED_TTLS_SECONDS = [9_000_000_001, 2 ** 53 - 1];
+const REJECTED_TTLS_SECONDS = [9_000_000_001, 2 ** 53 - 1];
 /**
  * TTLs below the servers' minimum. The servers raise them to the minimum, which is short enough to
  * expire during the run, so the generator revokes these leases immediately.
@@ -350,7 +350,7 @@ export class StepGenerator {
       const TTL = isShort
         ? random.pick(SHORT_TTLS_SECONDS)
         : random.chance(1, 10)
-          ? random.pick(REFUSED_TTLS_SECONDS)
+          ? random.pick(REJECTED_TTLS_SECONDS)
           : random.pick(LONG_TTLS_SECONDS);
       if (isShort) {
         this.#queued.push(call("Lease/LeaseRevoke", etcdserverpb.encodeLeaseRevokeRequest({ ID })));

@@ -73,6 +73,6 @@ test("a corrupt WAL is repaired or rejected, never served", { skip }, async () =
     tornCases: 10,
     flippedCases,
   });
-  assert.equal(result.started + result.refused, 10 + flippedCases);
+  assert.equal(result.started + result.rejected, 10 + flippedCases);
   assert.ok(result.started >= 10);
 });

@@ -125,9 +125,9 @@ for (const [what, message, body] of broken) {
 }
 
 test("Ledger detects a write that was applied despite rejection, applied twice or applied too early", () => {
-  const refused = story(10);
-  refused.ledger.refused(refused.operations[3]!, 2);
-  assert.throws(() => refused.ledger.verify(refused.history, 11), /refused, yet/);
+  const rejected = story(10);
+  rejected.ledger.rejected(rejected.operations[3]!, 2);
+  assert.throws(() => rejected.ledger.verify(rejected.history, 11), /rejected, yet/);
   const twice = story(10);
   const again = [...twice.history, { revision: 12, events: twice.history[2]!.events }];
   assert.throws(() => twice.ledger.verify(again, 12), /done twice/);

@@ -83,8 +83,8 @@ export class Ledger {
     this.told(revision);
   }
 
-  refused(operation: Operation, revision: number): void {
-    operation.outcome = "refused";
+  rejected(operation: Operation, revision: number): void {
+    operation.outcome = "rejected";
     this.told(revision);
   }
 
@@ -156,8 +156,8 @@ export class Ledger {
     if (operation === undefined) {
       throw new DurabilityError(`revision ${revision} was written by no operation: ${text}`);
     }
-    if (operation.outcome === "refused") {
-      throw new DurabilityError(`operation ${id} was refused, yet revision ${revision} has it`);
+    if (operation.outcome === "rejected") {
+      throw new DurabilityError(`operation ${id} was rejected, yet revision ${revision} has it`);
     }
     if (operation.outcome === "acknowledged" && operation.revision !== revision) {
       throw new DurabilityError(

@@ -20,9 +20,9 @@ type Effect =
  * The known outcome of an operation:
  * - "unknown": no response; it was applied at most once.
  * - "acknowledged": applied at a known revision.
- * - "refused": its comparison failed, so it was not applied.
+ * - "rejected": its comparison failed, so it was not applied.
  */
-export type Outcome = "unknown" | "acknowledged" | "refused";
+export type Outcome = "unknown" | "acknowledged" | "rejected";
 
 export interface Operation {
   readonly id: number;

@@ -34,14 +34,14 @@ export interface DamageOptions {
 
 export interface DamageResult {
   started: number;
-  refused: number;
+  rejected: number;
   readonly cases: readonly string[];
 }
 
 interface DoneWrite {
   readonly operation: Operation;
   /** Whether the write's comparison failed, so that it had no effect. */
-  readonly refused: boolean;
+  readonly rejected: boolean;
 }
 
 interface Damage {
@@ -74,12 +74,12 @@ export async function runWalDamage(options: DamageOptions): Promise<DamageResult
   const segment = newestSegment(member.dataDirectory);
   if (segment.usedBytes <= before) throw new Error("the last write is not in the newest segment");
 
-  const result: DamageResult & { cases: string[] } = { started: 0, refused: 0, cases: [] };
+  const result: DamageResult & { cases: string[] } = { started: 0, rejected: 0, cases: [] };
   for (const damage of chooseDamages(random, { segment, lastFrom: before, ...options })) {
     rmSync(member.dataDirectory, { recursive: true });
     cpSync(saved, member.dataDirectory, { recursive: true });
     damage.apply(segment.path);
-    let outcome: "started" | "refused";
+    let outcome: "started" | "rejected";
     try {
       outcome = await startAndCheck(member, damage, segment, operations);
     } catch (error) {
@@ -111,7 +111,7 @@ async function writeAll(
       etcdMethod(operation.method).request.decode(operation.request),
     );
     operation.revision = reply.header?.revision ?? 0;
-    done.push({ operation, refused: operation.method === "KV/Txn" && !reply.succeeded });
+    done.push({ operation, rejected: operation.method === "KV/Txn" && !reply.succeeded });
   }
   return done;
 }
@@ -133,7 +133,7 @@ async function writeLast(member: MemberProcess, id: number): Promise<DoneWrite> 
     outcome: "unknown",
     revision: reply.header?.revision ?? 0,
   };
-  return { operation, refused: false };
+  return { operation, rejected: false };
 }
 
 function chooseDamages(
@@ -183,33 +183,33 @@ async function startAndCheck(
   damage: Damage,
   segment: WalSegment,
   operations: readonly DoneWrite[],
-): Promise<"started" | "refused"> {
+): Promise<"started" | "rejected"> {
   try {
     await member.start();
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
     if (damage.mustStart) throw error;
     if (error.exit === null)
-      throw new DurabilityError(`neither started nor refused: ${error.message}`);
+      throw new DurabilityError(`neither started nor rejected: ${error.message}`);
     if (error.exit.code === 0) throw new DurabilityError(`exit code 0: ${error.message}`);
     if (member.command.isKvorum) {
       const namesFile = error.output.includes(segment.name);
       const namesOffset = /offset\D{0,3}\d+/.test(error.output);
       if (!namesFile || !namesOffset) {
-        throw new DurabilityError(`refused without naming file and offset: ${error.message}`);
+        throw new DurabilityError(`rejected without naming file and offset: ${error.message}`);
       }
     }
-    return "refused";
+    return "rejected";
   }
   using client = await RawClient.connect({ port: member.clientPort });
   const ledger = new Ledger();
   const compaction: CompactionBook = { acknowledged: -1, unknown: new Set() };
-  for (const [i, { operation, refused }] of operations.entries()) {
+  for (const [i, { operation, rejected }] of operations.entries()) {
     const copy = { ...operation, outcome: "unknown" as const, revision: 0 };
     ledger.sent(copy);
     const isLast = i === operations.length - 1;
     if (isLast && damage.mayLoseLast) continue;
-    if (refused) ledger.refused(copy, operation.revision);
+    if (rejected) ledger.rejected(copy, operation.revision);
     else ledger.acknowledged(copy, operation.revision);
   }
   await checkMember(client, { ledger, compaction, leases: [], random: new SeededRandom(1) });

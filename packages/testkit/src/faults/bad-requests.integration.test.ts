@@ -425,21 +425,21 @@ interface WatchStep {
   readonly create: AnyMessage;
   readonly id: bigint;
   /** The expected cancel reason, if the request is rejected. */
-  readonly refusal?: string;
+  readonly rejection?: string;
 }
 
 const watchSteps: readonly WatchStep[] = [
   { create: { key: "a" }, id: 0n },
   { create: {}, id: 1n },
   { create: { key: "a", watch_id: 7n }, id: 7n },
-  { create: { key: "a", watch_id: 7n }, id: NO_ID, refusal: DUPLICATE },
-  { create: { key: "a", watch_id: -1n }, id: NO_ID, refusal: DUPLICATE },
+  { create: { key: "a", watch_id: 7n }, id: NO_ID, rejection: DUPLICATE },
+  { create: { key: "a", watch_id: -1n }, id: NO_ID, rejection: DUPLICATE },
   { create: { key: "a", watch_id: MAX }, id: MAX },
   { create: { key: "a", watch_id: MIN }, id: MIN },
-  { create: { key: "b", range_end: "a" }, id: NO_ID, refusal: EMPTY_RANGE },
-  { create: { key: "b", range_end: "b" }, id: NO_ID, refusal: EMPTY_RANGE },
-  { create: { key: "a", start_revision: -1n }, id: NO_ID, refusal: COMPACTED_TEXT },
-  { create: { key: "a", start_revision: MIN }, id: NO_ID, refusal: COMPACTED_TEXT },
+  { create: { key: "b", range_end: "a" }, id: NO_ID, rejection: EMPTY_RANGE },
+  { create: { key: "b", range_end: "b" }, id: NO_ID, rejection: EMPTY_RANGE },
+  { create: { key: "a", start_revision: -1n }, id: NO_ID, rejection: COMPACTED_TEXT },
+  { create: { key: "a", start_revision: MIN }, id: NO_ID, rejection: COMPACTED_TEXT },
   { create: { key: "a", start_revision: MAX }, id: 2n },
   { create: { key: "a", start_revision: 2n ** 53n + 1n, progress_notify: true }, id: 3n },
   { create: { key: "a", filters: [0n, 1n, 7n, 2n ** 31n - 1n] }, id: 4n },
@@ -482,11 +482,16 @@ test("invalid watch requests are rejected individually, and the stream stays ope
   for (const watch_id of [0n, -1n, MAX, MIN]) send({ cancel_request: { watch_id } });
   for (const { create } of watchSteps) send({ create_request: create });
   await responsesAre(watchSteps.length);
-  for (const [i, { id, refusal, create }] of watchSteps.entries()) {
+  for (const [i, { id, rejection, create }] of watchSteps.entries()) {
     const { watchId, created, canceled, cancelReason } = responses[i]!;
     assert.deepEqual(
       { watchId, created, canceled, cancelReason },
-      { watchId: id, created: true, canceled: refusal !== undefined, cancelReason: refusal ?? "" },
+      {
+        watchId: id,
+        created: true,
+        canceled: rejection !== undefined,
+        cancelReason: rejection ?? "",
+      },
       JSON.stringify(create, (_key, value: unknown) =>
         typeof value === "bigint" ? `${value}` : value,
       ),

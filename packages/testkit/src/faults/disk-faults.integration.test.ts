@@ -115,7 +115,7 @@ for (const plan of startFaults) {
     using faults = new StartFaults(command!);
     await using member = await MemberProcess.prepare({ command: faults.command });
     faults.set(plan);
-    await refused(member, plan);
+    await rejected(member, plan);
     // Once the fault is cleared, startup must begin from scratch, regardless of what the failed
     // startup left behind.
     faults.set(null);
@@ -135,7 +135,7 @@ test("a data directory from an interrupted bootstrap cannot be used by a differe
   await using member = await MemberProcess.prepare({ command: faults.command });
   const plan = { calls: "fdatasync", effect: "error=EIO:when=2" };
   faults.set(plan);
-  await refused(member, plan);
+  await rejected(member, plan);
   await using other = await MemberProcess.prepare({
     command: command!,
     flags: ["--data-dir", member.dataDirectory],
@@ -184,7 +184,7 @@ test("a fault during a restart stops the member with a logged cause and loses no
     await load.stop();
     const paths = (plan.paths ?? []).map((path) => join(member.dataDirectory, path));
     faults.set({ ...plan, paths });
-    await refused(member, plan);
+    await rejected(member, plan);
     faults.set(null);
     await member.start();
     using client = await RawClient.connect({ port: member.clientPort });
@@ -193,7 +193,7 @@ test("a fault during a restart stops the member with a logged cause and loses no
 });
 
 /** Asserts that startup fails with exit code 1 and a log line that names the file and the cause. */
-async function refused(member: MemberProcess, { calls, effect }: FaultPlan): Promise<void> {
+async function rejected(member: MemberProcess, { calls, effect }: FaultPlan): Promise<void> {
   await assert.rejects(member.start(), (error: unknown) => {
     const what = `${calls}:${effect}`;
     assert.ok(error instanceof StartError, `${what}: ${String(error)}`);

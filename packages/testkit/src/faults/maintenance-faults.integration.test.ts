@@ -165,8 +165,8 @@ test("a defragmentation that runs out of space fails and the member keeps servin
     {
       const paths = plan.paths!.map((path) => join(member.dataDirectory, path));
       await using tracer = await SystemCallFaults.attach(member.pid!, { ...plan, paths });
-      const refused = await defragment(client);
-      assert.deepEqual(refused, [8, "etcdserver: mvcc: database space exceeded"], plan.calls);
+      const rejected = await defragment(client);
+      assert.deepEqual(rejected, [8, "etcdserver: mvcc: database space exceeded"], plan.calls);
       assert.equal(tracer.faults().length, 1);
     }
     const soFar = load.acknowledgements.length;

@@ -106,7 +106,7 @@ export class RecordedLoad {
       const response = method.response.decode(reply.body!) as etcdserverpb.TxnResponse;
       const revision = response.header?.revision ?? 0;
       if (operation.method === "KV/Txn" && !response.succeeded) {
-        this.#ledger.refused(operation, revision);
+        this.#ledger.rejected(operation, revision);
       } else this.#ledger.acknowledged(operation, revision);
       this.acknowledgements.push({ sentMs, acknowledgedMs: Date.now() });
       this.#progress();

@@ -48,7 +48,7 @@ const operationMessages: { readonly [M in Method]: readonly [string, string] } =
   LeaseTimeToLive: ["LeaseTimeToLiveRequest", "LeaseTimeToLiveResponse"],
 };
 
-const outcomes: readonly Outcome[] = ["open", "done", "refused", "unknown"];
+const outcomes: readonly Outcome[] = ["open", "done", "rejected", "unknown"];
 
 // -- writing
 

@@ -10,11 +10,11 @@ const put = { method: "Put", request: etcdserverpb.createPutRequest() } as const
 test("HistoryRecorder assigns each operation one outcome, based on the error table", () => {
   const recorder = new HistoryRecorder();
   const done = recorder.call(put, where);
-  const refused = recorder.callAny(put, where);
+  const rejected = recorder.callAny(put, where);
   const timedOut = recorder.callAny(put, where);
   const foreign = recorder.callAny(put, where);
   recorder.call(put, where);
-  recorder.failed(refused, { status: 14, message: errorTable.NoLeader.text }, 6);
+  recorder.failed(rejected, { status: 14, message: errorTable.NoLeader.text }, 6);
   recorder.failed(timedOut, { status: 14, message: errorTable.Timeout.text }, 7);
   recorder.failed(foreign, { status: 14, message: "connection refused" }, 8);
   recorder.done(done, etcdserverpb.createPutResponse(), 9);
@@ -23,13 +23,13 @@ test("HistoryRecorder assigns each operation one outcome, based on the error tab
     operations.map(({ outcome, errorCode }) => [outcome, errorCode]),
     [
       ["done", null],
-      ["refused", "NoLeader"],
+      ["rejected", "NoLeader"],
       ["unknown", "Timeout"],
       ["unknown", null],
       ["unknown", null],
     ],
   );
-  assert.throws(() => recorder.unknown(refused, "again", 11), /operation 1 ended twice/);
+  assert.throws(() => recorder.unknown(rejected, "again", 11), /operation 1 ended twice/);
   const order = operations.map(({ calledAt, endedAt }) => [calledAt, endedAt]);
   assert.deepEqual(order, [
     [0, 8],

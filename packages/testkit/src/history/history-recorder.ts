@@ -95,8 +95,8 @@ export class HistoryRecorder {
    */
   failed(operation: Operation, error: { status: number; message: string }, nowMs: number): void {
     const code = errorCodeOf(error);
-    const isRefused = code !== null && errorTable[code].outcome === "did not happen";
-    this.#end(operation, isRefused ? "refused" : "unknown", nowMs);
+    const isRejected = code !== null && errorTable[code].outcome === "did not happen";
+    this.#end(operation, isRejected ? "rejected" : "unknown", nowMs);
     operation.errorCode = code;
     operation.reason = `${error.status} ${error.message}`;
   }
@@ -115,7 +115,7 @@ export class HistoryRecorder {
    * failed.
    */
   notSent(operation: Operation, reason: string, nowMs: number): void {
-    this.#end(operation, "refused", nowMs);
+    this.#end(operation, "rejected", nowMs);
     operation.reason = reason;
   }
 
@@ -186,7 +186,7 @@ export class HistoryRecorder {
     return this.history;
   }
 
-  #end(operation: Operation, outcome: "done" | "refused" | "unknown", nowMs: number): void {
+  #end(operation: Operation, outcome: "done" | "rejected" | "unknown", nowMs: number): void {
     assert(operation.outcome === "open", `operation ${operation.id} ended twice`);
     operation.outcome = outcome;
     operation.endedAt = this.#sequence++;

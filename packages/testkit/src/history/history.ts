@@ -58,7 +58,7 @@ export type Call = {
  * - `refused`: failed with an error that guarantees it had no effect.
  * - `unknown`: may have taken effect, or may do so later (timeout, lost connection, crash).
  */
-export type Outcome = "open" | "done" | "refused" | "unknown";
+export type Outcome = "open" | "done" | "rejected" | "unknown";
 
 export interface OperationOf<M extends Method> {
   /** Index in History.operations. */

@@ -34,7 +34,7 @@ export function leaseHistories(history: History): Map<bigint, LeaseHistory> {
     return lease;
   };
   for (const operation of history.operations) {
-    if (operation.outcome === "refused") continue;
+    if (operation.outcome === "rejected") continue;
     switch (operation.method) {
       case "LeaseGrant": {
         const id = operation.answer?.ID ?? operation.request.ID;

@@ -52,7 +52,7 @@ export class Observations {
     // First record each observation at the position that follows it, because an observation at
     // position s only affects positions s + 1 and later.
     for (const operation of history.operations) {
-      if (operation.method === "Compact" && operation.outcome !== "refused") {
+      if (operation.method === "Compact" && operation.outcome !== "rejected") {
         compactCeilings[operation.calledAt + 1] = operation.request.revision;
       }
       if (operation.outcome !== "done") continue;

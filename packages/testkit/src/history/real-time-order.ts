@@ -16,7 +16,7 @@ export function checkRealTime(
   observations: Observations,
   violations: ViolationList,
 ): void {
-  if (operation.outcome === "refused") checkRefusal(operation, observations, violations);
+  if (operation.outcome === "rejected") checkRejection(operation, observations, violations);
   if (operation.outcome !== "done") return;
   const { calledAt } = operation;
   if (operation.method === "Range" && operation.request.revision > 0 && !isLocal(operation)) {
@@ -49,7 +49,7 @@ export function checkRealTime(
   });
 }
 
-function checkRefusal(
+function checkRejection(
   operation: Operation,
   observations: Observations,
   violations: ViolationList,

@@ -94,7 +94,7 @@ test("checkTransactionCycles() reports an append that is missing from a later re
 
 test("checkTransactionCycles() reports items from a rejected transaction or from none", () => {
   const violations = checkTransactionCycles([
-    transaction(1, { outcome: "refused", endedAt: null, appends: [{ key: "x", item: "a" }] }),
+    transaction(1, { outcome: "rejected", endedAt: null, appends: [{ key: "x", item: "a" }] }),
     transaction(2, { reads: [{ key: "x", items: ["a"] }] }),
     transaction(3, { reads: [{ key: "y", items: ["z"] }] }),
   ]);

@@ -23,7 +23,7 @@ export interface ListTransaction {
   readonly calledAt: number;
   /** Null when the outcome is unknown. */
   readonly endedAt: number | null;
-  readonly outcome: "committed" | "unknown" | "refused";
+  readonly outcome: "committed" | "unknown" | "rejected";
   readonly reads: readonly { readonly key: string; readonly items: readonly string[] }[];
   readonly appends: readonly { readonly key: string; readonly item: string }[];
 }
@@ -54,7 +54,7 @@ export function checkTransactionCycles(transactions: readonly ListTransaction[])
         continue;
       }
       seen.add(writer.id);
-      if (writer.outcome !== "refused") continue;
+      if (writer.outcome !== "rejected") continue;
       const text = `list ${key} has ${item} of operation ${writer.id}, which was refused`;
       add("refused effect", text, [writer.id]);
     }
@@ -246,8 +246,8 @@ export function listTransactions(history: History): ListTransaction[] {
     const outcome =
       operation.outcome === "done"
         ? "committed"
-        : operation.outcome === "refused"
-          ? "refused"
+        : operation.outcome === "rejected"
+          ? "rejected"
           : "unknown";
     const endedAt = outcome === "committed" ? operation.endedAt : null;
     const reads: { key: string; items: string[] }[] = [];

@@ -75,7 +75,7 @@ export class UnexplainedEffects {
     for (const id of this.#otherIndex().candidates(events, lease, this.#operations.length)) {
       const operation = this.#operations[id]!;
       if (!this.#state.wouldMake(operation, events)) continue;
-      if (operation.outcome === "refused") {
+      if (operation.outcome === "rejected") {
         this.#violations.report("P13", "refused effect", `${text}: it was refused`, [operation]);
       } else {
         const detail = `${text}: acknowledged at revision ${revisionReported(operation)}`;
@@ -117,7 +117,7 @@ export class UnexplainedEffects {
     if (this.#others === null) {
       this.#others = new EffectIndex();
       for (const operation of this.#operations) {
-        const isOther = operation.outcome === "refused" || operation.outcome === "done";
+        const isOther = operation.outcome === "rejected" || operation.outcome === "done";
         if (isOther && canWrite(operation)) this.#others.add(operation);
       }
     }

@@ -545,7 +545,7 @@ export class WorkloadClient {
     if (attempt?.lease === requested) {
       if (outcome === "done") attempt.isGranted = true;
       else this.#lockAttempt = null;
-    } else if (outcome !== "refused") {
+    } else if (outcome !== "rejected") {
       // Even if the grant got no response, the lease may have been created. Later requests that use
       // the lease will reveal whether it exists.
       this.#leases.push(response?.ID ?? requested);

@@ -207,33 +207,33 @@ test("etcdctl is limited to its user's permissions", { skip }, async () => {
   await ok(["user", "grant-role", "root", "root"]);
   assert.equal(await ok(["auth", "enable"]), "Authentication Enabled\n");
   const as = (user: string, ...args: string[]): string[] => ["--user", user, ...args];
-  const refused = async (args: readonly string[], text: string): Promise<void> => {
+  const rejected = async (args: readonly string[], text: string): Promise<void> => {
     const { code, stderr } = await run(args);
     assert.notEqual(code, 0, args.join(" "));
     assert.ok(stderr.includes(text), `${args.join(" ")}: ${stderr}`);
   };
   try {
-    await refused(["get", "auth/a"], "etcdserver: user name is empty");
-    await refused(as("bob:wrong", "get", "auth/a"), "authentication failed");
-    await refused(as("nobody:x", "get", "auth/a"), "authentication failed");
+    await rejected(["get", "auth/a"], "etcdserver: user name is empty");
+    await rejected(as("bob:wrong", "get", "auth/a"), "authentication failed");
+    await rejected(as("nobody:x", "get", "auth/a"), "authentication failed");
     assert.equal(
       await ok(as("bob:secret", "get", "auth/", "--prefix", "--print-value-only")),
       "1\n2\n",
     );
     assert.equal(await ok(as("bob:secret", "put", "auth/c", "3", "--prev-kv")), "OK\n");
-    await refused(as("bob:secret", "get", "other"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "put", "other", "x"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "get", "", "--from-key"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "user", "list"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "compaction", "2"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "defrag"), "etcdserver: permission denied");
-    await refused(as("bob:secret", "watch", "other"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "get", "other"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "put", "other", "x"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "get", "", "--from-key"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "user", "list"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "compaction", "2"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "defrag"), "etcdserver: permission denied");
+    await rejected(as("bob:secret", "watch", "other"), "etcdserver: permission denied");
     const branch = 'value("auth/a") = "1"\n\nget auth/a\n\nput other x\n\n';
     assert.notEqual((await run(as("bob:secret", "txn"), branch)).code, 0);
     assert.match(await ok(as("bob:secret", "user", "get", "bob")), /Roles: writer/);
     await ok(as("root:rootpw", "role", "revoke-permission", "writer", "auth/", "auth0"));
-    await refused(as("bob:secret", "get", "auth/a"), "etcdserver: permission denied");
-    await refused(as("root:rootpw", "user", "delete", "root"), "invalid auth management");
+    await rejected(as("bob:secret", "get", "auth/a"), "etcdserver: permission denied");
+    await rejected(as("root:rootpw", "user", "delete", "root"), "invalid auth management");
   } finally {
     await ok(as("root:rootpw", "auth", "disable"));
   }

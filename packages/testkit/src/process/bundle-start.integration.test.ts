@@ -103,10 +103,10 @@ test("a cache that V8 rejects is rebuilt", { skip }, () => {
   // V8 detects changed source code by its length.
   const code = join(installation.path, `${COMMAND}.code.cjs`);
   writeFileSync(code, `${readFileSync(code, "latin1")}\n`);
-  const refused = readFileSync(cache);
+  const rejected = readFileSync(cache);
   installation.start();
   assert.deepEqual(installation.caches, [cache]);
-  assert.ok(!refused.equals(readFileSync(cache)));
+  assert.ok(!rejected.equals(readFileSync(cache)));
 });
 
 test("a bundle keeps one cache per set of flags, up to a limit", { skip }, () => {

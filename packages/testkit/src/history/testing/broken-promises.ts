@@ -263,7 +263,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
           return each.method === "Put" && each.outcome === "done" && !each.request.ignoreValue;
         },
         (each) => {
-          each.outcome = "refused";
+          each.outcome = "rejected";
           each.answer = null;
           each.errorCode = "NoLeader";
         },
@@ -383,7 +383,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
         },
         (each) => {
           (each as Mutable<typeof each>).request = { ...each.request, revision: 1_000_000 };
-          each.outcome = "refused";
+          each.outcome = "rejected";
           each.answer = null;
           each.errorCode = "Compacted";
         },
@@ -401,7 +401,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       if (first === undefined || read === undefined) return false;
       const request = { ...read.request, revision: revisionOf(first) };
       (read as Mutable<typeof read>).request = request;
-      read.outcome = "refused";
+      read.outcome = "rejected";
       read.answer = null;
       read.errorCode = "FutureRev";
       return true;
