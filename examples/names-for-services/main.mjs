@@ -16,7 +16,7 @@ export async function main({ etcd, args: [port = "5353"], print, signal }) {
     const name = nameOf(query);
     const instances = await registry.instances(name);
     const hosts = instances.map((instance) => instance.address.split(":")[0]);
-    socket.send(answer(query, hosts), port, address);
+    socket.send(respond(query, hosts), port, address);
   });
   socket.bind(Number(port), "127.0.0.1");
   await once(socket, "listening");
@@ -29,7 +29,7 @@ export async function main({ etcd, args: [port = "5353"], print, signal }) {
 const nameOf = (query) => query.toString("latin1", 13, 13 + query[12]);
 
 /** Builds a response: the question, followed by an A record per host (RFC 1035, section 4). */
-function answer(query, hosts) {
+function respond(query, hosts) {
   const question = query.subarray(12, query.indexOf(0, 12) + 5);
   const header = Buffer.from(query.subarray(0, 12));
   header.writeUInt16BE(0x8180 + (hosts.length === 0 ? 3 : 0), 2);

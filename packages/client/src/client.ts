@@ -272,7 +272,7 @@ export class Client {
       classify: (failure) => {
         if (isAbandoned) return unresponsive(picked.endpoint);
         const error = this.#classify(failure, deadlineMs, options.signal, picked.endpoint);
-        if (error.status === GrpcStatus.DeadlineExceeded) this.#pool.keepsSilent(since);
+        if (error.status === GrpcStatus.DeadlineExceeded) this.#pool.recordTimeout(since);
         return error;
       },
     });

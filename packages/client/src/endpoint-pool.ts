@@ -237,7 +237,7 @@ export class EndpointPool {
    * received since the mark was taken and enough time has passed. This keeps a slow member from
    * being marked unresponsive.
    */
-  keepsSilent({ channel, atMs, receivedCount }: Mark): void {
+  recordTimeout({ channel, atMs, receivedCount }: Mark): void {
     if (this.#isClosed || !channel.isOpen || channel.receivedCount !== receivedCount) return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - atMs < MIN_SILENCE_MS) return;
@@ -250,7 +250,7 @@ export class EndpointPool {
   }
 
   /** Records that the member responded. Must be called for every response. */
-  answers(channel: Channel): void {
+  recordResponse(channel: Channel): void {
     if (!this.#silent.delete(channel)) return;
     const slot = this.#slots.find((one) => one.channel === channel);
     if (slot !== undefined) this.#setHealth(slot, "connected", null);

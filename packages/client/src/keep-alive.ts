@@ -104,7 +104,7 @@ export async function* keepAlive(
         renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
         for await (const response of stream) {
           if (response.ID !== leaseId) continue;
-          renewal.answered();
+          renewal.onResponse();
           if (response.TTL <= 0) return;
           lifeMs = response.TTL * 1000;
           aliveUntilMs = renewal.sentMs + lifeMs;
@@ -114,7 +114,7 @@ export async function* keepAlive(
           renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
         }
       } finally {
-        renewal.answered();
+        renewal.onResponse();
         stream.cancel();
       }
     } catch (error) {
@@ -160,7 +160,7 @@ class Renewal {
     });
   }
 
-  answered(): void {
+  onResponse(): void {
     this.#limit?.cancel();
   }
 }

@@ -69,7 +69,7 @@ export class LivenessProbe {
       if (channel.receivedCount !== receivedCount) {
         receivedCount = channel.receivedCount;
         idleTicks = 0;
-        pool.answers(channel);
+        pool.recordResponse(channel);
       } else if (!pool.isResponsive(channel) && pool.takeOther(channel) !== null) {
         for (const abandon of streams) abandon();
       }

@@ -17,11 +17,11 @@ export async function sendRequest(
   const since = pool.mark(channel);
   try {
     const response = await send(channel);
-    pool.answers(channel);
+    pool.recordResponse(channel);
     return response;
   } catch (failure) {
     if (failure instanceof CallFailure && failure.status === GrpcStatus.DeadlineExceeded) {
-      pool.keepsSilent(since);
+      pool.recordTimeout(since);
     }
     throw failure;
   }
@@ -64,7 +64,7 @@ export function sendHedgedRead(
       isHedged = true;
       sendRequest(pool, other.channel, send).then(
         (response) => {
-          if (failed === null) pool.keepsSilent(since);
+          if (failed === null) pool.recordTimeout(since);
           resolve(response);
         },
         () => {

@@ -76,7 +76,7 @@ export class CachingResolver {
     const entry = this.#entryOf(name);
     const isFresh = this.#clock.monotonicMs() - entry.respondedAtMs < FRESH_MS;
     if (!isFresh) {
-      const error = await this.#answered(name, entry);
+      const error = await this.#settled(name, entry);
       if (entry.addresses.length === 0) throw error ?? noAddress(name, "request timed out");
     }
     return entry.addresses;
@@ -116,7 +116,7 @@ export class CachingResolver {
    * Waits for the lookup to finish. Resolves with the lookup's error, or with null on success. If
    * addresses are cached, may resolve before the lookup finishes.
    */
-  #answered(name: string, entry: Entry): Promise<Error | null> {
+  #settled(name: string, entry: Entry): Promise<Error | null> {
     return new Promise((resolve) => {
       let timer: TimerHandle | null = null;
       const waiter: Waiter = (error) => {

@@ -78,11 +78,11 @@ class RecordingExchange {
   readonly headers = new Map<string, string>();
   status = 0;
   body: string | Uint8Array = "";
-  readonly answered: Promise<void>;
+  readonly responded: Promise<void>;
   #resolve: () => void = () => {};
 
   constructor() {
-    this.answered = new Promise((resolve) => {
+    this.responded = new Promise((resolve) => {
       this.#resolve = resolve;
     });
   }
@@ -124,7 +124,7 @@ test("profiles run for the requested seconds, one at a time; unknown profiles re
   while (delays.length === 0) await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(delays, [2000]);
   finish();
-  await running.answered;
+  await running.responded;
   assert.equal(running.status, 200);
   const profile = fields(gunzipSync(running.body as Uint8Array));
   assert.ok((profile.get(6)?.length ?? 0) > 4);

@@ -82,7 +82,7 @@ export class SmallEtcd {
       },
       unary: async (path, request, { metadata, timeoutMs, signal }) => {
         if (this.silent.has(endpoint)) throw await this.#silence(timeoutMs, signal);
-        const response = this.#answer(path, request, metadata);
+        const response = this.#respond(path, request, metadata);
         this.onResponse(methodOf(path));
         return response;
       },
@@ -136,7 +136,7 @@ export class SmallEtcd {
     return method;
   }
 
-  #answer(path: string, bytes: Uint8Array, metadata: CallMetadata): Uint8Array {
+  #respond(path: string, bytes: Uint8Array, metadata: CallMetadata): Uint8Array {
     const method = this.#begin(path, metadata);
     const header = (): { revision: number } => ({ revision: this.#revision });
     switch (method) {

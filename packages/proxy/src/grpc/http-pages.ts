@@ -35,7 +35,7 @@ export class HttpPages {
   /** Creates the HTTP/1 server. It does not listen on a port itself. */
   createServer(): Server {
     return createServer((request, response) => {
-      void this.#answer(request.method ?? "", request.url ?? "").then((reply) => {
+      void this.#respond(request.method ?? "", request.url ?? "").then((reply) => {
         response.writeHead(reply.status, Object.fromEntries(reply.headers));
         response.end(reply.body);
       });
@@ -44,13 +44,13 @@ export class HttpPages {
 
   /** The HTTP/2 request handler. */
   readonly handler: HttpHandler = (call) => {
-    void this.#answer(call.method, call.path).then(({ status, headers, body }) => {
+    void this.#respond(call.method, call.path).then(({ status, headers, body }) => {
       if (call.isOpen) call.respond(status, headers, body);
     });
   };
 
   /** Never rejects. */
-  async #answer(method: string, url: string): Promise<PageResponse> {
+  async #respond(method: string, url: string): Promise<PageResponse> {
     const { client, own, metrics } = this.#options;
     const path = url.replace(/\?.*$/s, "");
     try {

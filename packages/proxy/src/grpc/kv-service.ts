@@ -42,6 +42,6 @@ export class ClusterKv implements KvService {
     const response = await (call === null
       ? this.#upstream.own(method, sent)
       : this.#upstream.unary(method, sent, call));
-    return passage === undefined ? response : passage.answer(response);
+    return passage === undefined ? response : passage.response(response);
   }
 }

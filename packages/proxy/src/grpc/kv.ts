@@ -10,7 +10,7 @@ import { MAX_ORDERING_TRIES } from "../limits.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KvService } from "./kv-service.ts";
 import type { RangeCache } from "./range-cache.ts";
-import { answering, tokenOf } from "./upstream.ts";
+import { serveCall, tokenOf } from "./upstream.ts";
 
 export interface KvOptions {
   readonly service: KvService;
@@ -29,7 +29,7 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
   const RANGE = "/etcdserverpb.KV/Range";
   routes.unary(RANGE, (view, call) => {
     const bytes = view.slice();
-    answering(call, async () => {
+    serveCall(call, async () => {
       const request = pb.decodeRangeRequest(bytes);
       const recalled = service.recall(request, call);
       if (recalled !== null) {
@@ -90,7 +90,7 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
   const write = (path: string, keysOf: (bytes: Uint8Array) => readonly KeyRange[]): void => {
     routes.unary(path, (view, call) => {
       const bytes = view.slice();
-      answering(call, async () => {
+      serveCall(call, async () => {
         const keys = keysOf(bytes);
         try {
           const response = await service.call(path, bytes, call);

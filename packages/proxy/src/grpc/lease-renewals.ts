@@ -18,7 +18,7 @@ import { RENEWAL_RETRY_MS, SHARED_RENEWAL_MS } from "../limits.ts";
 type Renewal = etcdserverpb.LeaseKeepAliveResponse;
 
 interface Waiting {
-  readonly answered: Promise<Renewal>;
+  readonly result: Promise<Renewal>;
   readonly resolve: (renewal: Renewal) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -59,12 +59,12 @@ export class LeaseRenewals {
     const recent = this.#recent.get(id);
     if (recent !== undefined) return Promise.resolve(recent);
     const known = this.#waiting.get(id);
-    if (known !== undefined) return known.answered;
-    const { promise: answered, resolve, reject } = withResolvers<Renewal>();
-    this.#waiting.set(id, { answered, resolve, reject });
+    if (known !== undefined) return known.result;
+    const { promise: result, resolve, reject } = withResolvers<Renewal>();
+    this.#waiting.set(id, { result, resolve, reject });
     this.sentCount++;
     void this.#send(id);
-    return answered;
+    return result;
   }
 
   close(): void {

@@ -4,7 +4,7 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { LeaseRenewals } from "./lease-renewals.ts";
-import { answering, tokenOf, type Upstream } from "./upstream.ts";
+import { serveCall, tokenOf, type Upstream } from "./upstream.ts";
 
 interface Ports {
   readonly upstream: Upstream;
@@ -48,7 +48,7 @@ export class LeaseKeepAlives {
     call.onMessage((message) => {
       const { ID } = pb.decodeLeaseKeepAliveRequest(message);
       openCount++;
-      answering(call, async () => {
+      serveCall(call, async () => {
         try {
           const renewal = await renewals.renew(ID);
           call.send(pb.encodeLeaseKeepAliveResponse(renewal));

@@ -3,7 +3,7 @@
 import type { GrpcRoutes } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { ProxyRecord, Registration } from "./registration.ts";
-import { answering, rawMethod, type Upstream } from "./upstream.ts";
+import { rawMethod, serveCall, type Upstream } from "./upstream.ts";
 
 const PATH = "/etcdserverpb.Cluster/MemberList";
 
@@ -19,7 +19,7 @@ export function registerMemberList(
   const { upstream, own, registration } = options;
   routes.unary(PATH, (view, call) => {
     const request = view.slice();
-    answering(call, async () => {
+    serveCall(call, async () => {
       if (own === null) {
         call.respond(await upstream.unary(rawMethod(PATH, "read"), request, call));
         return;

@@ -29,7 +29,7 @@ test("ranges stay inside the namespace", () => {
 });
 
 test("nested transactions are prefixed recursively, and the prefix is stripped from responses", () => {
-  const { request, answer } = passages.get("/etcdserverpb.KV/Txn")!;
+  const { request, response } = passages.get("/etcdserverpb.KV/Txn")!;
   const inner = { success: [{ requestPut: { key: key("in"), value: key("1") } }] };
   const sent = pb.decodeTxnRequest(
     request(
@@ -45,7 +45,7 @@ test("nested transactions are prefixed recursively, and the prefix is stripped f
   assert.equal(bytesToUtf8(sent.success[1]!.requestTxn!.success[0]!.requestPut!.key), "p/in");
   assert.equal(bytesToUtf8(sent.failure[0]!.requestDeleteRange!.rangeEnd), "p0");
   const got = pb.decodeTxnResponse(
-    answer(
+    response(
       pb.encodeTxnResponse({
         responses: [
           { responseRange: { kvs: [{ key: key("p/r") }] } },
@@ -74,10 +74,10 @@ test("an empty key is not prefixed, so that the cluster rejects it", () => {
 });
 
 test("a lease lists only the keys in the namespace", () => {
-  const { answer } = passages.get("/etcdserverpb.Lease/LeaseTimeToLive")!;
+  const { response } = passages.get("/etcdserverpb.Lease/LeaseTimeToLive")!;
   const keys = ["p/a", "secret", "p", "p/"].map(key);
   const shown = pb.decodeLeaseTimeToLiveResponse(
-    answer(pb.encodeLeaseTimeToLiveResponse({ keys })),
+    response(pb.encodeLeaseTimeToLiveResponse({ keys })),
   );
   assert.deepEqual(shown.keys.map(bytesToUtf8), ["a", ""]);
 });

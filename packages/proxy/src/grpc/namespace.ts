@@ -11,7 +11,7 @@ type Transform = (bytes: Uint8Array) => Uint8Array;
 /** The request and response transforms of one method. */
 export interface Passage {
   readonly request: Transform;
-  readonly answer: Transform;
+  readonly response: Transform;
 }
 
 interface WithKey {
@@ -84,7 +84,7 @@ export class Namespace {
     const stripAll = (kvs: readonly WithKey[]): void => kvs.forEach(strip);
     const range = {
       request: respondWith(pb.decodeRangeRequest, pb.encodeRangeRequest, (one) => this.#range(one)),
-      answer: respondWith(pb.decodeRangeResponse, pb.encodeRangeResponse, ({ kvs }) =>
+      response: respondWith(pb.decodeRangeResponse, pb.encodeRangeResponse, ({ kvs }) =>
         stripAll(kvs),
       ),
     };
@@ -102,7 +102,7 @@ export class Namespace {
         "/etcdserverpb.KV/RangeStream",
         {
           request: range.request,
-          answer: respondWith(
+          response: respondWith(
             pb.decodeRangeStreamResponse,
             pb.encodeRangeStreamResponse,
             ({ rangeResponse }) => stripAll(rangeResponse?.kvs ?? []),
@@ -115,7 +115,7 @@ export class Namespace {
           request: respondWith(pb.decodePutRequest, pb.encodePutRequest, (one) => {
             one.key = this.#addToKey(one.key);
           }),
-          answer: respondWith(pb.decodePutResponse, pb.encodePutResponse, ({ prevKv }) =>
+          response: respondWith(pb.decodePutResponse, pb.encodePutResponse, ({ prevKv }) =>
             strip(prevKv),
           ),
         },
@@ -126,7 +126,7 @@ export class Namespace {
           request: respondWith(pb.decodeDeleteRangeRequest, pb.encodeDeleteRangeRequest, (one) =>
             this.#range(one),
           ),
-          answer: respondWith(
+          response: respondWith(
             pb.decodeDeleteRangeResponse,
             pb.encodeDeleteRangeResponse,
             ({ prevKvs }) => stripAll(prevKvs),
@@ -137,7 +137,7 @@ export class Namespace {
         "/etcdserverpb.KV/Txn",
         {
           request: respondWith(pb.decodeTxnRequest, pb.encodeTxnRequest, (one) => this.#txn(one)),
-          answer: respondWith(pb.decodeTxnResponse, pb.encodeTxnResponse, (one) =>
+          response: respondWith(pb.decodeTxnResponse, pb.encodeTxnResponse, (one) =>
             this.#txnResponse(one),
           ),
         },
@@ -146,7 +146,7 @@ export class Namespace {
         "/etcdserverpb.Lease/LeaseTimeToLive",
         {
           request: same,
-          answer: respondWith(
+          response: respondWith(
             pb.decodeLeaseTimeToLiveResponse,
             pb.encodeLeaseTimeToLiveResponse,
             (one) => {
@@ -161,7 +161,7 @@ export class Namespace {
           request: respondWith(v3lockpb.decodeLockRequest, v3lockpb.encodeLockRequest, (one) => {
             one.name = this.add(one.name);
           }),
-          answer: respondWith(v3lockpb.decodeLockResponse, v3lockpb.encodeLockResponse, strip),
+          response: respondWith(v3lockpb.decodeLockResponse, v3lockpb.encodeLockResponse, strip),
         },
       ],
       [
@@ -174,7 +174,7 @@ export class Namespace {
               one.key = this.#addToKey(one.key);
             },
           ),
-          answer: same,
+          response: same,
         },
       ],
       [
@@ -187,7 +187,7 @@ export class Namespace {
               one.name = this.add(one.name);
             },
           ),
-          answer: respondWith(
+          response: respondWith(
             v3electionpb.decodeCampaignResponse,
             v3electionpb.encodeCampaignResponse,
             ({ leader: key }) => {
@@ -206,7 +206,7 @@ export class Namespace {
             v3electionpb.encodeProclaimRequest,
             (one) => leader(one.leader),
           ),
-          answer: same,
+          response: same,
         },
       ],
       [
@@ -217,7 +217,7 @@ export class Namespace {
             v3electionpb.encodeResignRequest,
             (one) => leader(one.leader),
           ),
-          answer: same,
+          response: same,
         },
       ],
       ...["Leader", "Observe"].map((name): [string, Passage] => [
@@ -230,7 +230,7 @@ export class Namespace {
               one.name = this.add(one.name);
             },
           ),
-          answer: respondWith(
+          response: respondWith(
             v3electionpb.decodeLeaderResponse,
             v3electionpb.encodeLeaderResponse,
             ({ kv }) => strip(kv),

@@ -26,7 +26,7 @@ export class RangeCache {
   missesCount = 0;
   readonly #clock: Clock;
   /** In LRU order. */
-  readonly #answers = new Map<string, CachedResponse>();
+  readonly #responses = new Map<string, CachedResponse>();
   readonly #reads = new Set<PendingRead>();
 
   constructor(clock: Clock) {
@@ -34,16 +34,16 @@ export class RangeCache {
   }
 
   get size(): number {
-    return this.#answers.size;
+    return this.#responses.size;
   }
 
   /** @param id - identifies identical requests from clients with the same permissions */
   get(id: string): Uint8Array | null {
-    const response = this.#answers.get(id);
+    const response = this.#responses.get(id);
     if (response !== undefined) {
-      this.#answers.delete(id);
+      this.#responses.delete(id);
       if (response.untilMs > this.#clock.monotonicMs()) {
-        this.#answers.set(id, response);
+        this.#responses.set(id, response);
         this.hitsCount++;
         return response.bytes;
       }
@@ -64,16 +64,16 @@ export class RangeCache {
     this.#reads.delete(read);
     if (bytes === null || read.isOutdated || bytes.length > MAX_CACHED_RESPONSE_BYTES) return;
     const { id, start, end } = read;
-    this.#answers.delete(id);
-    this.#answers.set(id, {
+    this.#responses.delete(id);
+    this.#responses.set(id, {
       start,
       end,
       bytes,
       untilMs: this.#clock.monotonicMs() + CACHED_RESPONSE_MS,
     });
-    if (this.#answers.size <= MAX_CACHED_RANGES) return;
-    for (const oldest of this.#answers.keys()) {
-      this.#answers.delete(oldest);
+    if (this.#responses.size <= MAX_CACHED_RANGES) return;
+    for (const oldest of this.#responses.keys()) {
+      this.#responses.delete(oldest);
       return;
     }
   }
@@ -83,16 +83,16 @@ export class RangeCache {
    * arrives, because reads may return old values until then.
    */
   invalidate(range: KeyRange): void {
-    if (this.#answers.size === 0 && this.#reads.size === 0) return;
+    if (this.#responses.size === 0 && this.#reads.size === 0) return;
     const written = intervalOf(range);
-    for (const [id, response] of this.#answers) {
-      if (overlap(response, written)) this.#answers.delete(id);
+    for (const [id, response] of this.#responses) {
+      if (overlap(response, written)) this.#responses.delete(id);
     }
     for (const read of this.#reads) if (overlap(read, written)) read.isOutdated = true;
   }
 
   clear(): void {
-    this.#answers.clear();
+    this.#responses.clear();
     for (const read of this.#reads) read.isOutdated = true;
   }
 }

@@ -3,7 +3,7 @@
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/client";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { Passage } from "./namespace.ts";
-import { answering, type CallKind, rawMethod, type Upstream } from "./upstream.ts";
+import { type CallKind, rawMethod, serveCall, type Upstream } from "./upstream.ts";
 
 /** Methods that are registered separately, in kv.ts, lease.ts and member-list.ts. */
 const SPECIAL: ReadonlySet<string> = new Set(
@@ -54,11 +54,11 @@ export function registerOthers(
     const isChanging = kind === "write" && CHANGING.some((start) => path.startsWith(start));
     routes.unary(path, (view, call) => {
       const request = passage === undefined ? view.slice() : passage.request(view.slice());
-      answering(call, async () => {
+      serveCall(call, async () => {
         const response = await upstream.unary(method, request, call).finally(() => {
           if (isChanging) changed();
         });
-        call.respond(passage === undefined ? response : passage.answer(response));
+        call.respond(passage === undefined ? response : passage.response(response));
       });
     });
   }
@@ -67,7 +67,7 @@ export function registerOthers(
     const passage = passages.get(path);
     routes.serverStream(path, (view, call) => {
       const request = passage === undefined ? view.slice() : passage.request(view.slice());
-      answering(call, () => upstream.stream(method, request, call, passage?.answer));
+      serveCall(call, () => upstream.stream(method, request, call, passage?.response));
     });
   }
 }

@@ -95,7 +95,7 @@ export class Upstream {
 }
 
 /** Runs `work` to serve a call. If the upstream call fails, fails `call` with the same status. */
-export function answering(call: UnaryCall | StreamCall, work: () => Promise<void>): void {
+export function serveCall(call: UnaryCall | StreamCall, work: () => Promise<void>): void {
   work().catch((error: unknown) => {
     if (!call.isOpen) return;
     if (error instanceof ClientError) call.fail(error.status, error.description);

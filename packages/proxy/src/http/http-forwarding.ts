@@ -55,12 +55,12 @@ export class HttpForwarding {
     const urls = endpoints.available();
     if (urls.length === 0) {
       metrics.dropped(method, "zero_endpoints");
-      answer(response, 503, "httpproxy: zero endpoints currently available");
+      respondWithError(response, 503, "httpproxy: zero endpoints currently available");
       return;
     }
     const body = await readBody(request, MAX_BODY_BYTES);
     if (body === null) {
-      answer(response, 413, "httpproxy: the request is too large");
+      respondWithError(response, 413, "httpproxy: the request is too large");
       return;
     }
     if (response.destroyed) return;
@@ -73,7 +73,7 @@ export class HttpForwarding {
     }
     metrics.dropped(method, "failed_getting_response");
     const count = urls.length;
-    answer(response, 502, `httpproxy: unable to get response from ${count} endpoint(s)`);
+    respondWithError(response, 502, `httpproxy: unable to get response from ${count} endpoint(s)`);
   }
 
   /** Resolves with false if the member could not be reached. */
@@ -140,7 +140,7 @@ function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !hopHeaders.has(name)));
 }
 
-export function answer(response: ServerResponse, status: number, message: string): void {
+export function respondWithError(response: ServerResponse, status: number, message: string): void {
   if (response.headersSent) return;
   response.writeHead(status, { "Content-Type": "application/json" });
   response.end(JSON.stringify({ message }));

@@ -8,7 +8,7 @@ import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, type MetricsRegistry } from "@kvorum/telemetry";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
 import { respondAfterHalfClose } from "./half-closed.ts";
-import { answer, type ForwardingTimeouts, HttpForwarding } from "./http-forwarding.ts";
+import { type ForwardingTimeouts, HttpForwarding, respondWithError } from "./http-forwarding.ts";
 import { MAX_CONNECTIONS } from "./limits.ts";
 import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";
 import { type MemberTls, memberTls } from "./member-tls.ts";
@@ -87,7 +87,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
     } else {
       forwarding.handle(request, response).catch((error: unknown) => {
         log.debug("failed to read request", { error: String(error) });
-        answer(response, 500, "httpproxy: the request could not be read");
+        respondWithError(response, 500, "httpproxy: the request could not be read");
       });
     }
   });

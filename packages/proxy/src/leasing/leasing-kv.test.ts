@@ -202,7 +202,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   const check = (
     first: number,
     header: pb.ResponseHeader | null,
-    seen: readonly (readonly [key: string, answer: pb.RangeResponse])[],
+    seen: readonly (readonly [key: string, response: pb.RangeResponse])[],
   ): void => {
     const isTrueAt = (revision: number): boolean =>
       seen.every(([key, { kvs }]) => {

@@ -71,7 +71,7 @@ test("local responses for known keys match the cluster's across random writes", 
   );
   for (let i = 0; i < 3000; i++) {
     const request = requestOf(random);
-    const due = model.evaluate({ method: "Txn", request }, null).answer as pb.TxnResponse;
+    const due = model.evaluate({ method: "Txn", request }, null).response as pb.TxnResponse;
     const given = respondToTxn(request, (name) => known.get(name) ?? null, header);
     assert.equal(withoutHeaders(given!), withoutHeaders(due), `seed ${seed}, request ${i}`);
 
@@ -85,8 +85,8 @@ test("local responses for known keys match the cluster's across random writes", 
     ];
     const success = [write[random.below(write.length)]!];
     const written = pb.decodeTxnRequest(pb.encodeTxnRequest({ success }));
-    const { answer, events } = model.evaluate({ method: "Txn", request: written }, null);
-    const changes = changesOf(written.success, (answer as pb.TxnResponse).responses);
+    const { response, events } = model.evaluate({ method: "Txn", request: written }, null);
+    const changes = changesOf(written.success, (response as pb.TxnResponse).responses);
     const revision = model.revision + 1;
     for (const [name, state] of known) {
       known.set(name, { kv: changedKey(name, state.kv, changes, revision) });

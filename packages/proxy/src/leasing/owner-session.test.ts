@@ -11,7 +11,7 @@ const LIFE_MS = OWNER_LEASE_SECONDS * 1000;
 function start() {
   const time = new FakeTime();
   const state = { granted: 0n, revoked: [] as bigint[], lostCount: 0, responseMs: 0, ttl: 60 };
-  const answered = async <Response>(respond: () => Response): Promise<Response> => {
+  const delayed = async <Response>(respond: () => Response): Promise<Response> => {
     await new Promise<void>((resolve) => {
       time.after(state.responseMs, resolve);
     });
@@ -26,9 +26,9 @@ function start() {
     },
     onRenewed: async () => {},
     cluster: {
-      grantLease: () => answered(() => ({ id: ++state.granted, ttlSeconds: OWNER_LEASE_SECONDS })),
+      grantLease: () => delayed(() => ({ id: ++state.granted, ttlSeconds: OWNER_LEASE_SECONDS })),
       renewLease: () =>
-        answered(() => {
+        delayed(() => {
           if (state.ttl >= 0) return state.ttl;
           const text = "unreachable";
           throw new ClientError({

@@ -29,7 +29,7 @@ export interface ReadQuestion {
 
 interface Round {
   next: Promise<Verdict> | null;
-  readonly answer: Promise<Verdict>;
+  readonly result: Promise<Verdict>;
 }
 
 const rejections: ReadonlySet<ClientErrorCode> = new Set([
@@ -51,20 +51,20 @@ export class ReadChecks {
   check(question: ReadQuestion): Promise<Verdict> {
     const round = this.#rounds.get(question.id);
     if (round === undefined) return this.#begin(question);
-    round.next ??= round.answer.then(() => this.#begin(question));
+    round.next ??= round.result.then(() => this.#begin(question));
     return round.next;
   }
 
   #begin(question: ReadQuestion): Promise<Verdict> {
     const { id } = question;
-    const answer = this.#read(question);
-    const round: Round = { answer, next: null };
+    const result = this.#read(question);
+    const round: Round = { result, next: null };
     this.#rounds.set(id, round);
     const end = (): void => {
       if (round.next === null) this.#rounds.delete(id);
     };
-    answer.then(end, end);
-    return answer;
+    result.then(end, end);
+    return result;
   }
 
   async #read({ token, key, rangeEnd }: ReadQuestion): Promise<Verdict> {

@@ -8,13 +8,13 @@ import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";
 /** A fake upstream watch whose responses the test supplies. */
 class ScriptedWatch implements Watch {
   isCanceled = false;
-  readonly #answers: WatchResponse[] = [];
+  readonly #responses: WatchResponse[] = [];
   #wake: (() => void) | null = null;
 
-  answer(response: Partial<WatchResponse> & { readonly revision: number }): Promise<void> {
+  respond(response: Partial<WatchResponse> & { readonly revision: number }): Promise<void> {
     const { revision, ...rest } = response;
     const header = { ...pb.createResponseHeader(), revision };
-    this.#answers.push({ ...pb.createWatchResponse(), header, ...rest });
+    this.#responses.push({ ...pb.createWatchResponse(), header, ...rest });
     this.#wake?.();
     return new Promise((resolve) => setImmediate(resolve));
   }
@@ -24,7 +24,7 @@ class ScriptedWatch implements Watch {
       ...mvccpb.createEvent(),
       kv: { ...mvccpb.createKeyValue(), modRevision },
     }));
-    return this.answer({ revision: revisions.at(-1)!, events });
+    return this.respond({ revision: revisions.at(-1)!, events });
   }
 
   cancel(): void {
@@ -34,7 +34,7 @@ class ScriptedWatch implements Watch {
 
   async *[Symbol.asyncIterator](): AsyncIterator<WatchResponse> {
     while (!this.isCanceled) {
-      const response = this.#answers.shift();
+      const response = this.#responses.shift();
       if (response !== undefined) yield response;
       else {
         await new Promise<void>((resolve) => {
@@ -100,7 +100,7 @@ test("watchers join only if they would miss no events, and receive none from bef
   const first = new RecordingWatcher(0);
   shared.add(first);
   assert.deepEqual(first.heard, []);
-  await source.answer({ revision: 10, created: true });
+  await source.respond({ revision: 10, created: true });
   await source.events(12, 12, 13);
   assert.deepEqual(first.heard, ["created 10", "12+12+13"]);
   assert.equal(shared.canTake(13), false, "it would miss 13");
@@ -123,11 +123,11 @@ test("a historical watch hands over its watchers once they would miss no events"
   const present = share(0);
   const anchor = new RecordingWatcher(0);
   present.shared.add(anchor);
-  await present.source.answer({ revision: 10, created: true });
+  await present.source.respond({ revision: 10, created: true });
   const past = share(3);
   const watcher = new RecordingWatcher(3);
   past.shared.add(watcher);
-  await past.source.answer({ revision: 10, created: true });
+  await past.source.respond({ revision: 10, created: true });
   await past.source.events(4, 8);
   assert.equal(past.shared.moveTo(present.shared), false, "events up to 10 may be missing");
   await present.source.events(11);
@@ -143,11 +143,11 @@ test("an event may arrive after an older member's progress notification", async 
   const { source, shared } = share(3);
   const watcher = new RecordingWatcher(3);
   shared.add(watcher);
-  await source.answer({ revision: 10, created: true });
-  await source.answer({ revision: 10, watchId: -1n });
+  await source.respond({ revision: 10, created: true });
+  await source.respond({ revision: 10, watchId: -1n });
   assert.equal(shared.isCurrent, false);
   await source.events(8);
-  await source.answer({ revision: 10 });
+  await source.respond({ revision: 10 });
   assert.equal(shared.isCurrent, true);
   assert.deepEqual(watcher.heard, ["created 10", "unsure progress", "8", "progress"]);
 });
@@ -156,8 +156,8 @@ test("a cancellation by the cluster reaches every watcher", async () => {
   const { source, shared } = share(2);
   const watchers = [new RecordingWatcher(2), new RecordingWatcher(2)];
   for (const watcher of watchers) shared.add(watcher);
-  await source.answer({ revision: 10, created: true });
-  await source.answer({ revision: 10, canceled: true, cancelReason: "compacted" });
+  await source.respond({ revision: 10, created: true });
+  await source.respond({ revision: 10, canceled: true, cancelReason: "compacted" });
   for (const { heard } of watchers) assert.deepEqual(heard, ["created 10", "canceled compacted"]);
   assert.equal(shared.isEnded, true);
   assert.equal(shared.canTake(0), false);

@@ -76,7 +76,7 @@ export class WatchHub {
    * Watches that were opened because a permission check was inconclusive. Each is shared by all
    * watchers that waited for that check.
    */
-  readonly #unanswered = new WeakMap<Verdict, SharedWatch>();
+  readonly #unverified = new WeakMap<Verdict, SharedWatch>();
   #isClosed = false;
   #catchUpTimer: TimerHandle | null = null;
 
@@ -158,10 +158,10 @@ export class WatchHub {
    * check covers all of them.
    */
   #placeUnchecked(watcher: HubWatcher, requested: WatchRequestDetails, verdict: Verdict): void {
-    let watch = this.#unanswered.get(verdict);
+    let watch = this.#unverified.get(verdict);
     if (watch === undefined || !watch.canTake(watcher.nextRevision)) {
       watch = this.#open(requested, watcher.nextRevision);
-      this.#unanswered.set(verdict, watch);
+      this.#unverified.set(verdict, watch);
     }
     watch.add(watcher);
   }

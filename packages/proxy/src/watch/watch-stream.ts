@@ -80,7 +80,7 @@ class WatchStream {
 
   remove(watcher: ProxyWatcher): void {
     this.#watchers.delete(watcher.id);
-    this.#answered(watcher, null);
+    this.#noteProgress(watcher, null);
   }
 
   fail(error: unknown): void {
@@ -111,10 +111,10 @@ class WatchStream {
     if (watcher.wantsProgress && isSure) {
       this.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), header }), watcher);
     }
-    this.#answered(watcher, header);
+    this.#noteProgress(watcher, header);
   }
 
-  #answered(watcher: ProxyWatcher, header: Header | null): void {
+  #noteProgress(watcher: ProxyWatcher, header: Header | null): void {
     if (this.#awaitingProgress === null) return;
     const isLeast =
       header !== null && header.revision < (this.#progressHeader?.revision ?? Infinity);

@@ -25,7 +25,7 @@ export interface CallFailure {
 }
 
 export interface UnaryReceiver {
-  answered(message: Uint8Array): void;
+  responded(message: Uint8Array): void;
   failed(error: CallFailure): void;
   /** Called when the connection is lost. The request may or may not have reached the server. */
   lost(reason: string): void;
@@ -111,7 +111,7 @@ export class ClientConnection {
     this.#open.add(entry);
     const { process } = this.#life;
     const server = new ServerUnary(process, path, options.timeoutMs, options.metadata, {
-      answered: (message) => this.#back(() => once(() => receiver.answered(message))),
+      responded: (message) => this.#back(() => once(() => receiver.responded(message))),
       failed: (error) => this.#back(() => once(() => receiver.failed(error))),
     });
     this.#there(() => {
@@ -258,7 +258,7 @@ abstract class ServerCall {
 
 class ServerUnary extends ServerCall implements UnaryCall {
   readonly #client: {
-    answered(message: Uint8Array): void;
+    responded(message: Uint8Array): void;
     failed(error: CallFailure): void;
   };
 
@@ -267,7 +267,7 @@ class ServerUnary extends ServerCall implements UnaryCall {
     path: string,
     timeoutMs: number | null,
     metadata: CallMetadata | undefined,
-    client: { answered(message: Uint8Array): void; failed(error: CallFailure): void },
+    client: { responded(message: Uint8Array): void; failed(error: CallFailure): void },
   ) {
     super(process, path, timeoutMs, metadata);
     this.#client = client;
@@ -287,11 +287,11 @@ class ServerUnary extends ServerCall implements UnaryCall {
   }
 
   respond(message: Uint8Array): void {
-    if (this.close()) this.#client.answered(message.slice());
+    if (this.close()) this.#client.responded(message.slice());
   }
 
   respondJoined(head: Uint8Array, body: Uint8Array): void {
-    if (this.close()) this.#client.answered(joined(head, body));
+    if (this.close()) this.#client.responded(joined(head, body));
   }
 
   respondInParts(messageBytes: number): void {

@@ -183,7 +183,7 @@ export class SimulatedClient {
       end((nowMs) => recorder.unknown(operation, "client timed out", nowMs));
       cancel();
     });
-    const answered = (message: Uint8Array): void =>
+    const responded = (message: Uint8Array): void =>
       end((nowMs) => recorder.doneAny(operation, codecs[method].decode(message), nowMs));
     const metadata = credentials?.metadata ?? {};
     const failed = (error: { status: number; message: string }): void => {
@@ -196,7 +196,7 @@ export class SimulatedClient {
     if (method === "LeaseKeepAlive") {
       const receiver: StreamReceiver = {
         message: (message) => {
-          answered(message);
+          responded(message);
           stream.halfClose();
         },
         ended: ({ status, message }) => {
@@ -210,7 +210,7 @@ export class SimulatedClient {
       return;
     }
     if (method === "Range" && isPlainPage(call.request) && random.below(4) === 0) {
-      const receiver = receiveChunks({ answered, failed, lost });
+      const receiver = receiveChunks({ responded, failed, lost });
       const stream = connection.stream(RANGE_STREAM_PATH, receiver, metadata, bytes);
       cancel = () => stream.cancel();
       return;
@@ -221,7 +221,7 @@ export class SimulatedClient {
       bytes,
       { timeoutMs: deadlineMs, metadata },
       {
-        answered,
+        responded,
         failed,
         lost,
       },
@@ -230,7 +230,7 @@ export class SimulatedClient {
 }
 
 function describe(operation: Operation): string {
-  const { method, member, outcome, answer, reason } = operation;
-  const revision = answer?.header?.revision;
+  const { method, member, outcome, response, reason } = operation;
+  const revision = response?.header?.revision;
   return `${method} at ${member}: ${outcome}${revision === undefined ? "" : ` @${revision}`}${reason === "" ? "" : ` (${reason})`}`;
 }

@@ -70,7 +70,7 @@ export class Credentials {
       etcdserverpb.encodeAuthenticateRequest(request),
       { timeoutMs: null },
       {
-        answered: (message) => {
+        responded: (message) => {
           this.logins++;
           end(etcdserverpb.decodeAuthenticateResponse(message).token, true);
         },

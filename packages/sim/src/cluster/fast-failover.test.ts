@@ -36,7 +36,7 @@ async function start(membersCount = 3, changes = {}) {
       request,
       { timeoutMs: null },
       {
-        answered: (response) => end({ response }),
+        responded: (response) => end({ response }),
         failed: ({ message }) => end({ error: message }),
         lost: (error) => end({ error }),
       },

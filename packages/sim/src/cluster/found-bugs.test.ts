@@ -27,7 +27,7 @@ test("Member stops even if proposals are waiting for a leader", async () => {
       etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
       { timeoutMs: null },
       {
-        answered: () => outcomes.push("answered"),
+        responded: () => outcomes.push("answered"),
         failed: ({ message }) => outcomes.push(message),
         lost: (reason) => outcomes.push(reason),
       },
@@ -53,22 +53,22 @@ test("Member does not revoke a lease that a new leader renewed while the member 
     for (const member of cluster.members) cluster.start(member);
     await scheduler.run(10_000);
     const call = async (method: string, request: Uint8Array): Promise<Uint8Array | null> => {
-      const result: { answer: Uint8Array | null } = { answer: null };
+      const result: { response: Uint8Array | null } = { response: null };
       const member = cluster.serving().find(({ life }) => !life!.process.isPaused)!;
       cluster.connect(member)!.unary(
         `/etcdserverpb.${method}`,
         request,
         { timeoutMs: null },
         {
-          answered: (response) => {
-            result.answer = response;
+          responded: (response) => {
+            result.response = response;
           },
           failed: () => {},
           lost: () => {},
         },
       );
       await scheduler.run(scheduler.nowMs + 500);
-      return result.answer;
+      return result.response;
     };
     const ID = 7n;
     await call("Lease/LeaseGrant", etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 6 }));
@@ -144,7 +144,7 @@ test("Member rejects a database snapshot from the leader that was corrupted befo
     const value = new TextEncoder().encode("precious");
     for (let i = 0; i < 60; i++) {
       const request = etcdserverpb.encodePutRequest({ key: new Uint8Array([i + 1]), value });
-      const receiver = { answered: () => {}, failed: () => {}, lost: () => {} };
+      const receiver = { responded: () => {}, failed: () => {}, lost: () => {} };
       const connection = cluster.connect(cluster.leader()!)!;
       connection.unary("/etcdserverpb.KV/Put", request, { timeoutMs: null }, receiver);
       await scheduler.run(scheduler.nowMs + 50);
@@ -187,7 +187,7 @@ test("Member leaks no timer if it stops while applying its own removal", async (
       await scheduler.run(5000);
       const leader = cluster.leader()!;
       const leaving = cluster.members.find((member) => member !== leader)!;
-      const receiver = { answered: () => {}, failed: () => {}, lost: () => {} };
+      const receiver = { responded: () => {}, failed: () => {}, lost: () => {} };
       const request = etcdserverpb.encodeMemberRemoveRequest({ ID: leaving.id });
       const connection = cluster.connect(leader)!;
       connection.unary(
@@ -225,7 +225,7 @@ test("Member fails no writes while transferring leadership to a partitioned memb
         request,
         { timeoutMs: null },
         {
-          answered: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} answered`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -268,7 +268,7 @@ async function takeBackVoter(meanSyncMs: number): Promise<void> {
         request,
         { timeoutMs: null },
         {
-          answered: (response) => {
+          responded: (response) => {
             outcome = response;
           },
           failed: ({ message }) => {
@@ -325,7 +325,7 @@ test("a member with a stalled backend stops accepting entries at the limit, then
           etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
           { timeoutMs: null },
           {
-            answered: () => respondedCount++,
+            responded: () => respondedCount++,
             failed: ({ message }) => assert.fail(message),
             lost: (reason) => assert.fail(reason),
           },
@@ -364,7 +364,7 @@ test("Candidate requests votes only after its term is durable", async () => {
     const leader = cluster.leader()!;
     const candidate = cluster.members.find((member) => member !== leader)!;
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
-    const receiver = { answered: () => {}, failed: () => {}, lost: () => {} };
+    const receiver = { responded: () => {}, failed: () => {}, lost: () => {} };
     // After slow syncs, the WAL switches to syncing off the event loop.
     candidate.disk.settings = { ...calmDisk, meanSyncMs: 100 };
     for (let i = 0; i < 8; i++) {
@@ -410,7 +410,7 @@ test("Removed leader rejects a write so that the client can retry on another mem
         request,
         { timeoutMs: null },
         {
-          answered: () => outcomes.push(`${member.name} answers`),
+          responded: () => outcomes.push(`${member.name} answers`),
           failed: ({ status, message }) => outcomes.push(`${member.name}: ${status} ${message}`),
           lost: (reason) => outcomes.push(`${member.name}: ${reason}`),
         },
@@ -447,7 +447,7 @@ test("Last member rejects its own removal and keeps serving", async () => {
         request,
         { timeoutMs: null },
         {
-          answered: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} answered`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -511,7 +511,7 @@ test("Leader transfers leadership when its disk hangs, and renewed leases do not
         request,
         { timeoutMs: null },
         {
-          answered: () => {
+          responded: () => {
             outcome.hasResponded = true;
           },
           failed: () => {},
@@ -552,7 +552,7 @@ test("Leader with a hung disk picks another transferee if the first one's disk h
     }
     await scheduler.run(10_000);
     const leader = cluster.leader()!;
-    const nobody = { answered: () => {}, failed: () => {}, lost: () => {} };
+    const nobody = { responded: () => {}, failed: () => {}, lost: () => {} };
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
     const write = async (): Promise<void> => {
       cluster.connect(leader)!.unary("/etcdserverpb.KV/Put", put, { timeoutMs: null }, nobody);
@@ -598,7 +598,7 @@ test("Follower stops promptly under continuous writes", async () => {
     await scheduler.run(10_000);
     const leader = cluster.leader()!;
     const connection = cluster.connect(leader)!;
-    const nobody = { answered: () => {}, failed: () => {}, lost: () => {} };
+    const nobody = { responded: () => {}, failed: () => {}, lost: () => {} };
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
     const writeFor = async (durationMs: number): Promise<void> => {
       for (let passedMs = 0; passedMs < durationMs; passedMs += 20) {
@@ -645,7 +645,7 @@ for (const end of ["dies", "vanishes"] as const) {
           etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
           { timeoutMs: null },
           {
-            answered: () => outcomes.push("answered"),
+            responded: () => outcomes.push("answered"),
             failed: ({ message }) => outcomes.push(message),
             lost: (reason) => outcomes.push(reason),
           },
@@ -683,7 +683,7 @@ test("Follower fails a write immediately if the leader rejects it due to backpre
         etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
         { timeoutMs: null },
         {
-          answered: () => outcomes.push("answered"),
+          responded: () => outcomes.push("answered"),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -711,7 +711,7 @@ test("Adding members concurrently does not break quorum", async () => {
         request,
         { timeoutMs: null },
         {
-          answered: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} answered`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },

@@ -23,7 +23,7 @@ const EVENT_COST_MS = 1;
 after(setWalDefaults(65_536));
 
 interface Outcome {
-  answer: Uint8Array | null;
+  response: Uint8Array | null;
   error: string | null;
 }
 
@@ -71,13 +71,13 @@ class Story {
 
   #send(member: SimulatedMember, name: string, request: object, metadata: CallMetadata): Outcome {
     const method = etcdserverpb.methods.find((one) => one.method === name)!;
-    const outcome: Outcome = { answer: null, error: null };
+    const outcome: Outcome = { response: null, error: null };
     this.stage.cluster.connect(member)!.unary(
       method.path,
       method.request.encode(request),
       { timeoutMs: null, metadata },
       {
-        answered: (answer) => Object.assign(outcome, { answer }),
+        responded: (response) => Object.assign(outcome, { response }),
         failed: ({ message }) => Object.assign(outcome, { error: message }),
         lost: (error) => Object.assign(outcome, { error }),
       },
@@ -90,7 +90,7 @@ class Story {
     const outcome = this.#send(this.leader, name, request, metadata);
     await this.until(() => !isOpen(outcome));
     assert.equal(outcome.error, null);
-    return outcome.answer!;
+    return outcome.response!;
   }
 
   async put(key: string, value: string): Promise<void> {
@@ -122,9 +122,9 @@ class Story {
    */
   async judge(reads: readonly Outcome[]): Promise<void> {
     await this.until(() => !reads.some(isOpen));
-    for (const { answer } of reads) {
-      if (answer === null) continue;
-      const { header, kvs, count } = etcdserverpb.decodeRangeResponse(answer);
+    for (const { response } of reads) {
+      if (response === null) continue;
+      const { header, kvs, count } = etcdserverpb.decodeRangeResponse(response);
       const then = this.#puts.filter(({ revision }) => revision <= header!.revision);
       assert.deepEqual(
         kvs.map(({ key, value }) => [bytesToUtf8(key), bytesToUtf8(value)]),
@@ -136,13 +136,15 @@ class Story {
   }
 }
 
-function isOpen({ answer, error }: Outcome): boolean {
-  return answer === null && error === null;
+function isOpen({ response, error }: Outcome): boolean {
+  return response === null && error === null;
 }
 
 /** Returns the revision of a response, or undefined if the read failed. */
-function revisionOf({ answer }: Outcome): number | undefined {
-  return answer === null ? undefined : etcdserverpb.decodeRangeResponse(answer).header!.revision;
+function revisionOf({ response }: Outcome): number | undefined {
+  return response === null
+    ? undefined
+    : etcdserverpb.decodeRangeResponse(response).header!.revision;
 }
 
 test("reads overtaken by a compaction return all keys at their revision", async () => {
@@ -206,7 +208,7 @@ test("reads in progress fail once their permission is revoked", async () => {
   const [root, reader] = [await logIn("root"), await logIn("reader")];
   await story.pass(1000);
   const reads = await story.beginReads(reader);
-  await story.until(() => reads.some(({ answer }) => answer !== null));
+  await story.until(() => reads.some(({ response: reply }) => reply !== null));
   await story.call("RoleRevokePermission", { role: "reader", ...ALL }, root);
   const { appliedIndex } = story.leader.member!.store;
   await story.until(() => story.follower.member!.store.appliedIndex >= appliedIndex);

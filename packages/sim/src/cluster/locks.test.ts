@@ -16,7 +16,7 @@ async function threeMembers(): Promise<{ cluster: SimulatedCluster; scheduler: S
 }
 
 interface Outcome {
-  answer: Uint8Array | null;
+  response: Uint8Array | null;
   error: string | null;
 }
 
@@ -26,14 +26,14 @@ function call(
   path: string,
   request: Uint8Array,
 ): Outcome {
-  const outcome: Outcome = { answer: null, error: null };
+  const outcome: Outcome = { response: null, error: null };
   cluster.connect(member)!.unary(
     path,
     request,
     { timeoutMs: null },
     {
-      answered: (response) => {
-        outcome.answer = response;
+      responded: (response) => {
+        outcome.response = response;
       },
       failed: ({ message }) => {
         outcome.error = message;
@@ -56,8 +56,8 @@ test("a Lock or Campaign call waiting on a follower succeeds even if the leader 
     const run = async (path: string, request: Uint8Array): Promise<Uint8Array> => {
       const outcome = call(cluster, follower, path, request);
       await scheduler.run(scheduler.nowMs + 1000);
-      assert.ok(outcome.answer !== null, `${path}: ${outcome.error}`);
-      return outcome.answer;
+      assert.ok(outcome.response !== null, `${path}: ${outcome.error}`);
+      return outcome.response;
     };
     for (const ID of [1n, 2n, 3n, 4n]) {
       const grant = etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 600 });
@@ -84,8 +84,8 @@ test("a Lock or Campaign call waiting on a follower succeeds even if the leader 
     cluster.crash(leader, "exit");
     await scheduler.run(scheduler.nowMs + 10_000);
     assert.deepEqual(waiting, [
-      { answer: null, error: null },
-      { answer: null, error: null },
+      { response: null, error: null },
+      { response: null, error: null },
     ]);
     const { key } = v3lockpb.decodeLockResponse(locked);
     await run("/v3lockpb.Lock/Unlock", v3lockpb.encodeUnlockRequest({ key }));
@@ -93,7 +93,7 @@ test("a Lock or Campaign call waiting on a follower succeeds even if the leader 
     const resign = v3electionpb.encodeResignRequest({ leader: leadership! });
     await run("/v3electionpb.Election/Resign", resign);
     await scheduler.run(scheduler.nowMs + 1000);
-    for (const { answer, error } of waiting) assert.ok(answer !== null, String(error));
+    for (const { response, error } of waiting) assert.ok(response !== null, String(error));
     assert.deepEqual(cluster.violations, []);
   } finally {
     undo();

@@ -13,7 +13,7 @@ export function receiveChunks(receiver: UnaryReceiver): StreamReceiver {
     },
     ended({ status, message }) {
       // Concatenating encoded protobuf messages merges them.
-      if (status === 0) receiver.answered(concatBytes(chunks));
+      if (status === 0) receiver.responded(concatBytes(chunks));
       else if (status === null) receiver.lost(message);
       else receiver.failed({ status, message });
     },

@@ -6,7 +6,7 @@ import type { Messages, Method } from "@kvorum/testkit";
 interface Codec<M extends Method> {
   readonly path: string;
   readonly encode: (request: Messages[M]["request"]) => Uint8Array;
-  readonly decode: (bytes: Uint8Array) => Messages[M]["answer"];
+  readonly decode: (bytes: Uint8Array) => Messages[M]["response"];
 }
 
 export const codecs: { readonly [M in Method]: Codec<M> } = {

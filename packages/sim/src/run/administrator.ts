@@ -246,7 +246,7 @@ export class Administrator {
         ...(credentials === null ? {} : { metadata: credentials.metadata }),
       },
       {
-        answered: (message) => end(message, null),
+        responded: (message) => end(message, null),
         failed: ({ message }) => end(null, message),
         lost: (reason) => end(null, reason),
       },

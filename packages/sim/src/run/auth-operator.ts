@@ -205,7 +205,7 @@ export class AuthOperator {
     this.#administrator.call(
       `/etcdserverpb.Auth/${next.method}`,
       next.request,
-      (_answer, error) => {
+      (_response, error) => {
         if (error === null || SETTLED.test(error) || attempt === MAX_ATTEMPTS) {
           this.#queue.shift();
           this.#isBusy = false;

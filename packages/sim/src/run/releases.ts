@@ -262,7 +262,7 @@ export class Releases {
     this.#administrator.call(
       "/etcdserverpb.Maintenance/Downgrade",
       etcdserverpb.encodeDowngradeRequest(request),
-      (_answer, error) => {
+      (_response, error) => {
         this.#isCalling = false;
         done(error);
       },

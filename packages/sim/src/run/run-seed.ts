@@ -346,7 +346,7 @@ class Run {
       etcdserverpb.encodePutRequest(request),
       { timeoutMs: null, ...(credentials === null ? {} : { metadata: credentials.metadata }) },
       {
-        answered: (message) =>
+        responded: (message) =>
           end(() => {
             this.#recorder.done(operation, etcdserverpb.decodePutResponse(message), nowMs());
             state.isDone = true;

@@ -109,7 +109,7 @@ export class ClusterLoad {
    * Waits for `count` more requests to succeed, and measures the throughput while waiting.
    * @throws Error if `limitMs` elapses first.
    */
-  async answered(count: number, limitMs: number): Promise<void> {
+  async waitForResponses(count: number, limitMs: number): Promise<void> {
     const before = this.counts.done;
     const wanted = before + count;
     const startedAtMs = performance.now();
@@ -129,7 +129,7 @@ export class ClusterLoad {
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
   }
 
-  /** The highest throughput measured by any `answered` call, in successful requests per second. */
+  /** The highest throughput measured by any `waitForResponses` call, in successful requests per second. */
   get bestPerSecond(): number {
     return this.#bestPerSecond;
   }

@@ -96,7 +96,7 @@ async function crashOneCluster(
   try {
     const result = await runRecorded(cluster, { seed: options.seed }, async (load) => {
       for (cycle = 1; cycle <= options.cycles; cycle++) {
-        await load.answered(60 + random.below(150), HANG_LIMIT_MS);
+        await load.waitForResponses(60 + random.below(150), HANG_LIMIT_MS);
         const victims = await chooseVictims(cluster, random);
         kills += victims.length;
         await killAndRestart(cluster, { ...options, random, load, victims });
@@ -145,7 +145,7 @@ async function killAndRestart(
     if (wasLeader) {
       options.recoveriesMs.push(await nextCommittedWriteMs(load, { survivors, sinceMs }));
     }
-    await load.answered(random.below(80), HANG_LIMIT_MS);
+    await load.waitForResponses(random.below(80), HANG_LIMIT_MS);
   } else await pause(random.below(400));
   for (const member of victims) member.launch();
   await Promise.all(victims.map((member) => member.serving()));

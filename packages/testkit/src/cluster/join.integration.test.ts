@@ -94,7 +94,7 @@ test("a cluster grows to five and replaces a dead member under load, with joiner
         dead.isRemoved = true;
         const removal = [logged("will be removed once"), logged("removed the replaced member")];
         await joinKilledAt([...removal, hasWal, catchingUp], "--join-replace=m1");
-        await load.answered(200, HANG_LIMIT_MS);
+        await load.waitForResponses(200, HANG_LIMIT_MS);
         assert.deepEqual(await roles(cluster, last), ["m2", "m3", "m4", "m5", "m6"]);
       });
     },

@@ -22,14 +22,14 @@ test("the harness detects a cluster that lost acknowledged writes", {
   const run = withCluster({ programs: clusterPrograms(kinds) }, (cluster) =>
     runRecorded(cluster, { seed: 5 }, async (load) => {
       const all = cluster.members;
-      await load.answered(100, 20_000);
+      await load.waitForResponses(100, 20_000);
       await Promise.all(all.map((member) => member.kill()));
       for (const member of all) {
         cpSync(member.dataDirectory, join(backup.path, member.name), { recursive: true });
       }
       for (const member of all) member.launch();
       await cluster.allServing();
-      await load.answered(100, 20_000);
+      await load.waitForResponses(100, 20_000);
       await Promise.all(all.map((member) => member.kill()));
       for (const member of all) {
         rmSync(member.dataDirectory, { recursive: true });
@@ -37,7 +37,7 @@ test("the harness detects a cluster that lost acknowledged writes", {
       }
       for (const member of all) member.launch();
       await cluster.allServing();
-      await load.answered(200, 20_000);
+      await load.waitForResponses(200, 20_000);
     }),
   );
   await assert.rejects(run, (error: unknown) => {

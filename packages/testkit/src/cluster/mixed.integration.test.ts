@@ -47,16 +47,16 @@ for (const { wanted, joiner } of mixtures) {
       run(t, kinds, async (cluster, load) => {
         for (const member of [...cluster.members]) {
           await cluster.moveLeader(member);
-          await load.answered(150, 15_000);
+          await load.waitForResponses(150, 15_000);
           const [follower] = (await cluster.followers()).slice(-1);
           await follower!.kill();
-          await load.answered(40, 15_000);
+          await load.waitForResponses(40, 15_000);
           follower!.launch();
           await follower!.serving();
-          await load.answered(40, 15_000);
+          await load.waitForResponses(40, 15_000);
           await member.kill();
           await cluster.leader();
-          await load.answered(60, 15_000);
+          await load.waitForResponses(60, 15_000);
           member.launch();
           await member.serving();
         }
@@ -65,21 +65,21 @@ for (const { wanted, joiner } of mixtures) {
 
   test(`a ${joiner} member joins and leaves a cluster of ${label} under load`, { skip }, (t) =>
     run(t, kinds, async (cluster, load) => {
-      await load.answered(60, 15_000);
+      await load.waitForResponses(60, 15_000);
       const [program] = clusterPrograms(kindsUnderTest([joiner]));
       const joined = await cluster.addMember(program!);
       await joined.serving();
       load.addMember(joined);
-      await load.answered(100, 15_000);
+      await load.waitForResponses(100, 15_000);
       await cluster.moveLeader(joined);
-      await load.answered(60, 15_000);
+      await load.waitForResponses(60, 15_000);
       // Remove the leader itself. It must exit, and the other members must keep serving.
       await load.removeMember(joined);
       await cluster.removeMember(joined);
       const exit = await endOf(joined);
       assert.equal(exit.code, 0, `${joined.label}, removed, ended with ${JSON.stringify(exit)}`);
       await cluster.leader();
-      await load.answered(60, 15_000);
+      await load.waitForResponses(60, 15_000);
     }),
   );
 
@@ -91,7 +91,7 @@ for (const { wanted, joiner } of mixtures) {
     (t) =>
       run(t, kinds, async (cluster, load) => {
         for (const { sender, receiver } of directions(cluster, wanted)) {
-          await load.answered(60, 15_000);
+          await load.waitForResponses(60, 15_000);
           await cluster.moveLeader(sender);
           await receiver.kill();
           await writeBulk(load, { via: sender, count: MISSED_ENTRIES });
@@ -102,7 +102,7 @@ for (const { wanted, joiner } of mixtures) {
           );
           receiver.launch();
           await receiver.serving();
-          await load.answered(60, 15_000);
+          await load.waitForResponses(60, 15_000);
           assert.ok(
             tookSnapshot(receiver),
             `${receiver.label} got no snapshot:\n${receiver.output.slice(-2000)}`,

@@ -44,11 +44,11 @@ async function sufferAll(
             t.diagnostic(`${fault.name}: skipped, ${missing}`);
             continue;
           }
-          await load.answered(50, HANG_LIMIT_MS);
+          await load.waitForResponses(50, HANG_LIMIT_MS);
           const recoveryMs = await sufferFault(fault, { cluster, network, load });
           t.diagnostic(`${fault.name}: next write ${recoveryMs.toFixed(0)} ms after its end`);
         }
-        await load.answered(100, HANG_LIMIT_MS);
+        await load.waitForResponses(100, HANG_LIMIT_MS);
       });
       t.diagnostic(JSON.stringify(result));
     });

@@ -64,7 +64,7 @@ export async function runPauses(options: PauseRunOptions): Promise<PauseRunResul
       try {
         const result = await runRecorded(cluster, { seed, restMs: REST_MS }, async (load) => {
           while (done < pauses) {
-            await load.answered(50 + random.below(200), HANG_LIMIT_MS);
+            await load.waitForResponses(50 + random.below(200), HANG_LIMIT_MS);
             const victims = chooseVictims(cluster, random).slice(0, pauses - done);
             const lengthsMs = victims.map(
               () => SHORTEST_MS + random.below(options.longestMs - SHORTEST_MS + 1),
@@ -127,7 +127,7 @@ async function pauseMembers(
   const isServed = cluster.up.length >= majority;
   await Promise.all([
     ...resumed,
-    ...(isServed ? [load.answered(CONCURRENT_RESPONSES, HANG_LIMIT_MS)] : []),
+    ...(isServed ? [load.waitForResponses(CONCURRENT_RESPONSES, HANG_LIMIT_MS)] : []),
   ]);
   const survivors = cluster.up;
   const recoveryMs = await nextCommittedWriteMs(load, { survivors, sinceMs: performance.now() });

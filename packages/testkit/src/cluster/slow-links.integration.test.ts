@@ -27,11 +27,11 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
   await withCluster({ programs, relaySeed: SEED }, async (cluster) => {
     const options = { seed: SEED };
     const result = await runRecorded(cluster, options, async (load) => {
-      await load.answered(100, HANG_LIMIT_MS);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
 
       const term = (await (await cluster.leader()).status()).raftTerm;
       for (const relay of cluster.relays) relay.setDelay(DELAY);
-      await load.answered(200, 30_000);
+      await load.waitForResponses(200, 30_000);
       const after = await (await cluster.leader()).status();
       assert.equal(after.raftTerm, term, "latency alone caused a leader change");
       for (const relay of cluster.relays) relay.setDelay({ baseMs: 0, jitterMs: 0 });
@@ -51,7 +51,7 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
         },
       );
       relay.resume();
-      await load.answered(100, HANG_LIMIT_MS);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
 
       for (let i = 0; i < RESETS; i++) {
         for (const one of cluster.relays) one.reset();
@@ -61,7 +61,7 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
       const sinceMs = performance.now();
       const recoveryMs = await nextCommittedWriteMs(load, { survivors, sinceMs });
       assert.ok(recoveryMs <= stretched(RECOVERY_LIMIT_MS), `${recoveryMs} ms to the next write`);
-      await load.answered(100, HANG_LIMIT_MS);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
     });
     t.diagnostic(JSON.stringify(result));
   });

@@ -24,7 +24,7 @@ for (const [label, snapshotCount] of [
     const flags = ["--snapshot-count", snapshotCount];
     await withCluster({ programs, flags }, async (cluster) => {
       const result = await runRecorded(cluster, { seed, leaseTtlSeconds: 5 }, async (load) => {
-        await load.answered(500, 20_000);
+        await load.waitForResponses(500, 20_000);
         // Replace the leader last, so that both implementations run as follower and as leader.
         const order = [...(await cluster.followers()), await cluster.leader()];
         for (const member of order) {
@@ -32,10 +32,10 @@ for (const [label, snapshotCount] of [
           member.command = successor!;
           member.launch();
           await member.serving();
-          await load.answered(200, 20_000);
+          await load.waitForResponses(200, 20_000);
         }
         await cluster.moveLeader(order[0]!);
-        await load.answered(200, 20_000);
+        await load.waitForResponses(200, 20_000);
       });
       t.diagnostic(JSON.stringify(result));
     });

@@ -65,7 +65,7 @@ test("HTTP/1 garbage is rejected and each connection is closed", { skip }, async
   const long = "a".repeat(5000);
   // Each pattern matches the start of the response. An empty string means that the connection is
   // closed without a response.
-  const cases: readonly (readonly [name: string, request: string, answer: RegExp])[] = [
+  const cases: readonly (readonly [name: string, request: string, response: RegExp])[] = [
     ["no version", "GET /health\r\n\r\n", /^$/],
     ["HTTP/3", "GET /health HTTP/3.0\r\n\r\n", /^$|^HTTP\/1\.1 (400|505) /],
     ["a request line over 4096 bytes", `GET /${long} HTTP/1.1\r\nHost: a\r\n\r\n`, /^$/],

@@ -55,13 +55,13 @@ const outcomes: readonly Outcome[] = ["open", "done", "rejected", "unknown"];
 /** Yields the lines of a history, without line terminators. */
 export function* historyLines(history: History): Generator<string> {
   yield JSON.stringify(FORM);
-  for (const { request, answer, ...rest } of history.operations) {
-    const [requestName, answerName] = operationMessages[rest.method];
+  for (const { request, response, ...rest } of history.operations) {
+    const [requestName, responseName] = operationMessages[rest.method];
     yield JSON.stringify({
       type: "operation",
       ...rest,
       request: toJson(request, typeOf(requestName)),
-      answer: answer === null ? null : toJson(answer, typeOf(answerName)),
+      response: response === null ? null : toJson(response, typeOf(responseName)),
     });
   }
   for (const { id, client, segments } of history.watches) {
@@ -247,8 +247,8 @@ function readOperation(json: Json, place: number): Operation {
   if (errorCode !== null && !Object.hasOwn(errorTable, String(errorCode))) {
     fail(`unknown error code ${String(errorCode)}`);
   }
-  const response = json["answer"];
-  if ((outcome === "done") !== (response !== null)) fail("answer and outcome disagree");
+  const response = json["response"];
+  if ((outcome === "done") !== (response !== null)) fail("response and outcome disagree");
   const endedAt = asNumberOrNull(json, "endedAt");
   if ((outcome === "open") !== (endedAt === null)) fail("end and outcome disagree");
   return {
@@ -262,7 +262,7 @@ function readOperation(json: Json, place: number): Operation {
     endedAt,
     endedMs: asNumberOrNull(json, "endedMs"),
     outcome,
-    answer: response === null ? null : fromJson(response, typeOf(names[1])),
+    response: response === null ? null : fromJson(response, typeOf(names[1])),
     errorCode: errorCode as ErrorCode | null,
     reason: asText(json, "reason"),
   } as Operation;

@@ -55,7 +55,7 @@ export class HistoryRecorder {
       endedAt: null,
       endedMs: null,
       outcome: "open",
-      answer: null,
+      response: null,
       errorCode: null,
       reason: "",
     };
@@ -77,11 +77,11 @@ export class HistoryRecorder {
   /** Records a successful response. */
   done<M extends Method>(
     operation: OperationOf<M>,
-    response: Messages[M]["answer"],
+    response: Messages[M]["response"],
     nowMs: number,
   ): void {
     this.#end(operation as unknown as Operation, "done", nowMs);
-    operation.answer = response;
+    operation.response = response;
   }
 
   /** Like `done`, for a response whose method is known only at run time. */

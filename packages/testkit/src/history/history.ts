@@ -18,29 +18,29 @@ import type { ErrorCode, etcdserverpb, mvccpb } from "@kvorum/proto";
  * direction.
  */
 export interface Messages {
-  Range: { request: etcdserverpb.RangeRequest; answer: etcdserverpb.RangeResponse };
-  Put: { request: etcdserverpb.PutRequest; answer: etcdserverpb.PutResponse };
+  Range: { request: etcdserverpb.RangeRequest; response: etcdserverpb.RangeResponse };
+  Put: { request: etcdserverpb.PutRequest; response: etcdserverpb.PutResponse };
   DeleteRange: {
     request: etcdserverpb.DeleteRangeRequest;
-    answer: etcdserverpb.DeleteRangeResponse;
+    response: etcdserverpb.DeleteRangeResponse;
   };
-  Txn: { request: etcdserverpb.TxnRequest; answer: etcdserverpb.TxnResponse };
-  Compact: { request: etcdserverpb.CompactionRequest; answer: etcdserverpb.CompactionResponse };
+  Txn: { request: etcdserverpb.TxnRequest; response: etcdserverpb.TxnResponse };
+  Compact: { request: etcdserverpb.CompactionRequest; response: etcdserverpb.CompactionResponse };
   LeaseGrant: {
     request: etcdserverpb.LeaseGrantRequest;
-    answer: etcdserverpb.LeaseGrantResponse;
+    response: etcdserverpb.LeaseGrantResponse;
   };
   LeaseRevoke: {
     request: etcdserverpb.LeaseRevokeRequest;
-    answer: etcdserverpb.LeaseRevokeResponse;
+    response: etcdserverpb.LeaseRevokeResponse;
   };
   LeaseKeepAlive: {
     request: etcdserverpb.LeaseKeepAliveRequest;
-    answer: etcdserverpb.LeaseKeepAliveResponse;
+    response: etcdserverpb.LeaseKeepAliveResponse;
   };
   LeaseTimeToLive: {
     request: etcdserverpb.LeaseTimeToLiveRequest;
-    answer: etcdserverpb.LeaseTimeToLiveResponse;
+    response: etcdserverpb.LeaseTimeToLiveResponse;
   };
 }
 
@@ -75,7 +75,7 @@ export interface OperationOf<M extends Method> {
   endedMs: number | null;
   outcome: Outcome;
   /** The response. Non-null if and only if the outcome is `done`. */
-  answer: Messages[M]["answer"] | null;
+  response: Messages[M]["response"] | null;
   /**
    * The code of the error that the operation failed with, or null if there is no error or the error
    * is not in the error table.

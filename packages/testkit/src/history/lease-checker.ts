@@ -72,11 +72,11 @@ export function checkLeases(
 type Add = (kind: ViolationKind, text: string, operations: readonly number[]) => void;
 
 function checkGrant(operation: OperationOf<"LeaseGrant">, add: Add): void {
-  const { request, answer } = operation;
-  if (answer === null) return;
-  const isOther = request.ID !== 0n && answer.ID !== request.ID;
-  if (!isOther && answer.TTL >= request.TTL && answer.ID !== 0n) return;
-  const text = `${operationText(operation as Operation)}: granted ${answer.ID} for ${answer.TTL} s`;
+  const { request, response } = operation;
+  if (response === null) return;
+  const isOther = request.ID !== 0n && response.ID !== request.ID;
+  if (!isOther && response.TTL >= request.TTL && response.ID !== 0n) return;
+  const text = `${operationText(operation as Operation)}: granted ${response.ID} for ${response.TTL} s`;
   add("wrong answer", text, [operation.id]);
 }
 
@@ -94,12 +94,12 @@ function endsSeen(
     const text = `its keys went at revision ${revision}`;
     ends.push({ ms, at: Number.POSITIVE_INFINITY, text, operations: [] });
   }
-  for (const { id, answer, calledAt, endedAt, endedMs } of lease.keepAlives) {
-    if (answer?.TTL !== 0 || !isAfterGrant(lease, calledAt)) continue;
+  for (const { id, response, calledAt, endedAt, endedMs } of lease.keepAlives) {
+    if (response?.TTL !== 0 || !isAfterGrant(lease, calledAt)) continue;
     ends.push({ ms: endedMs!, at: endedAt!, text: "a keep-alive found it gone", operations: [id] });
   }
-  for (const { id, answer, calledAt, endedAt, endedMs } of lease.lookUps) {
-    if (answer?.TTL !== -1 || !isAfterGrant(lease, calledAt)) continue;
+  for (const { id, response, calledAt, endedAt, endedMs } of lease.lookUps) {
+    if (response?.TTL !== -1 || !isAfterGrant(lease, calledAt)) continue;
     ends.push({ ms: endedMs!, at: endedAt!, text: "a look-up found it gone", operations: [id] });
   }
   return ends;
@@ -136,13 +136,13 @@ function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): vo
     operations = [revoke.id];
   }
   for (const keepAlive of lease.keepAlives) {
-    if (keepAlive.calledAt <= endedAt || (keepAlive.answer?.TTL ?? 0) <= 0) continue;
-    const text = `${operationText(keepAlive as Operation)}: answered TTL ${keepAlive.answer!.TTL} after ${how}`;
+    if (keepAlive.calledAt <= endedAt || (keepAlive.response?.TTL ?? 0) <= 0) continue;
+    const text = `${operationText(keepAlive as Operation)}: answered TTL ${keepAlive.response!.TTL} after ${how}`;
     add("lease ended", text, [keepAlive.id, ...operations]);
   }
-  const granted = lease.grants[0]!.answer?.TTL;
+  const granted = lease.grants[0]!.response?.TTL;
   for (const keepAlive of lease.keepAlives) {
-    const ttl = keepAlive.answer?.TTL ?? 0;
+    const ttl = keepAlive.response?.TTL ?? 0;
     if (ttl === 0 || granted === undefined || ttl === granted) continue;
     const text = `${operationText(keepAlive as Operation)}: answered TTL ${ttl}, granted were ${granted}`;
     add("wrong answer", text, [keepAlive.id]);
@@ -170,7 +170,7 @@ function checkKeys(
   };
   for (const { lease, revision } of report.leaseEnds) end(lease, revision);
   for (const [id, { revokes }] of leases) {
-    for (const { answer } of revokes) if (answer !== null) end(id, answer.header!.revision);
+    for (const { response } of revokes) if (response !== null) end(id, response.header!.revision);
   }
   for (let r = 1; r <= report.log.lastRevision; r++) {
     for (const { type, kv, name, previous } of report.log.at(r) ?? []) {

@@ -37,7 +37,7 @@ export function leaseHistories(history: History): Map<bigint, LeaseHistory> {
     if (operation.outcome === "rejected") continue;
     switch (operation.method) {
       case "LeaseGrant": {
-        const id = operation.answer?.ID ?? operation.request.ID;
+        const id = operation.response?.ID ?? operation.request.ID;
         if (id !== 0n) of(id).grants.push(operation);
         break;
       }
@@ -71,10 +71,10 @@ export function earliestEnd(
   readonly grantedSeconds: number;
 } {
   const grant = lease.grants[0]!;
-  const grantedSeconds = grant.answer?.TTL ?? grant.request.TTL;
+  const grantedSeconds = grant.response?.TTL ?? grant.request.TTL;
   let renewal: { calledMs: number; id: number } = grant;
   for (const keepAlive of lease.keepAlives) {
-    const isRenewal = keepAlive.answer !== null && keepAlive.answer.TTL > 0;
+    const isRenewal = keepAlive.response !== null && keepAlive.response.TTL > 0;
     // A renewal sent after the expiry was observed is a separate violation.
     if (!isRenewal || keepAlive.calledMs > seenMs) continue;
     if (keepAlive.calledMs > renewal.calledMs) renewal = keepAlive;

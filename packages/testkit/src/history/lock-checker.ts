@@ -37,9 +37,9 @@ export function checkLocks(
     if (operation.method !== "Txn") continue;
     const guards = operation.request.compare.filter(isGuard);
     if (guards.length === 0) continue;
-    if (operation.answer !== null && !operation.answer.succeeded) continue;
+    if (operation.response !== null && !operation.response.succeeded) continue;
     // If the transaction got no response, infer which branch it took from the puts in the log.
-    if (operation.answer === null && !tookSuccess(operation.request, report.log, revision))
+    if (operation.response === null && !tookSuccess(operation.request, report.log, revision))
       continue;
     for (const guard of guards) {
       const name = bytesToLatin1(guard.key);

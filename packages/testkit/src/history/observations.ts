@@ -134,7 +134,9 @@ export class Observations {
  * revision is known to exist.
  */
 export function revisionReported(operation: Operation): number {
-  return (operation.answer as { header: etcdserverpb.ResponseHeader | null }).header?.revision ?? 0;
+  return (
+    (operation.response as { header: etcdserverpb.ResponseHeader | null }).header?.revision ?? 0
+  );
 }
 
 function revisionReceived({ response }: WatchReceipt): number {

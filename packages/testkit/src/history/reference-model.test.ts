@@ -77,7 +77,7 @@ test("ReferenceModel evaluates comparisons before any write and writes at a sing
     requestPut: put(name, "x").request,
   });
   const nested = { compare: [isAbsent], success: [op("c")], failure: [op("d")] };
-  const { answer, events } = model.evaluate(
+  const { response, events } = model.evaluate(
     {
       method: "Txn",
       request: {
@@ -95,7 +95,7 @@ test("ReferenceModel evaluates comparisons before any write and writes at a sing
       ["c", 3],
     ],
   );
-  const txn = answer as etcdserverpb.TxnResponse;
+  const txn = response as etcdserverpb.TxnResponse;
   assert.equal(txn.header?.revision, 3);
   assert.equal(txn.responses[1]?.responseTxn?.header?.revision, 0);
   assert.equal(txn.responses[1]?.responseTxn?.responses[0]?.responsePut?.header?.revision, 3);
@@ -106,8 +106,8 @@ test("ReferenceModel fails every value comparison on a missing key", () => {
   for (const result of [0, 1, 2, 3]) {
     const compare = { ...etcdserverpb.createCompare(), key: key("b"), target: 3, result };
     const request = { compare: [{ ...compare, value: key("") }], success: [], failure: [] };
-    const { answer } = model.evaluate({ method: "Txn", request }, null);
-    assert.equal((answer as etcdserverpb.TxnResponse).succeeded, false, `result ${result}`);
+    const { response } = model.evaluate({ method: "Txn", request }, null);
+    assert.equal((response as etcdserverpb.TxnResponse).succeeded, false, `result ${result}`);
   }
 });
 

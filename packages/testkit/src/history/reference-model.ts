@@ -31,7 +31,7 @@ export interface LoggedEvent {
 /** The response and events of a request. Header fields other than the revision are zero. */
 export interface Evaluation {
   /** Null if the request must fail. */
-  readonly answer: object | null;
+  readonly response: object | null;
   readonly failure: string;
   readonly events: readonly LoggedEvent[];
 }
@@ -122,28 +122,28 @@ export class ReferenceModel {
     const revision = this.revision + 1;
     switch (call.method) {
       case "Range":
-        return answered(this.range(call.request, this.revision), NO_EVENTS);
+        return completed(this.range(call.request, this.revision), NO_EVENTS);
       case "Put": {
         const events: LoggedEvent[] = [];
         const response = this.#put(call.request, revision, events);
-        return response === null ? failed("key not found") : answered(response, events);
+        return response === null ? failed("key not found") : completed(response, events);
       }
       case "DeleteRange": {
         const events: LoggedEvent[] = [];
         const response = this.#deleteRange(call.request, revision, events);
-        return answered(response, events);
+        return completed(response, events);
       }
       case "Txn":
         return this.#txn(call.request, given as etcdserverpb.TxnResponse | null, trustsBranch);
       case "LeaseRevoke": {
         const events = this.endLease(call.request.ID);
-        return answered({ header: header(events.length > 0 ? revision : this.revision) }, events);
+        return completed({ header: header(events.length > 0 ? revision : this.revision) }, events);
       }
       case "Compact":
       case "LeaseGrant":
       case "LeaseKeepAlive":
       case "LeaseTimeToLive":
-        return answered({ header: header(this.revision) }, NO_EVENTS);
+        return completed({ header: header(this.revision) }, NO_EVENTS);
     }
   }
 
@@ -275,7 +275,7 @@ export class ReferenceModel {
     const events: LoggedEvent[] = [];
     const response = this.#runTxn(request, plan, given, events);
     response.header = header(events.length > 0 ? this.revision + 1 : this.revision);
-    return answered(response, events);
+    return completed(response, events);
   }
 
   #plan(request: etcdserverpb.TxnRequest, trusted: etcdserverpb.TxnResponse | null): TxnPlan {
@@ -437,12 +437,12 @@ function header(revision: number): etcdserverpb.ResponseHeader {
   return { clusterId: 0n, memberId: 0n, revision, raftTerm: 0 };
 }
 
-function answered(answer: object, events: readonly LoggedEvent[]): Evaluation {
-  return { answer, failure: "", events };
+function completed(response: object, events: readonly LoggedEvent[]): Evaluation {
+  return { response, failure: "", events };
 }
 
 function failed(failure: string): Evaluation {
-  return { answer: null, failure, events: NO_EVENTS };
+  return { response: null, failure, events: NO_EVENTS };
 }
 
 function isFiltered(request: etcdserverpb.RangeRequest): boolean {

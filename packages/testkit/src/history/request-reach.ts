@@ -77,14 +77,14 @@ function txnCanWrite({ success, failure }: etcdserverpb.TxnRequest): boolean {
  * does not report the deleted keys.
  */
 export function didWrite(operation: Operation): boolean {
-  if (operation.answer === null) return false;
+  if (operation.response === null) return false;
   switch (operation.method) {
     case "Put":
       return true;
     case "DeleteRange":
-      return operation.answer.deleted > 0;
+      return operation.response.deleted > 0;
     case "Txn":
-      return txnDidWrite(operation.answer);
+      return txnDidWrite(operation.response);
     default:
       return false;
   }

@@ -14,7 +14,7 @@ import type { ViolationList } from "./violation-list.ts";
 export interface ObservedRange {
   readonly operation: Operation;
   readonly request: etcdserverpb.RangeRequest;
-  readonly answer: etcdserverpb.RangeResponse;
+  readonly response: etcdserverpb.RangeResponse;
 }
 
 const NONE = -1;
@@ -60,7 +60,7 @@ export class ResponsePositions {
   }
 
   /** Yields the operations whose responses show the state at `revision`, in call order. */
-  *answersAt(revision: number): Generator<Operation> {
+  *responsesAt(revision: number): Generator<Operation> {
     for (let id = this.#firstResponse[revision]!; id !== NONE; id = this.#nextResponse[id]!) {
       yield this.#operations[id]!;
     }
@@ -79,7 +79,7 @@ export class ResponsePositions {
    * may have created that revision.
    */
   *revocationsAt(revision: number): Generator<OperationOf<"LeaseRevoke">> {
-    for (const operation of this.answersAt(revision)) {
+    for (const operation of this.responsesAt(revision)) {
       if (operation.method === "LeaseRevoke") yield operation;
     }
   }
@@ -111,7 +111,7 @@ export class ResponsePositions {
         return;
       }
       case "Txn":
-        this.#placePastReads(operation, operation.request, operation.answer!);
+        this.#placePastReads(operation, operation.request, operation.response!);
         break;
       default:
     }
@@ -147,7 +147,7 @@ export class ResponsePositions {
       }
       const range = op?.requestRange;
       if (!range || range.revision <= 0 || responseRange === null) continue;
-      const read: ObservedRange = { operation, request: range, answer: responseRange };
+      const read: ObservedRange = { operation, request: range, response: responseRange };
       const reads = this.#pastReads.get(range.revision);
       if (reads === undefined) this.#pastReads.set(range.revision, [read]);
       else reads.push(read);

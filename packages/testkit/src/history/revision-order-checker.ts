@@ -197,7 +197,7 @@ class Replay {
     const state = this.#state;
     this.#authors.set(r, operation.id);
     const isUnsure = state.isUnsureFor(operation);
-    const due = state.model.evaluate(operation, operation.answer, isUnsure);
+    const due = state.model.evaluate(operation, operation.response, isUnsure);
     if (r > this.#committedEnd) {
       const text = `acknowledged at revision ${r}, the members end at ${this.#committedEnd}`;
       this.#violations.report("P1", "lost write", text, [operation]);
@@ -220,9 +220,9 @@ class Replay {
     }
     state.log.set(r, due.events);
     const wrong =
-      due.answer === null
+      due.response === null
         ? `it had to fail: ${due.failure}`
-        : responseDifference(operation.method, due.answer, operation.answer!);
+        : responseDifference(operation.method, due.response, operation.response!);
     if (wrong !== null) this.#violations.report("P2", "wrong answer", wrong, [operation]);
   }
 
@@ -249,14 +249,14 @@ class Replay {
   // -- responses at one revision
 
   #checkState(r: number): void {
-    for (const operation of this.#places.answersAt(r)) this.#checkResponse(r, operation);
+    for (const operation of this.#places.responsesAt(r)) this.#checkResponse(r, operation);
     for (const read of this.#places.pastReadsAt(r)) this.#checkRange(read);
   }
 
   #checkResponse(r: number, operation: Operation): void {
     if (this.#authors.get(r) === operation.id) return;
     if (operation.method === "Range") {
-      this.#checkRange({ operation, request: operation.request, answer: operation.answer! });
+      this.#checkRange({ operation, request: operation.request, response: operation.response! });
       return;
     }
     if (this.#state.isUnsureFor(operation)) {
@@ -265,10 +265,10 @@ class Replay {
     }
     const { model } = this.#state;
     model.mark();
-    const due = model.evaluate(operation, operation.answer);
+    const due = model.evaluate(operation, operation.response);
     model.undo();
     const violations = this.#violations;
-    if (due.answer === null) {
+    if (due.response === null) {
       violations.report("P2", "wrong answer", `it had to fail: ${due.failure}`, [operation]);
     } else if (due.events.length > 0 && operation.method === "LeaseRevoke") {
       const text = `at revision ${r} keys of the revoked lease are left: ${eventsText(due.events)}`;
@@ -277,19 +277,19 @@ class Replay {
       const text = `answered without effect, due [${eventsText(due.events)}]`;
       violations.report("P2", "wrong answer", text, [operation]);
     } else {
-      const difference = responseDifference(operation.method, due.answer, operation.answer!);
+      const difference = responseDifference(operation.method, due.response, operation.response!);
       if (difference === null) return;
       violations.report(isLocal(operation) ? "P6" : "P2", "wrong answer", difference, [operation]);
     }
   }
 
-  #checkRange({ operation, request, answer }: ObservedRange): void {
-    if (!this.#state.learnFromRange(request, answer)) {
+  #checkRange({ operation, request, response }: ObservedRange): void {
+    if (!this.#state.learnFromRange(request, response)) {
       this.#skippedCount++;
       return;
     }
     const due = this.#state.model.range(request, 0);
-    const difference = rangeBodyDifference(due, answer);
+    const difference = rangeBodyDifference(due, response);
     if (difference === null) return;
     const isPast = request.revision > 0 || isLocal(operation);
     this.#violations.report(isPast ? "P6" : "P2", "wrong answer", difference, [operation]);

@@ -34,12 +34,12 @@ export function visitSightings(history: History, visit: SightingVisitor): void {
     }
   };
   for (const operation of history.operations) {
-    if (operation.answer === null) continue;
-    if (operation.method === "Range") seeRange(operation.request, operation.answer);
-    else if (operation.method === "Put") see(operation.answer.prevKv);
+    if (operation.response === null) continue;
+    if (operation.method === "Range") seeRange(operation.request, operation.response);
+    else if (operation.method === "Put") see(operation.response.prevKv);
     else if (operation.method === "DeleteRange") {
-      for (const kv of operation.answer.prevKvs) see(kv);
-    } else if (operation.method === "Txn") seeTxn(operation.request, operation.answer);
+      for (const kv of operation.response.prevKvs) see(kv);
+    } else if (operation.method === "Txn") seeTxn(operation.request, operation.response);
   }
   for (const { segments } of history.watches) {
     for (const { receipts } of segments) {

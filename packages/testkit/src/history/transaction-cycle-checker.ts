@@ -252,11 +252,11 @@ export function listTransactions(history: History): ListTransaction[] {
     const endedAt = outcome === "committed" ? operation.endedAt : null;
     const reads: { key: string; items: string[] }[] = [];
     const appends: { key: string; item: string }[] = [];
-    if (operation.method === "Range" && operation.answer !== null) {
+    if (operation.method === "Range" && operation.response !== null) {
       if (!isWholeRead(operation.request) || operation.request.serializable) continue;
-      readLists(operation.request, operation.answer, reads);
+      readLists(operation.request, operation.response, reads);
     } else if (operation.method === "Txn") {
-      const succeeded = operation.answer?.succeeded ?? true;
+      const succeeded = operation.response?.succeeded ?? true;
       const { success, failure } = operation.request;
       for (const [i, op] of (succeeded ? success : failure).entries()) {
         const put = op.requestPut;
@@ -266,7 +266,7 @@ export function listTransactions(history: History): ListTransaction[] {
           appends.push({ key: name, item: items.pop() ?? "" });
           reads.push({ key: name, items });
         }
-        const response = operation.answer?.responses[i]?.responseRange;
+        const response = operation.response?.responses[i]?.responseRange;
         if (op.requestRange && response && isWholeRead(op.requestRange)) {
           readLists(op.requestRange, response, reads);
         }

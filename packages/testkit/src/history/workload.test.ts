@@ -65,14 +65,14 @@ test("WorkloadClient uses the methods that its profile is meant to exercise", ()
       const guarded = history.operations.filter(
         (each) =>
           each.method === "Txn" &&
-          each.answer?.succeeded === true &&
+          each.response?.succeeded === true &&
           (each.request.compare[0]?.createRevision ?? 0n) > 0n,
       );
       assert.ok(guarded.length > 30, `only ${guarded.length} guarded writes`);
     }
     if (profile === "listWatch") {
       const pages = history.operations.filter(
-        (each) => each.method === "Range" && each.request.revision > 0 && each.answer !== null,
+        (each) => each.method === "Range" && each.request.revision > 0 && each.response !== null,
       );
       assert.ok(pages.length > 10, `only ${pages.length} further pages`);
     }

@@ -147,23 +147,23 @@ export class WorkloadClient {
 
   /** Updates the client's state from one of its finished operations. */
   ended(operation: Operation): void {
-    const revision = operation.answer?.header?.revision ?? 0;
+    const revision = operation.response?.header?.revision ?? 0;
     if (revision > this.#revision) this.#revision = revision;
     switch (operation.method) {
       case "Range":
-        this.#rangeEnded(operation.request, operation.answer);
+        this.#rangeEnded(operation.request, operation.response);
         break;
       case "LeaseGrant":
-        this.#grantEnded(operation.request.ID, operation.answer, operation.outcome);
+        this.#grantEnded(operation.request.ID, operation.response, operation.outcome);
         break;
       case "LeaseRevoke":
         if (operation.outcome !== "unknown") this.#forgetLease(operation.request.ID);
         break;
       case "LeaseKeepAlive":
-        if (operation.answer?.TTL === 0) this.#forgetLease(operation.request.ID);
+        if (operation.response?.TTL === 0) this.#forgetLease(operation.request.ID);
         break;
       case "Txn":
-        this.#txnEnded(operation.request, operation.answer);
+        this.#txnEnded(operation.request, operation.response);
         break;
       case "Compact":
         if (operation.outcome === "done" && operation.request.revision > this.#compactRevision) {

@@ -22,7 +22,7 @@ export interface Exchange {
   /** The request line as written in the script. */
   readonly line: string;
   readonly headers: readonly (readonly [name: string, value: string])[];
-  readonly answer: string;
+  readonly response: string;
 }
 
 const REQUEST = /^(?:as (\S+) )?([A-Z]+) (\/\S*)(?: (?:\[(.*?)\] )?(.*))?$/;
@@ -43,7 +43,7 @@ export function parseExchanges(text: string): readonly Exchange[] {
     if (header !== null) headers.push([header[1]!.toLowerCase(), header[2]!]);
     else if (/^\d{3}( |$)/.test(line)) {
       assert(request !== null, `an answer without a request: ${line}`);
-      exchanges.push({ request: requestOf(request), line: request[0], headers, answer: line });
+      exchanges.push({ request: requestOf(request), line: request[0], headers, response: line });
       request = null;
       headers = [];
     } else if (line !== "") {
@@ -73,11 +73,14 @@ export async function runExchanges(url: string, exchanges: readonly Exchange[]):
     text
       .replace(/@(\d+)/g, (_all, index: string) => String(base + Number(index)))
       .replace(/#(\d+)/g, (_all, index: string) => String(base + Number(index)).padStart(20, "0"));
-  for (const { request, line, headers, answer } of exchanges) {
+  for (const { request, line, headers, response } of exchanges) {
     const { method, path, ...rest } = request;
     const reply = await send(url, { ...rest, method, path: numbered(path) });
     const got = shown(reply);
-    assert.ok(matches(got, numbered(answer)), `${line}\ngot:  ${got}\nwant: ${numbered(answer)}`);
+    assert.ok(
+      matches(got, numbered(response)),
+      `${line}\ngot:  ${got}\nwant: ${numbered(response)}`,
+    );
     for (const [name, value] of headers) {
       const found = String(reply.headers[name] ?? "none");
       assert.ok(matches(found, numbered(value)), `${line}\n${name}: ${found}, not ${value}`);

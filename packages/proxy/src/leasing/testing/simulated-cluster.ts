@@ -66,14 +66,14 @@ export class SimulatedCluster {
     const [method, decode, encode] = methods[path as keyof typeof methods];
     const call = { method, request: decode(bytes) } as Parameters<ReferenceModel["evaluate"]>[0];
     this.#model.mark();
-    const { answer, events, failure } = this.#model.evaluate(call, null);
-    if (answer === null) throw failed(failure, "did not happen");
+    const { response: reply, events, failure } = this.#model.evaluate(call, null);
+    if (reply === null) throw failed(failure, "did not happen");
     if (events.some(({ kv }) => kv.lease !== 0n && !this.#leases.has(kv.lease))) {
       this.#model.undo();
       throw failed("requested lease not found", "did not happen", "LeaseNotFound");
     }
     this.#keep(events);
-    return (encode as (response: object) => Uint8Array)(answer);
+    return (encode as (response: object) => Uint8Array)(reply);
   }
 
   grant(ttlSeconds: number): bigint {

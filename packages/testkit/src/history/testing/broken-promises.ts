@@ -145,7 +145,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
             ),
         );
         if (older === undefined) continue;
-        read.answer = structuredClone(older.answer);
+        read.response = structuredClone(older.response);
         return true;
       }
       return false;
@@ -157,10 +157,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
     apply: (history) => {
       const reads = history.operations.filter(isPresentRead);
       for (const read of reads) {
-        const kv = read.answer!.kvs[0];
+        const kv = read.response!.kvs[0];
         if (kv === undefined || kv.version < 2) continue;
         const older = { ...kv, version: kv.version - 1, modRevision: kv.modRevision - 1 };
-        read.answer = { ...read.answer!, kvs: [older, ...read.answer!.kvs.slice(1)] };
+        read.response = { ...read.response!, kvs: [older, ...read.response!.kvs.slice(1)] };
         return true;
       }
       return false;
@@ -173,10 +173,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Range"> & Operation => {
-          return each.method === "Range" && each.answer !== null && isLocal(each);
+          return each.method === "Range" && each.response !== null && isLocal(each);
         },
         (each) => {
-          each.answer = { ...each.answer!, count: each.answer!.count + 1 };
+          each.response = { ...each.response!, count: each.response!.count + 1 };
         },
       ),
   },
@@ -187,10 +187,12 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Range"> & Operation => {
-          return each.method === "Range" && each.request.revision > 0 && !!each.answer?.kvs.length;
+          return (
+            each.method === "Range" && each.request.revision > 0 && !!each.response?.kvs.length
+          );
         },
         (each) => {
-          each.answer = { ...each.answer!, kvs: each.answer!.kvs.slice(1) };
+          each.response = { ...each.response!, kvs: each.response!.kvs.slice(1) };
         },
       ),
   },
@@ -201,10 +203,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Range"> & Operation => {
-          return each.method === "Range" && each.answer?.more === true;
+          return each.method === "Range" && each.response?.more === true;
         },
         (each) => {
-          each.answer = { ...each.answer!, more: false };
+          each.response = { ...each.response!, more: false };
         },
       ),
   },
@@ -215,11 +217,14 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Put"> & Operation => {
-          return each.method === "Put" && !!each.answer?.prevKv;
+          return each.method === "Put" && !!each.response?.prevKv;
         },
         (each) => {
-          const { prevKv } = each.answer!;
-          each.answer = { ...each.answer!, prevKv: { ...prevKv!, version: prevKv!.version + 1 } };
+          const { prevKv } = each.response!;
+          each.response = {
+            ...each.response!,
+            prevKv: { ...prevKv!, version: prevKv!.version + 1 },
+          };
         },
       ),
   },
@@ -230,10 +235,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Txn"> & Operation => {
-          return each.method === "Txn" && each.answer !== null;
+          return each.method === "Txn" && each.response !== null;
         },
         (each) => {
-          each.answer = { ...each.answer!, succeeded: !each.answer!.succeeded };
+          each.response = { ...each.response!, succeeded: !each.response!.succeeded };
         },
       ),
   },
@@ -246,10 +251,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"DeleteRange"> & Operation => {
-          return each.method === "DeleteRange" && (each.answer?.deleted ?? 0) > 0;
+          return each.method === "DeleteRange" && (each.response?.deleted ?? 0) > 0;
         },
         (each) => {
-          each.answer = { ...each.answer!, deleted: 0, prevKvs: [] };
+          each.response = { ...each.response!, deleted: 0, prevKvs: [] };
         },
       ),
   },
@@ -264,7 +269,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
         },
         (each) => {
           each.outcome = "rejected";
-          each.answer = null;
+          each.response = null;
           each.errorCode = "NoLeader";
         },
       ),
@@ -379,12 +384,12 @@ export const brokenPromises: readonly BrokenPromise[] = [
       change(
         history.operations,
         (each): each is OperationOf<"Range"> & Operation => {
-          return each.method === "Range" && each.request.revision > 0 && each.answer !== null;
+          return each.method === "Range" && each.request.revision > 0 && each.response !== null;
         },
         (each) => {
           (each as Mutable<typeof each>).request = { ...each.request, revision: 1_000_000 };
           each.outcome = "rejected";
-          each.answer = null;
+          each.response = null;
           each.errorCode = "Compacted";
         },
       ),
@@ -402,7 +407,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       const request = { ...read.request, revision: revisionOf(first) };
       (read as Mutable<typeof read>).request = request;
       read.outcome = "rejected";
-      read.answer = null;
+      read.response = null;
       read.errorCode = "FutureRev";
       return true;
     },
@@ -454,7 +459,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       const gone = history.operations.find(
         (each): each is OperationOf<"LeaseKeepAlive"> & Operation =>
           each.method === "LeaseKeepAlive" &&
-          each.answer?.TTL === 0 &&
+          each.response?.TTL === 0 &&
           !history.operations.some(
             (other) => other.method === "LeaseRevoke" && other.request.ID === each.request.ID,
           ),
@@ -478,11 +483,11 @@ export const brokenPromises: readonly BrokenPromise[] = [
         const keepAlive = history.operations.find(
           (each): each is OperationOf<"LeaseKeepAlive"> & Operation =>
             each.method === "LeaseKeepAlive" &&
-            each.answer !== null &&
+            each.response !== null &&
             each.calledMs > 0 &&
             each.request.ID !== revoke.request.ID &&
             each.calledAt > revoke.endedAt! &&
-            each.answer.TTL > 0,
+            each.response.TTL > 0,
         );
         if (keepAlive === undefined) continue;
         (keepAlive as Mutable<typeof keepAlive>).request = { ID: revoke.request.ID };
@@ -499,7 +504,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
         (each): each is OperationOf<"Txn"> & Operation =>
           each.method === "Txn" &&
           didWrite(each) &&
-          each.answer!.succeeded &&
+          each.response!.succeeded &&
           each.request.compare[0]?.target === 1 &&
           each.request.compare[0].result === 0 &&
           (each.request.compare[0].createRevision ?? 0n) > 1n,

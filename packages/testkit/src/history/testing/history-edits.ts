@@ -22,7 +22,7 @@ interface Place {
 // -- operations
 
 export function revisionOf(operation: Operation): number {
-  return (operation.answer as { header: etcdserverpb.ResponseHeader }).header.revision;
+  return (operation.response as { header: etcdserverpb.ResponseHeader }).header.revision;
 }
 
 export function byRevision(a: Operation, b: Operation): number {
@@ -30,7 +30,7 @@ export function byRevision(a: Operation, b: Operation): number {
 }
 
 export function setRevision(operation: Operation, revision: number): void {
-  const { header } = operation.answer as { header: etcdserverpb.ResponseHeader };
+  const { header } = operation.response as { header: etcdserverpb.ResponseHeader };
   header.revision = revision;
 }
 

@@ -245,8 +245,8 @@ class Simulation {
   #mutate(operation: Operation): object | ErrorCode {
     const model = this.#model;
     model.mark();
-    const { answer, events, failure } = model.evaluate(operation, null);
-    if (answer === null) return failure === "key not found" ? "KeyNotFound" : "FutureRev";
+    const { response, events, failure } = model.evaluate(operation, null);
+    if (response === null) return failure === "key not found" ? "KeyNotFound" : "FutureRev";
     for (const { type, kv } of events) {
       if (type === PUT && kv.lease !== 0n && !this.#leases.has(kv.lease)) {
         model.undo();
@@ -254,8 +254,8 @@ class Simulation {
       }
     }
     this.#keep(events);
-    const { header } = answer as { header: etcdserverpb.ResponseHeader };
-    return { ...answer, header: this.#header(header.revision) };
+    const { header } = response as { header: etcdserverpb.ResponseHeader };
+    return { ...response, header: this.#header(header.revision) };
   }
 
   #keep(events: readonly LoggedEvent[]): void {
