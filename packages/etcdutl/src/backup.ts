@@ -7,7 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { systemTimers } from "@kvorum/http2";
 import { NodeFileSystem } from "@kvorum/storage";
-import { foreseen } from "./commands/expected-errors.ts";
+import { wrapExpectedError } from "./commands/expected-errors.ts";
 import { handBack } from "./hand-back/hand-back.ts";
 import { Release } from "./hand-back/release.ts";
 
@@ -46,6 +46,6 @@ export async function backUp(options: BackupOptions): Promise<void> {
       log: () => {},
     });
   } catch (error) {
-    throw foreseen(error);
+    throw wrapExpectedError(error);
   }
 }

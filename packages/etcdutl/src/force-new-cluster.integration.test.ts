@@ -8,13 +8,14 @@ import type { etcdserverpb } from "@kvorum/proto";
 import { type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
 import { DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
 
-for (const founder of ["kvorum", "go"] as const) {
+for (const initialProgram of ["kvorum", "go"] as const) {
   test(
-    `--force-new-cluster keeps one of three ${founder} members, with all data and IDs`,
+    `--force-new-cluster keeps one of three ${initialProgram} members, with all data and IDs`,
     {
-      skip: kvorum === null ? "packages/etcd is not built" : founder === "go" && skipWithoutBoth,
+      skip:
+        kvorum === null ? "packages/etcd is not built" : initialProgram === "go" && skipWithoutBoth,
     },
-    () => forceNewCluster(founder === "go" ? go! : kvorum!),
+    () => forceNewCluster(initialProgram === "go" ? go! : kvorum!),
   );
 }
 

@@ -1,5 +1,5 @@
 /** `@kvorum/etcdutl/restore`: what `kvorum backup restore` shares with `snapshot restore`. */
 
-export { foreseen as asCommandError } from "./commands/expected-errors.ts";
+export { wrapExpectedError as asCommandError } from "./commands/expected-errors.ts";
 export { type RestoreTarget, readRestoreTarget } from "./commands/restore-target.ts";
 export { restore } from "./restore/restore.ts";

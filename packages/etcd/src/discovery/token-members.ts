@@ -57,12 +57,12 @@ export async function membersByToken(
     log.info("bootstrapping cluster using v3 discovery", { endpoints: discovery.endpoints });
     return await new TokenDiscovery(client, config, log).join();
   } catch (error) {
-    const isForeseen =
+    const isExpected =
       error instanceof DiscoveryError ||
       error instanceof ClientError ||
       error instanceof EndpointError ||
       (error instanceof Error && "code" in error);
-    if (!isForeseen) throw error;
+    if (!isExpected) throw error;
     // On a timeout, include the underlying cause.
     const isLate = error instanceof ClientError && error.code === "ContextDeadlineExceeded";
     const reason = isLate ? `${error.message}: ${error.description}` : error.message;
@@ -113,7 +113,7 @@ class TokenDiscovery {
     this.#checkPlace(await this.#firstLook());
     await this.#client.unary(kv.put, { key: bytes(this.#ownKey), value: bytes(this.#ownUrls) });
     this.#log.info("member registered itself with the discovery service", { key: this.#ownKey });
-    let initialMembers = await this.#founders();
+    let initialMembers = await this.#readInitialMembers();
     // Another member may have taken the last slot since the first check.
     this.#checkPlace(initialMembers);
     if (initialMembers.registered.length < initialMembers.sizeCount) {
@@ -133,7 +133,7 @@ class TokenDiscovery {
   async #firstLook(): Promise<InitialMembers> {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
-        return await this.#founders();
+        return await this.#readInitialMembers();
       } catch (error) {
         const isAway = error instanceof ClientError && AWAY.has(error.status);
         if (!isAway) throw error;
@@ -146,7 +146,7 @@ class TokenDiscovery {
     }
   }
 
-  async #founders(): Promise<InitialMembers> {
+  async #readInitialMembers(): Promise<InitialMembers> {
     const size = await this.#client.unary(kv.range, { key: bytes(`${this.#prefix}/_config/size`) });
     const [pair] = size.kvs;
     if (pair === undefined) throw new DiscoveryError("size key not found");
@@ -190,7 +190,7 @@ class TokenDiscovery {
         if (canceled)
           throw new DiscoveryError(`watch for other members was canceled: ${cancelReason}`);
         if (events.length === 0) continue;
-        initialMembers = await this.#founders();
+        initialMembers = await this.#readInitialMembers();
         if (initialMembers.registered.length >= initialMembers.sizeCount) return initialMembers;
         this.#logWaiting(initialMembers);
       }

@@ -10,12 +10,14 @@ import { clusterByUrl } from "./url-members.ts";
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
 
 test("credentials in a discovery URL are sent as Basic authentication", async () => {
-  const founder = { key: "/t/1", value: "a=http://a:2380", createdIndex: 2 };
+  const initialMember = { key: "/t/1", value: "a=http://a:2380", createdIndex: 2 };
   const service = createServer(({ url, headers }, response) => {
     const isKnown = headers.authorization === `Basic ${btoa("ann:secret")}`;
     response.statusCode = isKnown ? 200 : 401;
     const isSize = url?.endsWith("/_config/size") === true;
-    const node = isSize ? { key: "/t/_config/size", value: "1" } : { key: "/t", nodes: [founder] };
+    const node = isSize
+      ? { key: "/t/_config/size", value: "1" }
+      : { key: "/t", nodes: [initialMember] };
     response.end(isKnown ? JSON.stringify({ node }) : "{}");
   });
   await new Promise<void>((resolve) => service.listen(0, "127.0.0.1", resolve));

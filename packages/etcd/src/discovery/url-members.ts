@@ -112,7 +112,7 @@ class UrlDiscovery {
   }
 
   async join(): Promise<DiscoveredCluster> {
-    this.#checkPlace(await this.#founders());
+    this.#checkPlace(await this.#readInitialMembers());
     const created = await this.#client.send("PUT", `${this.#url}/${this.#id}?prevExist=false`, {
       value: this.#ownUrls,
     });
@@ -129,7 +129,7 @@ class UrlDiscovery {
 
   /** Whether this member was already registered by an attempt whose response was lost. */
   async #isRegistered(): Promise<boolean> {
-    const { registered } = await this.#founders();
+    const { registered } = await this.#readInitialMembers();
     return registered.some(({ id, urls }) => id === this.#id && urls === this.#ownUrls);
   }
 
@@ -138,7 +138,7 @@ class UrlDiscovery {
     check: (initialMembers: InitialMembers) => void = () => {},
   ): Promise<InitialMembers> {
     for (;;) {
-      const initialMembers = await this.#founders();
+      const initialMembers = await this.#readInitialMembers();
       check(initialMembers);
       const { registered, sizeCount, index } = initialMembers;
       if (registered.length >= sizeCount) return initialMembers;
@@ -150,7 +150,7 @@ class UrlDiscovery {
     }
   }
 
-  async #founders(): Promise<InitialMembers> {
+  async #readInitialMembers(): Promise<InitialMembers> {
     const size = await this.#client.send("GET", `${this.#url}/_config/size`);
     if (size.status === 404) throw new DiscoveryError("size key not found");
     const sizeText = nodeOf(size.text)?.value ?? "";

@@ -75,7 +75,7 @@ const LINE_LIMIT_MS = 60_000;
  * Longer timeouts for a busy host, where etcdctl's defaults may be too short. This mainly affects
  * logins, because password checks are expensive.
  */
-const PATIENT = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } as const;
+const LONG_TIMEOUTS = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } as const;
 /** Factor by which a command's explicit timeouts are multiplied when it is retried. */
 const LONGER_TIMEOUTS = 20;
 /**
@@ -156,13 +156,16 @@ interface RunContext {
 const CLOSED = "127.0.0.1:1";
 
 async function runLine(line: GoldenLine, context: RunContext): Promise<GoldenOutcome> {
-  const outcome = await runLineOnce(line, context, { pipedSeconds: PIPED_SECONDS, patience: 1 });
+  const outcome = await runLineOnce(line, context, {
+    pipedSeconds: PIPED_SECONDS,
+    timeoutFactor: 1,
+  });
   const isHurried = /^timeout \d+ .*\||-timeout=\d/.test(line.cmd);
   // On a busy host the command may have timed out too early, so retry with longer timeouts.
   return isHurried && outcome.result === "different"
     ? await runLineOnce(line, context, {
         pipedSeconds: OUTPUT_LIMIT_SECONDS,
-        patience: LONGER_TIMEOUTS,
+        timeoutFactor: LONGER_TIMEOUTS,
       })
     : outcome;
 }
@@ -170,7 +173,10 @@ async function runLine(line: GoldenLine, context: RunContext): Promise<GoldenOut
 async function runLineOnce(
   line: GoldenLine,
   context: RunContext,
-  { pipedSeconds, patience }: { readonly pipedSeconds: number; readonly patience: number },
+  {
+    pipedSeconds,
+    timeoutFactor,
+  }: { readonly pipedSeconds: number; readonly timeoutFactor: number },
 ): Promise<GoldenOutcome> {
   const isTimed = /^(?:\S+=\S+ )?timeout \d+ /.test(line.cmd);
   const awaited =
@@ -187,10 +193,10 @@ async function runLineOnce(
     .replaceAll("127.0.0.1:2379", context.endpoint)
     .replace(/\b127\.0\.0\.1:1\b/g, context.closedEndpoint)
     .replace(/^((?:\S+=\S+ )?)timeout \d+ /, `$1timeout ${seconds} `)
-    .replace(/(?<=-timeout=)\d+(?=m?s)/g, (time) => String(Number(time) * patience));
+    .replace(/(?<=-timeout=)\d+(?=m?s)/g, (time) => String(Number(time) * timeoutFactor));
   const words = plainWords(command);
   // --debug prints all settings, so the timeouts must not be overridden.
-  const env = command.includes("--debug") ? {} : PATIENT;
+  const env = command.includes("--debug") ? {} : LONG_TIMEOUTS;
   const raw =
     words === null
       ? await runShell(command, line.stdin ?? "", {

@@ -11,7 +11,7 @@ import { NodeFileSystem } from "@kvorum/storage";
 import { databasePath, openMemberDatabase } from "../database/member-database.ts";
 import { requireArguments, requireFlags } from "../framework-error.ts";
 import { type LogFields, writeLog } from "../log-line.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 
 /** `defrag --data-dir <dir>` */
 export async function run(call: CommandCall): Promise<number> {
@@ -57,7 +57,7 @@ export async function run(call: CommandCall): Promise<number> {
     }
     return ExitCode.Success;
   } catch (error) {
-    const known = foreseen(error);
+    const known = wrapExpectedError(error);
     if (!(known instanceof CommandError) || known === error) throw known;
     throw failure(dataDirectory, known.message);
   }

@@ -11,8 +11,8 @@ import { HandBackError } from "../hand-back/hand-back-error.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 
 /** Wraps an expected error in a CommandError. Returns any other error unchanged. */
-export function foreseen(error: unknown): unknown {
-  const isForeseen =
+export function wrapExpectedError(error: unknown): unknown {
+  const isExpected =
     error instanceof HandBackError ||
     error instanceof RestoreError ||
     error instanceof StorageError ||
@@ -22,5 +22,5 @@ export function foreseen(error: unknown): unknown {
     error instanceof AssertionError ||
     // System errors, such as a file that this user cannot read.
     (error instanceof Error && "syscall" in error);
-  return isForeseen ? new CommandError(ExitCode.Error, error.message, error) : error;
+  return isExpected ? new CommandError(ExitCode.Error, error.message, error) : error;
 }

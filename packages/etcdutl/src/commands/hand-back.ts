@@ -4,7 +4,7 @@ import { NodeFileSystem } from "@kvorum/storage";
 import { requireArguments, requireFlags } from "../framework-error.ts";
 import { handBack } from "../hand-back/hand-back.ts";
 import { writeLog } from "../log-line.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { parseRelease } from "./parse-release.ts";
 
 /** `hand-back --data-dir D --output-dir O` */
@@ -28,7 +28,7 @@ export async function run(call: CommandCall): Promise<number> {
         writeLog(terminal, { level: "info", caller: "hand-back/hand-back.ts", message, fields }),
     });
   } catch (error) {
-    throw foreseen(error);
+    throw wrapExpectedError(error);
   }
   return ExitCode.Success;
 }

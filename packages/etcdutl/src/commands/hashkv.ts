@@ -8,7 +8,7 @@ import {
 import { RequestError } from "@kvorum/proto";
 import { loadState, runToEnd } from "../database/load-state.ts";
 import { requireArguments } from "../framework-error.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
@@ -29,7 +29,7 @@ export async function run(call: CommandCall): Promise<number> {
     terminal.writeOut(render(format, hashRendering(hash)));
     return ExitCode.Success;
   } catch (error) {
-    if (!(error instanceof RequestError)) throw foreseen(error);
+    if (!(error instanceof RequestError)) throw wrapExpectedError(error);
     throw new CommandError(ExitCode.Error, error.message.replace(/^etcdserver: /, ""), error);
   } finally {
     await file.close();

@@ -26,7 +26,7 @@ import {
   schemaVersionText,
   setSchemaVersion,
 } from "../migrate/schema.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { requireFile } from "./open-file.ts";
 
 /** `migrate --data-dir <dir> --target-version X.Y` */
@@ -52,7 +52,7 @@ export async function run(call: CommandCall): Promise<number> {
     }
     return ExitCode.Success;
   } catch (error) {
-    if (!(error instanceof MigrationError)) throw foreseen(error);
+    if (!(error instanceof MigrationError)) throw wrapExpectedError(error);
     throw new CommandError(ExitCode.Error, error.message, error);
   }
 }

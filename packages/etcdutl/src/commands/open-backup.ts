@@ -4,7 +4,7 @@ import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/comm
 import { NodeFileSystem } from "@kvorum/storage";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { type LockedFile, openToRead } from "./open-file.ts";
 
 /**
@@ -29,7 +29,7 @@ export async function openBackup(
     return file;
   } catch (error) {
     await file.close();
-    if (!(error instanceof RestoreError)) throw foreseen(error);
+    if (!(error instanceof RestoreError)) throw wrapExpectedError(error);
     const message = `snapshot file integrity check failed. 1 errors found.\n${error.message} (${path})`;
     throw new CommandError(ExitCode.Error, message, error);
   } finally {

@@ -9,7 +9,7 @@ import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/
 import { type DatabaseFile, openDatabaseFile } from "../database/database-file.ts";
 import { type FileLock, lockDatabase } from "../database/file-lock.ts";
 import { writeLog } from "../log-line.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 
 /**
  * Returns the path of the database that the command's argument refers to. Runbooks for Go etcd pass
@@ -34,7 +34,7 @@ export function requireFile(path: string, fileSystem: FileSystem = new NodeFileS
   try {
     if (fileSystem.status(path) !== null) return;
   } catch (error) {
-    throw foreseen(error);
+    throw wrapExpectedError(error);
   }
   throw new CommandError(ExitCode.Error, `stat ${path}: no such file or directory`);
 }
@@ -57,7 +57,7 @@ export async function openToRead(
   const { exitCode, timeoutNs } = options;
   const lock = await lockDatabase({ path, kind: "shared", timeoutNs, terminal }).catch(
     (error: unknown) => {
-      throw foreseen(error);
+      throw wrapExpectedError(error);
     },
   );
   if (lock === null) throw new CommandError(exitCode, `failed to open ${path}: timeout`);
@@ -69,7 +69,7 @@ export async function openToRead(
     return { database, close: () => closeBoth(database, lock) };
   } catch (error) {
     lock.release();
-    if (!(error instanceof CorruptionError)) throw foreseen(error);
+    if (!(error instanceof CorruptionError)) throw wrapExpectedError(error);
     throw new CommandError(exitCode, `invalid database: ${error.message}`, error);
   }
 }

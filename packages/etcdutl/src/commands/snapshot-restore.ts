@@ -11,7 +11,7 @@ import { writeLog } from "../log-line.ts";
 import { leaveMark, restore } from "../restore/restore.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { databaseArgument, openToRead } from "./open-file.ts";
 import { readRestoreTarget } from "./restore-target.ts";
 
@@ -80,6 +80,6 @@ export async function run(call: CommandCall): Promise<number> {
     return ExitCode.Success;
   } catch (error) {
     progress.end();
-    throw foreseen(error);
+    throw wrapExpectedError(error);
   }
 }

@@ -12,7 +12,7 @@ import {
 import { fastCrc32c } from "@kvorum/storage";
 import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
 import { loadState } from "../database/load-state.ts";
-import { foreseen } from "./expected-errors.ts";
+import { wrapExpectedError } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
@@ -48,7 +48,7 @@ export async function run(call: CommandCall): Promise<number> {
     return ExitCode.Success;
   } catch (error) {
     progress.end();
-    throw foreseen(error);
+    throw wrapExpectedError(error);
   } finally {
     await file.close();
   }

@@ -57,7 +57,7 @@ export class LeasingKv implements KvService {
   readonly #session: OwnerSession;
   readonly #keys: OwnedKeys;
   readonly #givenUp: GivenUpKeys;
-  readonly #rightOfWay: OwnershipRevocation;
+  readonly #revocation: OwnershipRevocation;
   readonly #listener: RecordListener;
   /**
    * The header of the latest revision seen. The cached state of owned keys is valid at that
@@ -89,7 +89,7 @@ export class LeasingKv implements KvService {
       },
       onRenewed: () => this.#checkRights(),
     });
-    this.#rightOfWay = new OwnershipRevocation({
+    this.#revocation = new OwnershipRevocation({
       cluster,
       timers,
       records: this.#records,
@@ -276,7 +276,7 @@ export class LeasingKv implements KvService {
     for (let tries = 0; ; tries++) {
       const { succeeded, responses, header } = await this.#tryWrite(operations, written, call);
       if (succeeded) return encodeResponse(responses, header);
-      await this.#rightOfWay.requestRelease(written, tries, call);
+      await this.#revocation.requestRelease(written, tries, call);
       if (!call.isOpen) throw new Error("the call was canceled");
     }
   }
@@ -321,7 +321,7 @@ export class LeasingKv implements KvService {
     const name = this.#records.nameOf(record.key);
     const isOwn = type === PUT && record.lease === this.#session.lease;
     this.#keys.recordChanged(name, record.modRevision, isOwn ? record.createRevision : 0);
-    if (type !== PUT) this.#rightOfWay.departures.left(name);
+    if (type !== PUT) this.#revocation.releases.left(name);
   }
 
   /**

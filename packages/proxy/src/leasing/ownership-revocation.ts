@@ -8,15 +8,15 @@ import { kv } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
 import type { Interval } from "../grpc/key-range.ts";
 import { MAX_OPERATIONS, MAX_RELEASE_WAIT_MS, MIN_RELEASE_WAIT_MS } from "../limits.ts";
-import { Departures } from "./departures.ts";
 import type { WrittenKeys } from "./key-changes.ts";
+import { KeyReleases } from "./key-releases.ts";
 import { type LeasingCluster, REPEATABLE_TXN } from "./leasing-cluster.ts";
 import type { OwnedKeys } from "./owned-keys.ts";
 import type { OwnerSession } from "./owner-session.ts";
 import type { Owners, OwnershipRecords } from "./ownership-records.ts";
 import type { GivenUpKeys } from "./released-keys.ts";
 
-export interface RightOfWayOptions {
+export interface OwnershipRevocationOptions {
   readonly cluster: LeasingCluster;
   readonly records: OwnershipRecords;
   readonly session: OwnerSession;
@@ -26,12 +26,12 @@ export interface RightOfWayOptions {
 }
 
 export class OwnershipRevocation {
-  readonly departures: Departures;
-  readonly #options: RightOfWayOptions;
+  readonly releases: KeyReleases;
+  readonly #options: OwnershipRevocationOptions;
 
-  constructor(options: RightOfWayOptions) {
+  constructor(options: OwnershipRevocationOptions) {
     this.#options = options;
-    this.departures = new Departures(options.timers);
+    this.releases = new KeyReleases(options.timers);
   }
 
   /**
@@ -47,7 +47,7 @@ export class OwnershipRevocation {
     const isAgain = waitMs === MAX_RELEASE_WAIT_MS;
     const revoke = (names: readonly string[]): Promise<Owners> =>
       this.#revoke(names, isAgain, call);
-    await this.departures.during(async (wait) => {
+    await this.releases.during(async (wait) => {
       const { others, own } = await revoke([...written.names]);
       const leaving = [...others, ...this.#leaveNames(written.names, own)];
       for (const range of this.#rangesOf(written)) {

@@ -184,12 +184,12 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     progressNotifyIntervalMs: random.pick([100, 500, 5000]),
   };
   const storms = drawStorms(seed, durationMs);
-  const { founders, faults: versionFaults } = planReleases(random, durationMs);
+  const { initialReleases, faults: versionFaults } = planReleases(random, durationMs);
   const { auth, faults: authFaults } = planAuth(random, durationMs);
   return {
     ...plan,
     auth,
-    releases: founders,
+    releases: initialReleases,
     faults: [...faults, ...storms, ...versionFaults, ...authFaults].sort((a, b) => a.atMs - b.atMs),
   };
 }

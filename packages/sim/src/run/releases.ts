@@ -35,9 +35,9 @@ const { ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 export function planReleases(
   random: SeededRandom,
   durationMs: number,
-): { readonly founders: readonly string[]; readonly faults: readonly PlannedFault[] } {
-  if (!random.chance(1, 3)) return { founders: [NEW_RELEASE], faults: [] };
-  const founders = random.pick([
+): { readonly initialReleases: readonly string[]; readonly faults: readonly PlannedFault[] } {
+  if (!random.chance(1, 3)) return { initialReleases: [NEW_RELEASE], faults: [] };
+  const initialReleases = random.pick([
     [OLD_RELEASE],
     [OLD_RELEASE],
     [NEW_RELEASE],
@@ -48,7 +48,7 @@ export function planReleases(
     kind: "version" as const,
     seed: random.nextUint32(),
   }));
-  return { founders, faults };
+  return { initialReleases, faults };
 }
 
 export class Releases {

@@ -375,8 +375,8 @@ class Run {
     for (const member of this.#cluster.members) if (!member.isRemoved) this.#heal(member);
     this.#note("everything is healed");
     // Keep the clients running, so that replacement members catch up under load.
-    const patienceMs = this.#scheduler.nowMs + REPLACEMENT_MS;
-    await this.#until(patienceMs, () => this.#replacements.isIdle);
+    const deadlineMs = this.#scheduler.nowMs + REPLACEMENT_MS;
+    await this.#until(deadlineMs, () => this.#replacements.isIdle);
     for (const client of this.#clients) client.stop();
     if (this.#hasReleases) this.#releases.finish();
     const startedMs = this.#scheduler.nowMs;

@@ -17,7 +17,7 @@ const commands = join(repositoryRoot, "bin");
 const skip = isRoot || skipWithout("unshare", "ip", "bash", "curl");
 
 /** Wraps etcdctl to retry transient errors, as an operator would. */
-const PATIENCE = `
+const LONG_TIMEOUTS = `
 etcdctl() {
   until command etcdctl "$@" 2> errors; do
     grep -Eq 'unhealthy cluster|in sync with leader|no leader' errors || {
@@ -40,7 +40,7 @@ function runPage(options: { readonly page: string; readonly before: string }): s
   const blocks = [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
   assert.ok(blocks.length > 0, options.page);
   using directory = TemporaryDirectory.create({ name: "manual" });
-  const script = [options.before, PATIENCE, "set -x", ...blocks].join("\n");
+  const script = [options.before, LONG_TIMEOUTS, "set -x", ...blocks].join("\n");
   const apart = ["--net", "--mount", "--pid", "--fork", "--mount-proc"];
   return execFileSync("unshare", [...apart, "bash", "-euo", "pipefail", "-c", script], {
     cwd: directory.path,

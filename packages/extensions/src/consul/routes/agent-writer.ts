@@ -57,12 +57,12 @@ export class AgentWriter {
     const id = checkName("the service ID", registration.id);
     const name = { service, id: isClusterScope ? id : `${id}@${node}` };
     await this.#retry(async (catalog) => {
-      const namesakes = this.#index.withServiceId(clientHost, id);
-      for (const changed of [name, ...namesakes]) authorize(catalog, changed);
+      const withSameId = this.#index.withServiceId(clientHost, id);
+      for (const changed of [name, ...withSameId]) authorize(catalog, changed);
       const isSame = (instance: Instance) =>
         instance.service === service && instance.id === name.id;
-      const previous = namesakes.find(isSame);
-      this.#rejectTakenCheckIds(catalog, checks, namesakes);
+      const previous = withSameId.find(isSame);
+      this.#rejectTakenCheckIds(catalog, checks, withSameId);
       const kept = replacesChecks ? undefined : previous?.definition;
       const input = {
         ...definition,
@@ -72,7 +72,7 @@ export class AgentWriter {
       };
       await this.#write(name, parseDefinition(input));
       // The ID has moved to another service.
-      for (const other of namesakes) if (!isSame(other)) await this.#writer.deregister(other);
+      for (const other of withSameId) if (!isSame(other)) await this.#writer.deregister(other);
     });
   }
 

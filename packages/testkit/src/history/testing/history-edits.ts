@@ -13,7 +13,7 @@ import type {
 
 export type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-interface Place {
+interface ReceiptPosition {
   readonly segment: WatchSegment;
   readonly i: number;
   readonly receipt: WatchReceipt;
@@ -167,35 +167,41 @@ export function halveTxn(history: History, outcome: Operation["outcome"]): boole
 
 // -- watches
 
-export function placesOf(segment: WatchSegment): Place[] {
+export function placesOf(segment: WatchSegment): ReceiptPosition[] {
   return segment.receipts.map((receipt, i) => ({ segment, i, receipt }));
 }
 
-export function places(history: History, fits: (place: Place) => boolean): Place[] {
+export function places(
+  history: History,
+  fits: (place: ReceiptPosition) => boolean,
+): ReceiptPosition[] {
   return history.watches.flatMap(({ segments }) => segments.flatMap(placesOf)).filter(fits);
 }
 
 /** Whether the receipt is an unfragmented response with events. */
-export function hasEvents({ receipt, segment, i }: Place): boolean {
+export function hasEvents({ receipt, segment, i }: ReceiptPosition): boolean {
   const { events, fragment } = receipt.response;
   return events.length > 0 && !fragment && segment.receipts[i - 1]?.response.fragment !== true;
 }
 
-export function hasLater({ segment, i }: Place): boolean {
+export function hasLater({ segment, i }: ReceiptPosition): boolean {
   const next = segment.receipts[i + 1]?.response;
   return next !== undefined && !next.canceled;
 }
 
-export function isProgress({ receipt }: Place): boolean {
+export function isProgress({ receipt }: ReceiptPosition): boolean {
   const { events, created, canceled } = receipt.response;
   return events.length === 0 && !created && !canceled;
 }
 
-export function replaceEvents({ segment, i, receipt }: Place, events: mvccpb.Event[]): void {
+export function replaceEvents(
+  { segment, i, receipt }: ReceiptPosition,
+  events: mvccpb.Event[],
+): void {
   segment.receipts[i] = { ...receipt, response: { ...receipt.response, events } };
 }
 
-export function setHeader({ segment, i, receipt }: Place, revision: number): void {
+export function setHeader({ segment, i, receipt }: ReceiptPosition, revision: number): void {
   const header = { ...receipt.response.header!, revision };
   segment.receipts[i] = { ...receipt, response: { ...receipt.response, header } };
 }

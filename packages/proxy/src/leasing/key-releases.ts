@@ -10,9 +10,9 @@ interface Listener {
  * Resolves when all `names` are released. Also resolves after `timeoutMs`, because a release
  * notification may be missed.
  */
-export type WaitForDepartures = (names: readonly string[], timeoutMs: number) => Promise<void>;
+export type WaitForReleases = (names: readonly string[], timeoutMs: number) => Promise<void>;
 
-export class Departures {
+export class KeyReleases {
   readonly #timers: Timers;
   readonly #listeners = new Set<Listener>();
 
@@ -29,7 +29,7 @@ export class Departures {
    * Runs `work` and passes it a `wait` function. `wait` also counts releases that happened after
    * `work` started but before `wait` was called.
    */
-  async during(work: (wait: WaitForDepartures) => Promise<void>): Promise<void> {
+  async during(work: (wait: WaitForReleases) => Promise<void>): Promise<void> {
     const gone = new Set<string>();
     let changed = (): void => {};
     const listener = {
