@@ -16,4 +16,5 @@ export * from "./model/records.ts";
 export * from "./reports/reports.ts";
 export * from "./view/catalog-view.ts";
 export * from "./view/instance.ts";
+export { estimateBytes, KeyBudget, type KeyOwner } from "./view/key-budget.ts";
 export type { Services } from "./view/service-table.ts";

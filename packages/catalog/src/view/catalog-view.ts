@@ -35,7 +35,7 @@ import {
   type NodeFacts,
   type Stored,
 } from "./instance.ts";
-import { KeyBudget, type MemoryLimits } from "./key-budget.ts";
+import { estimateBytes, KeyBudget, type MemoryLimits, ownerOf } from "./key-budget.ts";
 import { type Services, ServiceTable } from "./service-table.ts";
 
 export interface KeyUpdate {
@@ -291,17 +291,20 @@ export class CatalogView {
   #update({ key, entry }: KeyUpdate, batch: Batch): void {
     const parsed = parseKey(this.layout, key);
     if (parsed === null) return;
-    if (entry === null) this.#budget.noteDeletion(parsed);
+    const owner = ownerOf(parsed);
+    if (entry === null) this.#budget.noteDeletion(owner);
     if (this.#budget.revisionOf(key) === entry?.revision) return;
     const removed =
-      entry === null ? [key] : this.#budget.admit(key, parsed, entry.valueBytes, entry.revision);
+      entry === null
+        ? [key]
+        : this.#budget.admit(key, owner, estimateBytes(key, entry.valueBytes), entry.revision);
     if (removed === null) this.#put(key, parsed, entry!, batch);
     else for (const one of removed) this.#remove(one, batch);
   }
 
   #remove(key: string, batch: Batch): void {
     const parsed = parseKey(this.layout, key)!;
-    this.#budget.release(key, parsed);
+    this.#budget.release(key, ownerOf(parsed));
     this.#unreadable.delete(key);
     this.#store(parsed, null, batch);
   }

@@ -19,6 +19,14 @@ export interface MemoryLimits {
   readonly instanceKeys: number;
 }
 
+export interface KeyOwner {
+  readonly owner: string;
+  /** The scopes that the key is charged to, narrowest first. */
+  readonly scopes: readonly [string, ...string[]];
+  /** Whether the key is subject to `instanceKeys`. */
+  readonly isBeat?: boolean;
+}
+
 /** Estimates of the heap that a decoded key needs. */
 const KEY_OVERHEAD_BYTES = 1536;
 const JSON_ELEMENT_BYTES = 32;
@@ -70,16 +78,19 @@ export class KeyBudget {
    * Records a write. If the key does not fit, records nothing and returns the keys that the caller
    * must evict, which may be none. Otherwise returns null.
    */
-  admit(key: string, parsed: ParsedKey, value: Uint8Array, revision: number): string[] | null {
-    const { owner, scopes } = ownerOf(parsed);
+  admit(
+    key: string,
+    { owner, scopes, isBeat }: KeyOwner,
+    bytes: number,
+    revision: number,
+  ): string[] | null {
     const held = this.#keysByOwner.get(owner);
     const previous = this.#keys.get(key);
-    const isNewBeat = parsed.kind === "beat" && previous === undefined;
+    const isNewBeat = isBeat === true && previous === undefined;
     if (isNewBeat && (held?.size ?? 0) >= this.#limits.instanceKeys) {
       this.#incomplete.add(scopes[0]);
       return [];
     }
-    const bytes = estimateBytes(key, value);
     const addedBytes = bytes - (previous?.bytes ?? 0);
     const exceeded = scopes.find((scope) => {
       const limit = scope === ALL_SERVICES ? this.#limits.totalBytes : this.#limits.scopeBytes;
@@ -98,13 +109,12 @@ export class KeyBudget {
   }
 
   /** Records that a key was deleted from the store, whether or not it was admitted. */
-  noteDeletion(parsed: ParsedKey): void {
-    this.#needsReload ||= ownerOf(parsed).scopes.some((scope) => this.#incomplete.has(scope));
+  noteDeletion({ scopes }: KeyOwner): void {
+    this.#needsReload ||= scopes.some((scope) => this.#incomplete.has(scope));
   }
 
   /** @param key - must have been admitted. */
-  release(key: string, parsed: ParsedKey): void {
-    const { owner, scopes } = ownerOf(parsed);
+  release(key: string, { owner, scopes }: KeyOwner): void {
     this.#charge(scopes, -this.#keys.get(key)!.bytes);
     this.#keys.delete(key);
     const held = this.#keysByOwner.get(owner)!;
@@ -130,15 +140,19 @@ const FOLDERS = {
 } as const;
 
 /** Nodes, checkers and imports are exempt from the total, so that services cannot displace them. */
-function ownerOf(key: ParsedKey): { owner: string; scopes: readonly [string, ...string[]] } {
+export function ownerOf(key: ParsedKey): KeyOwner {
   if (!("service" in key))
     return { owner: `${FOLDERS[key.kind]}:${key.name}`, scopes: [FOLDERS[key.kind]] };
   const scope = `${key.kind === "remote" ? key.datacenter : ""}/${key.service}`;
-  return { owner: `${scope}/${key.id}`, scopes: [scope, ALL_SERVICES] };
+  return {
+    owner: `${scope}/${key.id}`,
+    scopes: [scope, ALL_SERVICES],
+    isBeat: key.kind === "beat",
+  };
 }
 
 /** Counts JSON elements as well as bytes, because `[{},{},…]` takes far more memory than text. */
-function estimateBytes(key: string, value: Uint8Array): number {
+export function estimateBytes(key: string, value: Uint8Array): number {
   let bytes = KEY_OVERHEAD_BYTES + BYTES_PER_CHARACTER * key.length;
   if (value.length > MAX_VALUE_BYTES) return bytes;
   for (const byte of value)

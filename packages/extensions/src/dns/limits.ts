@@ -40,3 +40,7 @@ export const MAX_CACHED_CLIENTS = 16_384;
  * hold more records than this.
  */
 export const MAX_SKYDNS_ENTRIES = 4096;
+/** The fraction of the heap limit that the keys of one SkyDNS zone may use. */
+export const SKYDNS_HEAP_FRACTION = 1 / 16;
+/** The estimated memory of one level of a SkyDNS zone's tree. */
+export const SKYDNS_LABEL_BYTES = 384;

@@ -1,14 +1,22 @@
-import { type CatalogView, type KeyUpdate, RELOAD_INTERVAL_MS } from "@kvorum/catalog";
+import {
+  type CatalogLayout,
+  type CatalogView,
+  type KeyUpdate,
+  RELOAD_INTERVAL_MS,
+} from "@kvorum/catalog";
 import { allowManyListeners, pause } from "@kvorum/client";
 import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
 import { isTransient } from "../transient-errors.ts";
 import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
-import { catalogPrefixes, loadCatalog } from "./read-catalog.ts";
+import { catalogPrefixes, type LoadableView, loadCatalog } from "./read-catalog.ts";
 
 export interface FollowOptions {
-  /** The key prefixes to follow, which must not overlap. Default: the whole catalog. */
+  /**
+   * The key prefixes to follow, which must not overlap. Default: the whole catalog.
+   * Required if the view has no `layout`.
+   */
   readonly prefixes?: readonly string[];
   /**
    * Loads the catalog with serializable reads, which need no quorum. Use this option only with a
@@ -26,8 +34,10 @@ interface Feed {
 }
 
 /** Keeps a `CatalogView` up to date with one watch per prefix. During an outage the view keeps its state. */
-export class CatalogFollower {
-  readonly view: CatalogView;
+export class CatalogFollower<
+  View extends LoadableView & { readonly layout?: CatalogLayout } = CatalogView,
+> {
+  readonly view: View;
   readonly #store: Store<unknown>;
   readonly #options: FollowOptions;
   readonly #waiters = new Set<{ readonly revision: number; resolve(): void }>();
@@ -37,7 +47,7 @@ export class CatalogFollower {
   #isRequestingProgress = false;
   #revision = 0;
 
-  constructor(store: Store<unknown>, view: CatalogView, options: FollowOptions = {}) {
+  constructor(store: Store<unknown>, view: View, options: FollowOptions = {}) {
     this.#store = store;
     this.view = view;
     this.#options = options;
@@ -102,7 +112,7 @@ export class CatalogFollower {
   }
 
   async #loadAndWatch(outer: AbortSignal): Promise<void> {
-    const { prefixes = catalogPrefixes(this.view.layout), serializable = false } = this.#options;
+    const { prefixes = catalogPrefixes(this.view.layout!), serializable = false } = this.#options;
     const loaded = await loadCatalog(this.#store, this.view, prefixes, {
       signal: outer,
       serializable,

@@ -6,6 +6,12 @@ import { keyText } from "../keys.ts";
 import { DEFAULT_PAGE_KEYS } from "../limits.ts";
 import type { ReadOptions, Store } from "../store.ts";
 
+/** The methods through which a view is loaded and updated. */
+export type LoadableView = Pick<
+  CatalogView,
+  "startLoad" | "apply" | "finishLoad" | "revisionOfKey" | "needsReload"
+>;
+
 export function catalogPrefixes(layout: CatalogLayout): string[] {
   return [CATALOG_ROOT, layout.prefix, ...layout.readPrefixes];
 }
@@ -21,7 +27,7 @@ function toUpdates(entries: readonly Entry<unknown>[]): KeyUpdate[] {
 /** Reads the prefixes at one revision, page by page, and returns that revision. */
 export async function loadCatalog(
   store: Store<unknown>,
-  view: CatalogView,
+  view: LoadableView,
   prefixes: readonly string[],
   options: ReadOptions = {},
 ): Promise<number> {
