@@ -20,13 +20,15 @@ import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
 import type { SurplusMember } from "./discovery/url-members.ts";
-import { optimiseEarly } from "./process/compilation.ts";
+import { optimizeEarly } from "./process/compilation.ts";
 import { processEnvironment } from "./process/environment.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
+import { spaceOutCollections } from "./process/heap-growth.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { describeStartupFailure } from "./process/startup-failure.ts";
 import { shortenSlicesWhenBusy } from "./process/time-slice.ts";
+import { V8Flags } from "./process/v8-flags.ts";
 
 /**
  * The exit code of a Go program that runs as PID 1 in a container and is signalled before it
@@ -120,7 +122,9 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     });
   }
   manager.ready();
-  optimiseEarly();
+  const v8 = new V8Flags();
+  optimizeEarly(v8);
+  spaceOutCollections(v8);
   const error = await server.failure;
   if (error instanceof MemberRemoved) {
     await server.stop();

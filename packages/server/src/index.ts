@@ -16,7 +16,7 @@ export { startServer } from "./first-release.ts";
 export { NodeExchange } from "./http/node-exchange.ts";
 export { ClientListener } from "./listeners/client-listener.ts";
 export { UNLIMITED_HEAP } from "./memory/heap-budget.ts";
-export { nodeOptions, v8FlagValue } from "./memory/process-heap.ts";
+export { nodeOptions, processHeap, v8FlagValue } from "./memory/process-heap.ts";
 export { registerProcessMetrics } from "./metrics/process-metrics.ts";
 export { replaceProcess, shortenTimeSlice } from "./process/c-library.ts";
 export { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";

@@ -1,9 +1,8 @@
 /**
- * Tunes when V8 optimises the member's functions. See docs/decisions/0010-early-optimisation.md.
+ * Tunes when V8 optimizes the member's functions. See docs/decisions/0010-early-optimisation.md.
  */
 
-import { setFlagsFromString } from "node:v8";
-import type { Worker } from "node:worker_threads";
+import type { V8Flag, V8Flags } from "./v8-flags.ts";
 
 interface Thresholds {
   /**
@@ -12,28 +11,27 @@ interface Thresholds {
    */
   readonly afterMs: number;
   /** V8 reports unknown flags on stderr, so each version has its own list. */
-  readonly flags: readonly string[];
-  /** The same flags with V8's default values. */
-  readonly defaults: readonly string[];
+  readonly flags: readonly V8Flag[];
 }
 
 /**
- * The thresholds for Node 20, in which V8 considers optimising a function after the function has
+ * The thresholds for Node 20, in which V8 considers optimizing a function after the function has
  * executed a given number of bytes of bytecode.
  */
 const BY_BYTES: Thresholds = {
   afterMs: 1000,
-  flags: ["--interrupt-budget=16000"],
-  defaults: ["--interrupt-budget=67584"],
+  flags: [{ name: "interrupt-budget", value: 16_000, defaultValue: 67_584 }],
 };
 /**
  * Node 22 and later count a function's calls, both in total and since its last inline cache update.
- * The flags apply to Maglev, the fast optimising compiler, which Node 22 disables.
+ * The flags apply to Maglev, the fast optimizing compiler, which Node 22 disables.
  */
 const BY_CALLS: Thresholds = {
   afterMs: 0,
-  flags: ["--invocation-count-for-maglev=100", "--minimum-invocations-after-ic-update=100"],
-  defaults: ["--invocation-count-for-maglev=400", "--minimum-invocations-after-ic-update=500"],
+  flags: [
+    { name: "invocation-count-for-maglev", value: 100, defaultValue: 400 },
+    { name: "minimum-invocations-after-ic-update", value: 100, defaultValue: 500 },
+  ],
 };
 
 /** Returns the thresholds for a V8 version as given in `process.versions`. */
@@ -42,30 +40,12 @@ export function thresholdsOf(v8Version: string): Thresholds {
 }
 
 /**
- * Lowers V8's optimisation thresholds. A member always runs the same few code paths, so V8 does not
+ * Lowers V8's optimization thresholds. A member always runs the same few code paths, so V8 does not
  * need to profile them for long.
- *
- * With non-default flags, V8 rejects the code cache of Node's built-in modules, which doubles the
- * cost of starting a thread. The default flags are therefore restored while a worker is starting,
- * that is, until it sends its first message.
  */
-export function optimiseEarly(): void {
-  const { afterMs, flags, defaults } = thresholdsOf(process.versions.v8);
-  const starting = new Set<Worker>();
-  let isDue = false;
-  const setFlags = (): void => {
-    for (const flag of isDue && starting.size === 0 ? flags : defaults) setFlagsFromString(flag);
-  };
+export function optimizeEarly(v8: V8Flags): void {
+  const { afterMs, flags } = thresholdsOf(process.versions.v8);
   setTimeout(() => {
-    isDue = true;
-    setFlags();
+    for (const flag of flags) v8.set(flag);
   }, afterMs).unref();
-  process.on("worker", (thread) => {
-    starting.add(thread);
-    setFlags();
-    const started = (): void => {
-      if (starting.delete(thread)) setFlags();
-    };
-    thread.once("message", started).once("exit", started);
-  });
 }

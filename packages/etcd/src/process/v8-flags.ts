@@ -1,0 +1,42 @@
+/** Changes V8 flags while the member is running. */
+
+import { setFlagsFromString } from "node:v8";
+import type { Worker } from "node:worker_threads";
+
+export interface V8Flag {
+  readonly name: string;
+  readonly value: number;
+  readonly defaultValue: number;
+}
+
+/**
+ * With non-default flags, V8 rejects the code cache of Node's built-in modules, which doubles the
+ * cost of starting a thread. The default values are therefore restored while a worker is starting,
+ * that is, until it sends its first message.
+ */
+export class V8Flags {
+  readonly #flags = new Map<string, V8Flag>();
+  readonly #starting = new Set<Worker>();
+
+  constructor() {
+    process.on("worker", (thread) => {
+      this.#starting.add(thread);
+      this.#apply();
+      const started = (): void => {
+        if (this.#starting.delete(thread)) this.#apply();
+      };
+      thread.once("message", started).once("exit", started);
+    });
+  }
+
+  set(flag: V8Flag): void {
+    this.#flags.set(flag.name, flag);
+    this.#apply();
+  }
+
+  #apply(): void {
+    for (const { name, value, defaultValue } of this.#flags.values()) {
+      setFlagsFromString(`--${name}=${this.#starting.size === 0 ? value : defaultValue}`);
+    }
+  }
+}
