@@ -13,28 +13,26 @@ export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 const POLYNOMIAL = 0x82f63b78;
 
 /**
- * Lookup tables, built lazily. Entry [k * 256 + b] is the effect of byte b followed by k zero
- * bytes.
+ * Lookup tables. Entry [k * 256 + b] is the effect of byte b followed by k zero bytes. They are
+ * filled on first use. A constant array of signed integers lets V8 omit most checks and conversions.
  */
-let madeTables: Uint32Array | null = null;
+const TABLES = new Int32Array(8 * 256);
 
-function tables(): Uint32Array {
-  madeTables ??= makeTables();
-  return madeTables;
-}
-
-function makeTables(): Uint32Array {
-  const result = new Uint32Array(8 * 256);
+function fillTables(): void {
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    result[byte] = crc >>> 0;
+    TABLES[byte] = crc;
   }
   for (let i = 256; i < 8 * 256; i++) {
-    const previous = result[i - 256]!;
-    result[i] = ((previous >>> 8) ^ result[previous & 0xff]!) >>> 0;
+    const previous = TABLES[i - 256]!;
+    TABLES[i] = (previous >>> 8) ^ TABLES[previous & 0xff]!;
   }
-  return result;
+}
+
+function tables(): Int32Array {
+  if (TABLES[1] === 0) fillTables();
+  return TABLES;
 }
 
 export function crc32c(bytes: Uint8Array, seed = 0): number {
@@ -69,7 +67,7 @@ export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed 
  * Tables for `carryCrc32c`. If byte k of a checksum difference has the value b, then carries[j][k *
  * 256 + b] is that byte's effect after 2^j more bytes of input.
  */
-const carries: Uint32Array[] = [];
+const carries: Int32Array[] = [];
 
 /**
  * Takes the XOR of the checksums of two inputs, and returns what that XOR becomes when the same
@@ -85,7 +83,7 @@ export function carryCrc32c(difference: number, length: number): number {
   return left >>> 0;
 }
 
-function carried(carry: Uint32Array, difference: number): number {
+function carried(carry: Int32Array, difference: number): number {
   return (
     carry[difference & 0xff]! ^
     carry[256 + ((difference >>> 8) & 0xff)]! ^
@@ -100,7 +98,7 @@ function carried(carry: Uint32Array, difference: number): number {
  */
 function addCarry(): void {
   const half = carries.at(-1);
-  const carry = new Uint32Array(4 * 256);
+  const carry = new Int32Array(4 * 256);
   for (let i = 0; i < carry.length; i++) {
     const value = i & 0xff;
     const lowestBit = value & -value;

@@ -59,6 +59,14 @@ export function putRevisionKey(
   return TOMBSTONE_KEY_BYTES;
 }
 
+/** Whether the bytes at offset `at` start with the key of the given revision. */
+export function isRevisionKeyAt(words: DataView, at: number, main: number, sub: number): boolean {
+  return (
+    words.getUint32(at + 9) * TWO_32 + words.getUint32(at + 13) === sub &&
+    words.getUint32(at) * TWO_32 + words.getUint32(at + 4) === main
+  );
+}
+
 /** Returns the revision key in a newly allocated array. */
 export function revisionKey(revision: {
   main: number;

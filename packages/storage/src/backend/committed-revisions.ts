@@ -46,7 +46,7 @@ export class CommittedRevisions implements RevisionsView, RecordCopies {
   find(main: number, sub: number): number {
     const pages = this.#pages;
     putRevisionKey(this.#key, main, sub, false);
-    if (pages.find(this.#key)) {
+    if (pages.find(main, sub)) {
       this.#found = pages.bytes;
       this.#start = pages.start;
       this.#end = pages.end - CHECKSUM_BYTES;

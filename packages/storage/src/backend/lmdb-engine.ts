@@ -67,6 +67,8 @@ export class LmdbEngine {
    */
   readonly #pages: PagesFile;
   readonly #pageBytes: number;
+  /** The result of `revisionPages`, kept so that its branch pages are read once per commit. */
+  #revisionPages: LmdbPages | null = null;
   /** Scratch buffers for the two revision key formats, 17 and 18 bytes. */
   readonly #revisionKeys = [
     new Uint8Array(TOMBSTONE_KEY_BYTES - 1),
@@ -159,11 +161,13 @@ export class LmdbEngine {
   }
 
   /**
-   * Returns the pages of the `key` bucket. They are valid until the caller yields to the event loop
-   * or calls `renewReads`.
+   * Returns the pages of the `key` bucket, which are valid until `renewReads` is called. They need
+   * no read transaction, because LMDB does not overwrite the pages of a commit while it writes the
+   * next one, and `renewReads` is called after every commit.
    */
   revisionPages(): LmdbPages {
-    return new LmdbPages(this.#pages, this.#revisionsTree(null));
+    this.#revisionPages ??= new LmdbPages(this.#pages, this.#revisionsTree(null));
+    return this.#revisionPages;
   }
 
   /**
@@ -264,6 +268,7 @@ export class LmdbEngine {
   /** Makes the last commit visible to the next read. */
   renewReads(): void {
     this.#root.resetReadTxn();
+    this.#revisionPages = null;
   }
 
   beginRead(): ReadTransaction {

@@ -7,8 +7,9 @@
 
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { EMPTY_BYTES } from "@kvorum/base";
-import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import { readUint16, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES, PAGES_BLOCKS, PAGES_BRANCHES } from "../limits.ts";
+import { isRevisionKeyAt, putRevisionKey, REVISION_KEY_BYTES } from "./buckets.ts";
 import {
   BRANCH_PAGE,
   childPage,
@@ -26,7 +27,16 @@ const MOST_PASSES = 64;
 export interface Block {
   number: number;
   readonly bytes: Uint8Array;
+  /** A view of `bytes`. */
+  readonly words: DataView;
 }
+
+function newBlock(sizeBytes: number): Block {
+  const buffer = new ArrayBuffer(sizeBytes);
+  return { number: -1, bytes: new Uint8Array(buffer), words: new DataView(buffer) };
+}
+
+const NO_BLOCK = newBlock(0);
 
 /** The file and a pool of page buffers, shared by all views on one thread. */
 export class PagesFile {
@@ -54,7 +64,7 @@ export class PagesFile {
   }
 
   takeBlock(): Block {
-    return this.#free.pop() ?? { number: -1, bytes: new Uint8Array(PAGES_BLOCK_BYTES) };
+    return this.#free.pop() ?? newBlock(PAGES_BLOCK_BYTES);
   }
 
   giveBack(blocks: readonly Block[]): void {
@@ -78,6 +88,7 @@ export class LmdbPages {
   readonly #blockPages: number;
   readonly #root: number;
   readonly #depth: number;
+  readonly #key = new Uint8Array(REVISION_KEY_BYTES);
   readonly #branches = new Map<number, Uint8Array>();
   /** Direct-mapped cache, indexed by block number modulo the cache size. */
   readonly #blocks: Block[] = [];
@@ -93,7 +104,7 @@ export class LmdbPages {
   /**
    * The current leaf: its block, start offset, node count, and the index of the last node found.
    */
-  #leaf: Uint8Array = EMPTY_BYTES;
+  #leaf = NO_BLOCK;
   #leafStart = 0;
   #nodesCount = 0;
   #node = 0;
@@ -111,13 +122,13 @@ export class LmdbPages {
     this.#root = readUint64(tree, 40);
   }
 
-  /** Looks up a key. Returns false if the caller must fall back to LMDB. */
-  find(key: Uint8Array): boolean {
+  /** Looks up a revision's record. Returns false if the caller must fall back to LMDB. */
+  find(main: number, sub: number): boolean {
     if (this.#passes > 0) {
       this.#passes--;
       return false;
     }
-    if (this.#findNext(key) || this.#findAnywhere(key)) {
+    if (this.#findNext(main, sub) || this.#findAnywhere(main, sub)) {
       this.#misses = 0;
       return true;
     }
@@ -130,39 +141,46 @@ export class LmdbPages {
   }
 
   /** Fast path: the key usually follows the last one found. */
-  #findNext(key: Uint8Array): boolean {
+  #findNext(main: number, sub: number): boolean {
     const isInLeaf = this.#node + 1 < this.#nodesCount;
     if (!isInLeaf && !this.#openLeaf(this.#branchNode + 1)) return false;
-    const node = isInLeaf ? this.#node + 1 : 0;
-    return hasKey(this.#leaf, this.#leafStart, node, key) && this.#take(node);
+    return this.#take(isInLeaf ? this.#node + 1 : 0, main, sub);
   }
 
-  #findAnywhere(key: Uint8Array): boolean {
+  #findAnywhere(main: number, sub: number): boolean {
+    const key = this.#key;
+    putRevisionKey(key, main, sub, false);
     if (!this.#findLeaf(key)) return false;
-    const node = lastUpTo(this.#leaf, this.#leafStart, this.#nodesCount, key);
-    return node >= 0 && hasKey(this.#leaf, this.#leafStart, node, key) && this.#take(node);
+    const node = lastUpTo(this.#leaf.bytes, this.#leafStart, this.#nodesCount, key);
+    return node >= 0 && this.#take(node, main, sub);
   }
 
+  /** Returns the blocks to the file's pool. The cached branch pages remain usable. */
   close(): void {
     // The array is sparse: unused cache slots are holes.
     this.#file.giveBack(this.#blocks.filter((block) => block !== undefined));
     this.#blocks.length = 0;
-    this.#nodesCount = this.#branchNodes = 0;
+    this.#nodesCount = this.#branchNodes = this.#misses = this.#passes = 0;
   }
 
-  #take(node: number): boolean {
+  /** Locates the value of a node in the current leaf, if the node holds the given revision. */
+  #take(node: number, main: number, sub: number): boolean {
+    const { bytes, words } = this.#leaf;
+    const at = nodeOffset(bytes, this.#leafStart, node);
+    const start = at + NODE_HEADER_BYTES + REVISION_KEY_BYTES;
+    // The offset can be out of bounds if the page is corrupt.
+    if (start > bytes.length || words.getUint16(at + 6, true) !== REVISION_KEY_BYTES) return false;
+    if (!isRevisionKeyAt(words, at + NODE_HEADER_BYTES, main, sub)) return false;
     this.#node = node;
-    const at = nodeOffset(this.#leaf, this.#leafStart, node);
-    const length = readUint32(this.#leaf, at);
-    const start = at + NODE_HEADER_BYTES + readUint16(this.#leaf, at + 6);
-    if ((readUint16(this.#leaf, at + 4) & LARGE_VALUE) === 0) {
-      this.bytes = this.#leaf;
+    const length = words.getUint32(at, true);
+    if ((words.getUint16(at + 4, true) & LARGE_VALUE) === 0) {
+      this.bytes = bytes;
       this.start = start;
     } else {
-      const page = readUint64(this.#leaf, start);
+      const page = readUint64(bytes, start);
       const block = this.#blockOf(page);
       if (block === null) return false;
-      this.bytes = block;
+      this.bytes = block.bytes;
       this.start = this.#placeIn(page) + PAGE_HEADER_BYTES;
     }
     this.end = this.start + length;
@@ -198,10 +216,10 @@ export class LmdbPages {
     this.#nodesCount = 0;
     const block = this.#blockOf(page);
     const start = this.#placeIn(page);
-    if (block === null || !isPage(block, start, page, LEAF_PAGE)) return false;
+    if (block === null || !isPage(block.bytes, start, page, LEAF_PAGE)) return false;
     this.#leaf = block;
     this.#leafStart = start;
-    this.#nodesCount = readUint16(block, start + 20) >>> 1;
+    this.#nodesCount = readUint16(block.bytes, start + 20) >>> 1;
     return true;
   }
 
@@ -224,21 +242,21 @@ export class LmdbPages {
    * Returns the block that contains the page. On a cache miss, the block is read only if the
    * previous miss was nearby. Otherwise the result is null.
    */
-  #blockOf(page: number): Uint8Array | null {
+  #blockOf(page: number): Block | null {
     const number = Math.floor(page / this.#blockPages);
     const place = number % PAGES_BLOCKS;
     const known = this.#blocks[place];
-    if (known?.number === number) return known.bytes;
+    if (known?.number === number) return known;
     const isNear = number === this.#missed || number === this.#missed + 1;
     this.#missed = number;
     if (!isNear) return null;
     const block = known ?? this.#file.takeBlock();
     this.#blocks[place] = block;
     // Invalidate the current leaf if its buffer is about to be overwritten.
-    if (block.bytes === this.#leaf) this.#nodesCount = 0;
+    if (block === this.#leaf) this.#nodesCount = 0;
     block.number = number;
     this.#file.read(block.bytes, number * PAGES_BLOCK_BYTES);
-    return block.bytes;
+    return block;
   }
 }
 
@@ -248,18 +266,6 @@ export function isPage(bytes: Uint8Array, start: number, page: number, kind: num
 
 export function childOf(branch: Uint8Array, node: number): number {
   return childPage(branch, nodeOffset(branch, 0, node));
-}
-
-/**
- * Returns whether the node's key equals `key`. Compares from the end, because adjacent keys differ
- * in their last bytes.
- */
-function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array): boolean {
-  const at = nodeOffset(bytes, start, node);
-  let i = readUint16(bytes, at + 6);
-  if (i !== key.length) return false;
-  while (i > 0 && bytes[at + NODE_HEADER_BYTES + i - 1] === key[i - 1]) i--;
-  return i === 0;
 }
 
 /**

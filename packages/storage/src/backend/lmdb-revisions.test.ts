@@ -136,3 +136,32 @@ test("bulk reads find nothing in a store whose first records are not committed y
   );
   assert.deepEqual(lengths, [-1, -1, -1, -1]);
 });
+
+test("bulk reads follow later commits, although branch pages are cached", async (context) => {
+  const site = new Site(context);
+  const { backend } = site;
+  const read = (from: number, to: number): (string | null)[] =>
+    backend.copyCommitted((copies) => {
+      const records = Array.from({ length: to - from }, (_, i) => {
+        const length = copies.find(from + i, 0);
+        if (length < 0) return null;
+        const record = Buffer.alloc(length);
+        copies.copyFound(record, 0);
+        return record.toString();
+      });
+      assert.ok(copies.areRight());
+      return records;
+    });
+  const count = 2000;
+  await site.put(2, 2 + count);
+  for (let from = 2; from < 5 * count; from += count) {
+    const expected = Array.from({ length: count }, (_, i) => `record ${from + i}`);
+    assert.deepEqual(read(from, from + count), expected);
+    assert.deepEqual(read(from, from + count), expected);
+    for (let main = from; main < from + count; main++) {
+      backend.delete("key", revisionKey({ main, sub: 0, tombstone: false }));
+    }
+    await site.put(from + count, from + 2 * count);
+    assert.deepEqual(read(from, from + count), new Array(count).fill(null));
+  }
+});
