@@ -8,6 +8,7 @@
  */
 
 import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
+import { SlabCopier } from "../core/byte-copy.ts";
 import type { HeaderList } from "../core/hpack-decoder.ts";
 import { MAX_NOTED_REQUEST_BYTES } from "../core/limits.ts";
 import { ErrorCode } from "../core/protocol.ts";
@@ -29,6 +30,9 @@ import { GrpcStatus } from "./status.ts";
 
 /** Response bodies longer than this are neither copied in one step nor compressed. */
 const LONG_BODY_BYTES = 256 * 1024;
+
+/** Every write is copied for slow-call reporting, so the copies must not be separate allocations. */
+const notedRequests = new SlabCopier();
 
 /** State that only some calls need, allocated lazily. */
 class Callbacks {
@@ -297,7 +301,11 @@ export class ServerCall
     }
     // Copy the request, because the view becomes invalid when this method returns and the call may
     // last much longer.
-    if (isNoted && this.isOpen) this.#noted = request.slice(0, MAX_NOTED_REQUEST_BYTES);
+    if (!isNoted || !this.isOpen) return;
+    const isLong = request.length > MAX_NOTED_REQUEST_BYTES;
+    this.#noted = notedRequests.copy(
+      isLong ? request.subarray(0, MAX_NOTED_REQUEST_BYTES) : request,
+    );
   }
 
   #onHandlerError(error: unknown): void {

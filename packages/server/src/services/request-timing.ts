@@ -7,21 +7,28 @@ import { operationNames } from "@kvorum/store";
 import type { Histogram, LoopHolds } from "@kvorum/telemetry";
 import type { ServerMetrics } from "../metrics/families.ts";
 
+interface RangeHistograms {
+  readonly store: Histogram;
+  readonly request: Histogram;
+}
+
 export class RequestTiming {
   readonly #metrics: ServerMetrics;
   readonly #holds: LoopHolds;
   /** Proposal latency histograms, keyed by the request's field number and whether it succeeded. */
   readonly #proposals = new Map<number, Histogram>();
-  readonly #ranges: { readonly [Success in "true" | "false"]: readonly [Histogram, Histogram] };
+  readonly #ranges: RangeHistograms;
+  readonly #failedRanges: RangeHistograms;
 
   constructor(metrics: ServerMetrics, holds: LoopHolds) {
     this.#metrics = metrics;
     this.#holds = holds;
-    const ranges = (success: "true" | "false"): [Histogram, Histogram] => [
-      metrics.rangeDuration.child(success),
-      metrics.requestDuration.child("Range", success),
-    ];
-    this.#ranges = { true: ranges("true"), false: ranges("false") };
+    const ranges = (success: "true" | "false"): RangeHistograms => ({
+      store: metrics.rangeDuration.child(success),
+      request: metrics.requestDuration.child("Range", success),
+    });
+    this.#ranges = ranges("true");
+    this.#failedRanges = ranges("false");
   }
 
   /** Records the latency of a request that went through the log. */
@@ -38,7 +45,7 @@ export class RequestTiming {
 
   /** Records a range's time in the store and its total time since the request arrived. */
   range(isSuccess: boolean, storeMs: number, requestMs: number): void {
-    const [store, request] = this.#ranges[isSuccess ? "true" : "false"];
+    const { store, request } = isSuccess ? this.#ranges : this.#failedRanges;
     store.observe(storeMs / 1000);
     request.observe(requestMs / 1000);
   }
