@@ -24,6 +24,8 @@ function describeCommit() {
 function externalPackages() {
   const names = readdirSync(join(root, "packages")).flatMap((name) => {
     const path = join(root, "packages", name, "package.json");
+    // A package that was renamed leaves its ignored build output in an existing checkout.
+    if (!existsSync(path)) return [];
     const { dependencies, optionalDependencies } = JSON.parse(readFileSync(path, "utf8"));
     return Object.keys({ ...dependencies, ...optionalDependencies });
   });
