@@ -34,12 +34,18 @@ export const DEFAULT_DEREGISTER_AFTER_MS = 72 * 3_600_000;
 export const MAX_DELETED_SERVICES = 10_000;
 
 /**
- * Returns the limits on the estimated memory of a view; see `KeyBudget`.
+ * Returns the limits on the estimated memory of a view; see `KeyBudget`. The total admits 5,000
+ * checked instances in a 256 MiB container.
  *
  * @param heapBytes - the heap limit of the process. The default is the largest default of Node.js.
  */
 export function memoryLimits(heapBytes = 4 * 2 ** 30) {
-  return { scopeBytes: heapBytes / 32, totalBytes: heapBytes / 8, instanceKeys: 128 };
+  return {
+    scopeBytes: heapBytes / 16,
+    totalBytes: heapBytes / 4,
+    folderBytes: heapBytes / 32,
+    instanceKeys: 128,
+  };
 }
 
 /** The minimum time between two loads of a view that has skipped keys. */

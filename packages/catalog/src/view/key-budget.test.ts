@@ -1,17 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
+import { listingOf, parseDefinition } from "../model/definition.ts";
 import { DEFAULT_LAYOUT } from "../model/keys.ts";
-import { MAX_KEY_LENGTH } from "../model/limits.ts";
+import { MAX_KEY_LENGTH, memoryLimits } from "../model/limits.ts";
+import { encodeListing } from "../model/listing.ts";
 import { catalogWarnings } from "../reports/reports.ts";
 import { CatalogView } from "./catalog-view.ts";
 
 const ROOT = "kvorum/catalog/";
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-/** A view in which 10 small keys fit per service, and 25 in total. */
-function smallView() {
-  const limits = { scopeBytes: 16_800, totalBytes: 39_500, instanceKeys: 4 };
+/** Limits under which 10 small keys fit per service, and 25 in total. */
+const SMALL = { scopeBytes: 16_800, totalBytes: 39_500, folderBytes: 16_800, instanceKeys: 4 };
+
+function smallView(limits = SMALL) {
   const view = new CatalogView(DEFAULT_LAYOUT, limits);
   view.finishLoad(new Set(), 1);
   let revision = 1;
@@ -46,6 +49,22 @@ test("a flood of any kind of key is bounded, and leaves other services alone", (
     set("services/db/a", "a:1");
     assert.equal(view.local.instances("db").length, 1, pattern);
   }
+});
+
+test("the heap of a 256 MiB container holds 5,000 checked instances, 1,000 per service", () => {
+  const { view, set } = smallView(memoryLimits(160 * 2 ** 20));
+  const address = "10.20.30.40:8080";
+  const definition = parseDefinition({ address, tags: ["v1"], checks: [{ type: "tcp" }] });
+  const status = { id: "tcp", state: "passing", reason: `${address}: connected`, sinceMs: 2 ** 40 };
+  const health = { checks: [status], changesMs: [], heldUntilMs: 0 };
+  for (const at of range(5000)) {
+    const name = `service-${at % 5}/instance-${at}`;
+    set(`${ROOT}services/${name}/definition`, JSON.stringify(definition));
+    set(`${ROOT}services/${name}/health`, JSON.stringify(health));
+    set(`services/${name}`, encodeListing(listingOf(definition, false)));
+  }
+  assert.deepEqual([view.isIncomplete, view.unreadable.size], [false, 0]);
+  assert.equal([...view.local.all()].filter(({ isListed }) => isListed).length, 5000);
 });
 
 test("the total limit applies to services, but not to checkers", () => {

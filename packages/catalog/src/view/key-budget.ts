@@ -13,8 +13,12 @@ import type { ParsedKey } from "../model/keys.ts";
 import { MAX_VALUE_BYTES } from "../model/limits.ts";
 
 export interface MemoryLimits {
+  /** The limit of one scope, such as a service, unless one of the next two limits applies. */
   readonly scopeBytes: number;
+  /** The limit of all services together. */
   readonly totalBytes: number;
+  /** The limit of all nodes, of all checkers and of all imports. */
+  readonly folderBytes: number;
   /** A new heartbeat key is skipped if its instance already has this many keys. */
   readonly instanceKeys: number;
 }
@@ -93,7 +97,7 @@ export class KeyBudget {
     }
     const addedBytes = bytes - (previous?.bytes ?? 0);
     const exceeded = scopes.find((scope) => {
-      const limit = scope === ALL_SERVICES ? this.#limits.totalBytes : this.#limits.scopeBytes;
+      const limit = this.#limitOf(scope);
       const wanted = (this.#bytesByScope.get(scope) ?? 0) + addedBytes;
       return held === undefined ? this.#full.has(scope) || wanted > limit : wanted > 2 * limit;
     });
@@ -122,6 +126,12 @@ export class KeyBudget {
     if (held.size === 0) this.#keysByOwner.delete(owner);
   }
 
+  #limitOf(scope: string): number {
+    const { scopeBytes, totalBytes, folderBytes } = this.#limits;
+    if (scope === ALL_SERVICES) return totalBytes;
+    return FOLDER_SCOPES.has(scope) ? folderBytes : scopeBytes;
+  }
+
   #charge(scopes: readonly string[], bytes: number): void {
     for (const scope of scopes) {
       const sum = (this.#bytesByScope.get(scope) ?? 0) + bytes;
@@ -138,6 +148,7 @@ const FOLDERS = {
   import: "imports",
   importLive: "imports",
 } as const;
+const FOLDER_SCOPES: ReadonlySet<string> = new Set(Object.values(FOLDERS));
 
 /** Nodes, checkers and imports are exempt from the total, so that services cannot displace them. */
 export function ownerOf(key: ParsedKey): KeyOwner {

@@ -1,7 +1,6 @@
-import { getHeapStatistics } from "node:v8";
 import { CatalogView, memoryLimits } from "@kvorum/catalog";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import { type ExtensionHost, processHeap } from "@kvorum/server/extension";
 import { localClient } from "../local-client/local-client.ts";
 import { type LayoutFlags, layoutOf } from "./flags.ts";
 
@@ -17,7 +16,7 @@ export function sharedCatalog(
 ): CatalogFollower {
   const [existing] = host.provided(TOPIC);
   if (existing !== undefined) return existing as CatalogFollower;
-  const view = new CatalogView(layoutOf(host), memoryLimits(getHeapStatistics().heap_size_limit));
+  const view = new CatalogView(layoutOf(host), memoryLimits(processHeap().limitBytes));
   const follower = new CatalogFollower(localClient(host, "system"), view, { serializable: true });
   host.provide(TOPIC, follower);
   host.run("follow the catalog", () => follower.run(host.stopping));

@@ -76,7 +76,7 @@ test("a definition whose key is not valid UTF-8 does not become an instance", as
 
 test("an instance that exceeded the memory limit appears after another one is deleted", async (t) => {
   const { etcd } = await startTestMember(t);
-  const limits = { scopeBytes: 2000, totalBytes: 2000, instanceKeys: 4 };
+  const limits = { scopeBytes: 2000, totalBytes: 2000, folderBytes: 2000, instanceKeys: 4 };
   const view = new CatalogView(DEFAULT_LAYOUT, limits);
   const ids = () => view.local.instances("web").map(({ id }) => id);
   for (const id of ["a", "b"]) await etcd.put(`services/web/${id}`, "a:1");

@@ -15,6 +15,7 @@ export { OutputStall } from "../http/output-stall.ts";
 export { isGet, plainError } from "../http/plain-response.ts";
 export { cleanPath, parseTarget, pathBytesOf } from "../http/request-path.ts";
 export type { RouteHandler } from "../http/route-table.ts";
+export { processHeap } from "../memory/process-heap.ts";
 export type { LocalCallError, LocalStream } from "../services/local-call.ts";
 export { Form, FormError } from "../v2/form.ts";
 export type {
