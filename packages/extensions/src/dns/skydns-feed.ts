@@ -79,9 +79,12 @@ export class SkydnsFeed {
   }
 
   #put(key: string, value: Uint8Array, revision: number): void {
+    // The watched prefix also matches zones whose first label starts with this zone's first label.
+    const segments = this.#zone.segmentsOf(key);
+    if (segments === null) return;
     const { log } = this.#host;
     const wasIncomplete = this.isIncomplete;
-    const bytes = estimateBytes(key, value) + SKYDNS_LABEL_BYTES * key.split("/").length;
+    const bytes = estimateBytes(key, value) + SKYDNS_LABEL_BYTES * segments.length;
     const evicted = this.#budget.admit(key, ownerOf(key), bytes, revision);
     if (evicted !== null) {
       if (evicted.length > 0) this.#remove(key);

@@ -1,6 +1,5 @@
 import { isIP } from "node:net";
-import { getHeapStatistics } from "node:v8";
-import type { ExtensionHost, ServerConfig } from "@kvorum/server/extension";
+import { type ExtensionHost, processHeap, type ServerConfig } from "@kvorum/server/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
 import { declareListenerPort } from "../catalog/listener-ports.ts";
 import { sharedCatalog } from "../catalog/shared-catalog.ts";
@@ -38,7 +37,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   };
   const domains = settings.domains.map((name) => new CatalogZone(index, { ...apex, name }));
   const skydnsZones = settings.skydnsZones.map((name) => new SkydnsZone({ ...apex, name }));
-  const zoneBytes = getHeapStatistics().heap_size_limit * SKYDNS_HEAP_FRACTION;
+  const zoneBytes = processHeap().limitBytes * SKYDNS_HEAP_FRACTION;
   const feeds = skydnsZones.map((zone) => new SkydnsFeed(host, zone, zoneBytes));
   for (const feed of feeds) host.run("follow a SkyDNS zone", () => feed.run());
   metrics.unreadable.readFrom(() => feeds.reduce((sum, feed) => sum + feed.unreadable.size, 0));

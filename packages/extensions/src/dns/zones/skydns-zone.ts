@@ -48,14 +48,20 @@ export class SkydnsZone implements Zone {
     this.path = `/skydns/${this.apex.labels.toReversed().join("/")}`;
   }
 
+  /** Returns the key's path segments below the apex, or null if the key is not part of the zone. */
+  segmentsOf(key: string): string[] | null {
+    if (key !== this.path && !key.startsWith(`${this.path}/`)) return null;
+    const segments = key.slice(this.path.length).split("/").slice(1);
+    return segments.length > MAX_DEPTH ? null : segments;
+  }
+
   /**
    * Sets a key, or deletes it if `value` is null.
    * @throws Error if the value is invalid. The key is deleted in that case.
    */
   set(key: string, value: string | null): void {
-    if (key !== this.path && !key.startsWith(`${this.path}/`)) return;
-    const segments = key.slice(this.path.length).split("/").slice(1);
-    if (segments.length > MAX_DEPTH) return;
+    const segments = this.segmentsOf(key);
+    if (segments === null) return;
     let encoded: Encoded | null = null;
     try {
       const name = [...segments.toReversed(), this.apex.name].join(".");
