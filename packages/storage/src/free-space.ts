@@ -38,6 +38,15 @@ export function pinnedGrowthLimit(sizeBytes: number): number {
   return Math.max(16 << 20, sizeBytes / 4);
 }
 
+/**
+ * Returns the free space that a long-lived temporary file must leave for the member's own writes,
+ * given the free space before the file is created. On a large disk, the reserve covers the next WAL
+ * segments. On a small disk it is smaller, so that the file can be written at all.
+ */
+export function spoolReserveBytes(freeBytes: number): number {
+  return Math.min(256 << 20, Math.max(SPARE_DISK_BYTES, freeBytes / 4));
+}
+
 /** @throws StorageError `write-failed` with ENOSPC */
 export function requireFreeSpace(
   fileSystem: Pick<FileSystem, "freeBytes">,

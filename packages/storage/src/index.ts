@@ -43,7 +43,7 @@ export {
 } from "./data-directory.ts";
 export { StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
-export { pinnedGrowthLimit, requireFreeSpace } from "./free-space.ts";
+export { pinnedGrowthLimit, requireFreeSpace, spoolReserveBytes } from "./free-space.ts";
 export { BboltStream, exportBbolt } from "./import-export/bbolt-export.ts";
 export { BboltView } from "./import-export/bbolt-view.ts";
 export {

@@ -122,6 +122,25 @@ test("streamDatabase() fails and closes its view if the remainder would leave le
   );
 });
 
+test("on a small disk, a spool file must leave a quarter of the free space, and at least 16 MiB", async () => {
+  for (const [freeMib, reserveMib] of [
+    [200, 50],
+    [20, 16],
+  ] as const) {
+    const { fileSystem, state, step, read, files } = await fixture();
+    fileSystem.freeBytes = () => freeMib << 20;
+    state.storeBytes = 17 << 20;
+    while (state.openViews > 0) step();
+    fileSystem.freeBytes = () => reserveMib << 20;
+    step();
+    read(1000);
+    fileSystem.freeBytes = () => (reserveMib << 20) - 1;
+    step();
+    assert.deepEqual(files(), []);
+    assert.throws(() => read(1), RegExp(`must leave ${reserveMib} MiB free`));
+  }
+});
+
 test("streamDatabase() deletes a complete spool file when the member needs the space", async () => {
   const { fileSystem, state, pending, step, read, files } = await fixture();
   state.storeBytes = 17 << 20;

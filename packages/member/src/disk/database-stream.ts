@@ -5,7 +5,7 @@
  * the view is open, LMDB cannot reuse freed pages. If the store grows too much before the reader has
  * finished, the unread remainder is therefore spooled to a temporary file and the view is closed. The
  * stream fails if MAX_SPOOLS such files exist already, or as soon as its file would leave the member
- * less than SPOOL_RESERVE_BYTES of free space.
+ * less free space than `spoolReserveBytes` requires.
  */
 
 import { dirname } from "node:path";
@@ -16,6 +16,7 @@ import {
   type OpenFile,
   pinnedGrowthLimit,
   StorageError,
+  spoolReserveBytes,
 } from "@kvorum/storage";
 import { readKeyspaceImage } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -36,11 +37,6 @@ const GROWTH_CHECK_MS = 200;
 const SPOOL_SLICE_BYTES = 256 << 10;
 /** The maximum number of spool files per member. Each file can be almost as large as the store. */
 const MAX_SPOOLS = 2;
-/**
- * The free space that spool files must leave for the member's own writes. It covers the next WAL
- * segments, and the growth of the store between two checks.
- */
-const SPOOL_RESERVE_BYTES = 256 << 20;
 
 /** The paths of each member's spool files. */
 const spoolPaths = new WeakMap<Disk, Set<string>>();
@@ -95,6 +91,8 @@ class SpoolingReader {
   #takenBytes = 0;
   /** `offset` is the stream position of the file's first byte. */
   #spool: { readonly file: OpenFile; readonly offset: number } | null = null;
+  /** The free space that the spool file must leave. It is set when spooling starts. */
+  #reserveBytes: number | null = null;
   #timer: TimerHandle;
   #closed: { readonly reason: unknown } | null = null;
 
@@ -191,13 +189,14 @@ class SpoolingReader {
     );
   }
 
-  /** @throws StorageError if the complete spool file does not leave SPOOL_RESERVE_BYTES free. */
+  /** @throws StorageError if the complete spool file does not leave the reserve free. */
   #requireReserve(): void {
     const { disk, path, stream } = this.#options;
     const freeBytes = disk.fileSystem.freeBytes?.(dirname(path)) ?? Number.POSITIVE_INFINITY;
-    if (freeBytes - (stream.sizeBytes - this.#takenBytes) >= SPOOL_RESERVE_BYTES) return;
+    this.#reserveBytes ??= spoolReserveBytes(freeBytes);
+    if (freeBytes - (stream.sizeBytes - this.#takenBytes) >= this.#reserveBytes) return;
     const cause = new Error(
-      `no space left on device: the store grew during the transfer, and a temporary file must leave ${SPOOL_RESERVE_BYTES >> 20} MiB free`,
+      `no space left on device: the store grew during the transfer, and a temporary file must leave ${this.#reserveBytes >> 20} MiB free`,
     );
     throw new StorageError("write-failed", { action: "write", path, cause, systemCode: "ENOSPC" });
   }
