@@ -171,6 +171,39 @@ test("a standing learner joins over TLS, and the next joiner waits for --max-lea
   });
 });
 
+test("a joiner replaces a member of a cluster that advertises only TLS, as the Helm chart does", {
+  skip: skipWithout("openssl"),
+}, async () => {
+  const programs = clusterPrograms(["kvorum", "kvorum", "kvorum"]);
+  await withCluster({ programs, flags: [LENIENT] }, async (cluster) => {
+    const [dead, ...alive] = cluster.members as [ClusterMember, ...ClusterMember[]];
+    const ca = new OpensslCa(dirname(dead.dataDirectory));
+    const { cert, key } = ca.issue({
+      name: "a",
+      commonName: "a",
+      alternativeNames: "IP:127.0.0.1",
+    });
+    const urls = (await freePorts(2)).map((port) => `https://127.0.0.1:${port}`);
+    await Promise.all(cluster.members.map((member) => member.kill()));
+    for (const [at, member] of alive.entries()) {
+      member.flags = [
+        ...member.flags,
+        `--listen-client-urls=${member.clientUrl},${urls[at]}`,
+        `--advertise-client-urls=${urls[at]}`,
+        "--listen-metrics-urls=http://127.0.0.1:0",
+        ...[`--cert-file=${cert}`, `--key-file=${key}`],
+        ...[`--trusted-ca-file=${ca.cert}`, "--client-cert-auth"],
+      ];
+      member.launch();
+    }
+    await Promise.all(alive.map((member) => member.serving()));
+    const tls = [`--join-cacert=${ca.cert}`, `--join-cert=${cert}`, `--join-key=${key}`];
+    const joiner = await prepareJoiner(cluster, urls, ...tls, `--join-replace=${dead.name}`);
+    joiner.launch();
+    await reach(joiner, logged("removed the replaced member"));
+  });
+});
+
 test("a peer URL or a port conflict adds no learner, and an empty WAL does not bootstrap a cluster", async () => {
   await withCluster({ programs: clusterPrograms(["kvorum"]) }, async (cluster) => {
     const first = cluster.members[0]!;
