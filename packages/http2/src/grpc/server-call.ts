@@ -303,9 +303,9 @@ export class ServerCall
     // last much longer.
     if (!isNoted || !this.isOpen) return;
     const isLong = request.length > MAX_NOTED_REQUEST_BYTES;
-    this.#noted = notedRequests.copy(
-      isLong ? request.subarray(0, MAX_NOTED_REQUEST_BYTES) : request,
-    );
+    const start = isLong ? request.subarray(0, MAX_NOTED_REQUEST_BYTES) : request;
+    // A handler that listens for cancellation may wait indefinitely, and must not retain a slab.
+    this.#noted = this.#callbacks === null ? notedRequests.copy(start) : start.slice();
   }
 
   #onHandlerError(error: unknown): void {
