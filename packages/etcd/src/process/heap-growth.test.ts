@@ -38,6 +38,8 @@ function percentages(body: string, ...nodeFlags: string[]): number[] {
 
 test("the percentage returns to V8's choice once a full collection finds a large heap", () => {
   const values = percentages(`
+    gc();
+    while (values.length === 0) await sleep(10);
     globalThis.live = Array.from({ length: 20 }, () => new Array(2 ** 20).fill(0.5));
     gc();
     while (values.at(-1) !== ${AUTOMATIC}) await sleep(10);`);
@@ -46,5 +48,5 @@ test("the percentage returns to V8's choice once a full collection finds a large
 });
 
 test("a percentage that the operator has set is kept", () => {
-  assert.deepEqual(percentages("", "--heap-growing-percent=20"), []);
+  assert.deepEqual(percentages("gc(); await sleep(10);", "--heap-growing-percent=20"), []);
 });

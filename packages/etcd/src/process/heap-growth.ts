@@ -29,16 +29,13 @@ export function growthPercent(liveBytes: number, limitBytes: number): number {
   return percent < MIN_PERCENT ? AUTOMATIC : percent;
 }
 
-/** Sets the percentage now and after each full collection, unless the operator has set it. */
+/** Sets the percentage after each full collection, unless the operator has set it. */
 export function spaceOutCollections(v8: V8Flags): void {
   if (v8FlagValue(nodeOptions(), FLAG) !== null) return;
   const { limitBytes } = processHeap();
-  const update = (): void => {
-    v8.set({ name: FLAG, value: growthPercent(oldBytes(), limitBytes), defaultValue: AUTOMATIC });
-  };
-  update();
   new PerformanceObserver((list) => {
-    if (list.getEntries().some(isFullCollection)) update();
+    if (!list.getEntries().some(isFullCollection)) return;
+    v8.set({ name: FLAG, value: growthPercent(oldBytes(), limitBytes), defaultValue: AUTOMATIC });
   }).observe({ entryTypes: ["gc"] });
 }
 

@@ -163,7 +163,7 @@ export class LmdbEngine {
   /**
    * Returns the pages of the `key` bucket, which are valid until `renewReads` is called. They need
    * no read transaction, because LMDB does not overwrite the pages of a commit while it writes the
-   * next one, and `renewReads` is called after every commit.
+   * next one. This relies on `renewReads` being called after each commit and before the next starts.
    */
   revisionPages(): LmdbPages {
     this.#revisionPages ??= new LmdbPages(this.#pages, this.#revisionsTree(null));
