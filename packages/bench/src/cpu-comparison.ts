@@ -1,10 +1,12 @@
 /**
  * Compares the CPU time per request of two builds, to detect regressions. Unlike in the load cases,
- * both members stay running and warm, and they are measured alternately in short windows. Changes in
- * the host's speed therefore affect both alike.
+ * both members stay running and warm, and they are loaded at the same time on the same CPU. The speed
+ * of a virtual CPU can change by a third within a second, and such changes then affect both alike.
  */
 
-import { MemberProcess, type ServerCommand } from "@kvorum/testkit";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { findProgram, MemberProcess, type ServerCommand } from "@kvorum/testkit";
 import { CPU_CASE, cpuCases } from "./bench-cases.ts";
 import {
   type CaseOptions,
@@ -20,7 +22,9 @@ import type { ScenarioMeasurement } from "./scenarios/compare-scenarios.ts";
 /** CPU time that grows by more than this factor is reported as a regression. */
 const TOLERANCE = 1.1;
 /** The first window is not measured. Its duration is `warmUpMs` multiplied by this factor. */
-const FIRST_WINDOW_FACTOR = 3;
+const FIRST_WINDOW_FACTOR = 6;
+/** The same factor for the measured windows. */
+const WINDOW_FACTOR = 3;
 
 export async function compareCpu(
   options: CaseOptions & {
@@ -38,7 +42,14 @@ export async function compareCpu(
       members.push(member);
       await runLoadProcess(prefillPlan(member.clientPort, options));
     }
-    const windows = { ...options, warmUpMs: warmUpMs / 3, durationMs: warmUpMs };
+    pinToOneCpu(members, options.log);
+    const watchPuts = WINDOW_FACTOR * options.watchPuts;
+    const windows = {
+      ...options,
+      watchPuts,
+      warmUpMs: warmUpMs / 3,
+      durationMs: WINDOW_FACTOR * warmUpMs,
+    };
     const first = {
       ...windows,
       durationMs: FIRST_WINDOW_FACTOR * warmUpMs,
@@ -46,10 +57,11 @@ export async function compareCpu(
       log: () => {},
     };
     for (const benchCase of cpuCases) {
-      for (const member of members) await measureCase(memberTarget(member), benchCase, first);
+      const measureAll = (window: CaseOptions & { round: number }) =>
+        Promise.all(members.map((member) => measureCase(memberTarget(member), benchCase, window)));
+      await measureAll(first);
       for (let round = 0; round < options.rounds; round++) {
-        for (const member of round % 2 === 0 ? members : members.toReversed()) {
-          const one = await measureCase(memberTarget(member), benchCase, { ...windows, round });
+        for (const one of await measureAll({ ...windows, round })) {
           if (one === null) continue;
           const figure = {
             name: benchCase.name,
@@ -64,6 +76,18 @@ export async function compareCpu(
     return results;
   } finally {
     await Promise.all(members.map((member) => member.dispose()));
+  }
+}
+
+function pinToOneCpu(members: readonly MemberProcess[], log: (line: string) => void): void {
+  const taskset = findProgram("taskset");
+  if (taskset === null) {
+    log("taskset is not on PATH, so the results are less precise");
+    return;
+  }
+  const cpu = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))![1]!;
+  for (const { pid } of members) {
+    execFileSync(taskset, ["--all-tasks", "--cpu-list", "--pid", cpu, String(pid)]);
   }
 }
 
