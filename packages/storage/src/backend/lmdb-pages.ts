@@ -94,6 +94,8 @@ export class LmdbPages {
   readonly #blocks: Block[] = [];
   /** Block number of the last cache miss. */
   #missed = -2;
+  /** True until the first cache miss after `close`, if the previous lookups found adjacent records. */
+  #expectsRun = false;
   /**
    * The branch page above the current leaf, the branch's node count, and the leaf's index in the
    * branch.
@@ -160,6 +162,7 @@ export class LmdbPages {
     // The array is sparse: unused cache slots are holes.
     this.#file.giveBack(this.#blocks.filter((block) => block !== undefined));
     this.#blocks.length = 0;
+    this.#expectsRun = this.#misses === 0;
     this.#nodesCount = this.#branchNodes = this.#misses = this.#passes = 0;
   }
 
@@ -240,15 +243,16 @@ export class LmdbPages {
 
   /**
    * Returns the block that contains the page. On a cache miss, the block is read only if the
-   * previous miss was nearby. Otherwise the result is null.
+   * previous miss was nearby or a run of adjacent records is expected. Otherwise the result is null.
    */
   #blockOf(page: number): Block | null {
     const number = Math.floor(page / this.#blockPages);
     const place = number % PAGES_BLOCKS;
     const known = this.#blocks[place];
     if (known?.number === number) return known;
-    const isNear = number === this.#missed || number === this.#missed + 1;
+    const isNear = this.#expectsRun || number === this.#missed || number === this.#missed + 1;
     this.#missed = number;
+    this.#expectsRun = false;
     if (!isNear) return null;
     const block = known ?? this.#file.takeBlock();
     this.#blocks[place] = block;
