@@ -18,7 +18,7 @@ const MAX_SHARES = {
   /** Setting up connections: TLS handshakes and first requests. */
   connections: 1,
   /** Writing large responses. */
-  transfer: 1 / 4,
+  transfer: 3 / 8,
   /** Scans, hashes and checkpoints. */
   background: 1 / 4,
 } as const;
