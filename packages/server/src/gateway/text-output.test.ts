@@ -14,7 +14,7 @@ function opened() {
   const loop = new ManualLoop();
   const exchange = {
     write: (text: string) => {
-      if (text.length > 9) loop.nowMs += 1;
+      if (text.length > 9) loop.nowMs += 1.5;
       log.push(text.length > 9 ? `${text[0]}*${text.length}` : text);
       return state.hasCapacity;
     },
