@@ -287,11 +287,11 @@ export class LmdbBackend implements Backend {
   }
 
   get sizeBytes(): number {
-    return this.#store.sizes().sizeBytes;
+    return this.#store.sizeBytes;
   }
 
   get sizeInUseBytes(): number {
-    return this.#store.sizes().sizeInUseBytes;
+    return this.#store.sizeInUseBytes;
   }
 
   openView(): BackendView {

@@ -289,18 +289,24 @@ export class LmdbEngine {
     return (this.#buckets[bucket].getStats() as EngineStats).entryCount;
   }
 
-  /** Returns the file size and the size in use, both computed from page counts. */
-  sizes(): { sizeBytes: number; sizeInUseBytes: number } {
+  /** Returns the size of the file, computed from its page count. */
+  sizeBytes(): number {
+    const { pageSize, lastPageNumber } = this.#buckets.meta.getStats() as EngineStats;
+    return (lastPageNumber + 1) * pageSize;
+  }
+
+  /** Returns the size of the pages in use. Reads the statistics of every bucket. */
+  sizeInUseBytes(): number {
     let pages = 0;
     let stats: EngineStats | null = null;
     for (const bucket of bucketNames) {
       stats = this.#buckets[bucket].getStats() as EngineStats;
       pages += pagesOf(stats);
     }
-    const { pageSize, lastPageNumber, root, free } = stats!;
+    const { pageSize, root, free } = stats!;
     // The two meta pages, the bucket directory and the free list are also in use.
     pages += 2 + pagesOf(root) + pagesOf(free);
-    return { sizeBytes: (lastPageNumber + 1) * pageSize, sizeInUseBytes: pages * pageSize };
+    return pages * pageSize;
   }
 
   /** Writes a compact copy of the last commit. The caller must sync it. */

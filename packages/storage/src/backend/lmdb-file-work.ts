@@ -33,12 +33,12 @@ class PagesPin {
   constructor(store: OpenLmdbStore) {
     const { records } = store;
     const view = store.openView();
-    const start = store.sizes().sizeBytes;
+    const start = store.sizeBytes;
     const maxGrowth = pinnedGrowthLimit(start);
     const check = (): void => {
       // After a defragmentation the pinned file no longer grows.
       if (store.records !== records || store.lifetime.isOver) return;
-      const { sizeBytes, sizeInUseBytes } = store.sizes();
+      const { sizeBytes, sizeInUseBytes } = store;
       if (sizeBytes - start <= maxGrowth || sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE) return;
       this.#hasExpired = true;
       this.close();
@@ -192,7 +192,7 @@ export class LmdbFileWork {
     const store = this.#store;
     const { fileSystem } = store.files;
     const view = store.openView();
-    const { sizeBytes, sizeInUseBytes } = store.sizes();
+    const { sizeBytes, sizeInUseBytes } = store;
     const isWorthCompacting =
       sizeInUseBytes < sizeBytes * MIN_SHARE_IN_USE &&
       hasCapacity(fileSystem, { path, sizeBytes: sizeInUseBytes });

@@ -12,11 +12,6 @@ import type { LmdbLifetime } from "./lmdb-lifetime.ts";
 import { LmdbRecords } from "./lmdb-records.ts";
 import type { LmdbStoreFiles } from "./lmdb-store-files.ts";
 
-interface StoreSizes {
-  readonly sizeBytes: number;
-  readonly sizeInUseBytes: number;
-}
-
 export class OpenLmdbStore {
   readonly files: LmdbStoreFiles;
   readonly lifetime: LmdbLifetime;
@@ -25,7 +20,8 @@ export class OpenLmdbStore {
   /** The records of the file currently at the store's path. */
   records: LmdbRecords;
   readonly #expectedBytes: number | undefined;
-  #sizes: StoreSizes | null = null;
+  #sizeBytes: number | null = null;
+  #sizeInUseBytes: number | null = null;
   /** Called after each commit. */
   readonly commitListeners: Set<() => void> = new Set();
   /** Whether `returned` is waiting. */
@@ -55,19 +51,28 @@ export class OpenLmdbStore {
     return this.records.openView();
   }
 
-  /** Returns the sizes as of the last commit. */
-  sizes(): StoreSizes {
-    if (this.#sizes === null) {
-      this.lifetime.assertUsable();
-      this.#sizes = this.records.engine.sizes();
-    }
-    return this.#sizes;
+  /** The size of the file as of the last commit. The quota check reads it for every write. */
+  get sizeBytes(): number {
+    this.#sizeBytes ??= this.#usableEngine().sizeBytes();
+    return this.#sizeBytes;
+  }
+
+  /** The size of the pages in use as of the last commit. */
+  get sizeInUseBytes(): number {
+    this.#sizeInUseBytes ??= this.#usableEngine().sizeInUseBytes();
+    return this.#sizeInUseBytes;
+  }
+
+  #usableEngine(): LmdbEngine {
+    this.lifetime.assertUsable();
+    return this.records.engine;
   }
 
   /** Makes a finished commit visible to reads. */
   renew(): void {
     this.records.engine.renewReads();
-    this.#sizes = null;
+    this.#sizeBytes = null;
+    this.#sizeInUseBytes = null;
     for (const listener of this.commitListeners) listener();
   }
 
@@ -130,7 +135,8 @@ export class OpenLmdbStore {
   switchTo(engine: LmdbEngine, oldFile: OpenFile): void {
     const old = this.records;
     this.records = new LmdbRecords(engine, this.files.path);
-    this.#sizes = null;
+    this.#sizeBytes = null;
+    this.#sizeInUseBytes = null;
     old.whenUnread(() => {
       old.engine
         .close()
