@@ -40,6 +40,12 @@ ${BUNDLE_URL}
 ${readScript("bundle-source-map.cjs")}`;
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
 const commands = [...launcher.commands, ...launcher.tools, "cli"];
+/** Whether the extension in the directory `name` loads its implementation with `import()`. */
+function isLoadedLate(name) {
+  const path = join(root, "packages", "extensions", "src", name, "extension.ts");
+  return existsSync(path) && readFileSync(path, "utf8").includes('import("./start.ts")');
+}
+
 /**
  * Rarely used modules that are loaded with `import()`. Including them in the command's bundle would
  * slow every startup, and esbuild would turn shared constants into variables. Each module has a
@@ -52,7 +58,7 @@ const lateParts = {
   "etcd-proxy": "etcd/dist/proxy/run-proxy.js",
   ...Object.fromEntries(
     readdirSync(join(root, "packages", "extensions", "src"))
-      .filter((name) => existsSync(join(root, "packages", "extensions", "src", name, "start.ts")))
+      .filter(isLoadedLate)
       .map((name) => [`extension-${name}`, `extensions/dist/${name}/start.js`]),
   ),
 };

@@ -1,5 +1,6 @@
 import { type Extension, flag } from "@kvorum/server/extension";
 import { GROUP, isPlainApiEnabled, flags as plainApiFlags } from "../plain-api/flags.ts";
+import { start } from "./start.ts";
 
 // biome-ignore format: one line per flag
 const flags = {
@@ -15,5 +16,6 @@ export const diagnosis: Extension<typeof flags> = {
     settings.isSet("enable-diagnosis")
       ? settings.flags["enable-diagnosis"]
       : isPlainApiEnabled(settings),
-  load: () => import("./start.ts"),
+  // Often on by default, so it is part of the main bundle (docs/decisions/0007).
+  load: async () => ({ start }),
 };

@@ -36,7 +36,7 @@ export interface Extension<Flags extends FlagTable = FlagTable> {
    */
   validate?(settings: ExtensionSettings<Flags>): string | null;
   isEnabled(settings: ExtensionSettings<Flags>): boolean;
-  /** Imports the implementation. Called only if the extension is enabled. */
+  /** Returns the implementation, usually by importing it. Called only if the extension is enabled. */
   load(): Promise<ExtensionModule<Flags>>;
 }
 
