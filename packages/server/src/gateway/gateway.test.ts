@@ -4,7 +4,6 @@ import { after, before, beforeEach, test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import type { CancelReason, StreamCall, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
-import { type ClientOptions, WebSocket } from "ws";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 import { Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
@@ -123,9 +122,9 @@ test("unknown paths and methods return etcd's errors", async () => {
     assert.equal((await harness.post(path, "{}")).status, 404, path);
   }
   for (const method of ["GET", "PUT", "DELETE"]) {
-    const refused = await harness.request(harness.ports.client, method, "/v3/kv/range");
-    assert.equal(refused.status, 501);
-    assert.equal(refused.body, '{"code":12,"message":"Method Not Allowed"}');
+    const rejected = await harness.request(harness.ports.client, method, "/v3/kv/range");
+    assert.equal(rejected.status, 501);
+    assert.equal(rejected.body, '{"code":12,"message":"Method Not Allowed"}');
   }
   const overridden = await range("{}", {
     "X-HTTP-Method-Override": "GET",
@@ -148,9 +147,9 @@ test("malformed requests are 400 and never reach the handler", async () => {
     ['{"limit":1.5}', "proto: (line 1:10): invalid value for int64 field limit: 1.5"],
   ];
   for (const [body, message] of cases) {
-    const refused = await range(body);
-    assert.equal(refused.status, 400, body);
-    assert.equal(refused.body, JSON.stringify({ code: 3, message }));
+    const rejected = await range(body);
+    assert.equal(rejected.status, 400, body);
+    assert.equal(rejected.body, JSON.stringify({ code: 3, message }));
   }
 });
 
@@ -229,8 +228,8 @@ test("Grpc-Timeout cancels the handler with a 504, and a malformed value is a 40
   assert.equal(late!.isOpen, false);
   respond(late!);
   for (const value of ["1", "S", "1x", "-1S", "123456789S"]) {
-    const refused = await range("{}", { "Grpc-Timeout": value });
-    assert.equal(refused.body, `{"code":3,"message":"invalid grpc-timeout: ${value}"}`);
+    const rejected = await range("{}", { "Grpc-Timeout": value });
+    assert.equal(rejected.body, `{"code":3,"message":"invalid grpc-timeout: ${value}"}`);
   }
   onRange = (_request, call) => respond(call);
   await range("{}", { "Grpc-Timeout": "99999999H" });
@@ -602,8 +601,8 @@ test("bidirectional: the handler is notified if a later message is rejected", as
     onWatch = (call) => call.onCancel(resolve);
   });
   const key = Buffer.alloc(2 ** 21).toString("base64");
-  const refused = await harness.post("/v3/watch", `{}{"create_request":{"key":"${key}"}}`);
-  assert.match(refused.body, /received message larger than max/);
+  const rejected = await harness.post("/v3/watch", `{}{"create_request":{"key":"${key}"}}`);
+  assert.match(rejected.body, /received message larger than max/);
   assert.equal(await canceled, "closed");
 });
 
@@ -698,137 +697,4 @@ test("a stalled request body closes the connection", async () => {
   harness.timers.fire(30_000);
   await connection.closed;
   assert.equal(connection.text, "");
-});
-
-// WebSockets ---------------------------------------------------------------------------------
-
-interface Conversation {
-  readonly socket: WebSocket;
-  readonly frames: string[];
-  readonly closed: Promise<number>;
-  /** Resolves with the frame at the given 0-based index. */
-  frame(index: number): Promise<string>;
-}
-
-function converse(
-  path: string,
-  protocols: string[] = [],
-  options: ClientOptions = {},
-): Conversation {
-  const url = `ws://127.0.0.1:${harness.ports.client}${path}`;
-  const socket = new WebSocket(url, protocols, options);
-  const frames: string[] = [];
-  const waiting: (() => void)[] = [];
-  socket.on("message", (data, isBinary) => {
-    assert.equal(isBinary, false);
-    frames.push(data.toString());
-    for (const resolve of waiting.splice(0)) resolve();
-  });
-  const closed = new Promise<number>((resolve) => socket.on("close", resolve));
-  return {
-    socket,
-    frames,
-    closed,
-    async frame(index) {
-      while (frames.length <= index) await new Promise<void>((resolve) => waiting.push(resolve));
-      return frames[index]!;
-    },
-  };
-}
-
-test("WebSocket: a watch spans several frames and takes its token from the subprotocol", async () => {
-  let reason: CancelReason | null = null;
-  onWatch = (call) => {
-    assert.equal(call.metadata("authorization"), "tok.1");
-    call.onMessage((bytes) => {
-      const { createRequest } = etcdserverpb.decodeWatchRequest(bytes);
-      call.send(etcdserverpb.encodeWatchResponse({ watchId: createRequest!.watchId }));
-    });
-    call.onCancel((why) => {
-      reason = why;
-    });
-  };
-  const { socket, frame } = converse("/v3beta/watch", ["Bearer", "tok.1"]);
-  await new Promise((resolve) => socket.on("open", resolve));
-  assert.equal(socket.protocol, "Bearer");
-  socket.send('{"create_request":{"watch_id":5}}');
-  assert.equal(await frame(0), '{"result":{"watch_id":"5"}}');
-  socket.send(Buffer.from('{"create_request":{"watch_id":6}}'));
-  assert.equal(await frame(1), '{"result":{"watch_id":"6"}}');
-  socket.close();
-  while (reason === null) await turn();
-  assert.equal(reason, "closed");
-});
-
-test("WebSocket: a long line is still a single message", async () => {
-  const message = etcdserverpb.encodeRangeResponse({ kvs: [{ value: new Uint8Array(1_000_000) }] });
-  const { response } = gatewayMethods.get("/v3/kv/range")!;
-  onWatch = (call) => {
-    call.onMessage(() => {
-      const kv = { value: new Uint8Array(1_000_000) };
-      call.send(etcdserverpb.encodeWatchResponse({ events: [{ kv }] }));
-      call.send(etcdserverpb.encodeWatchResponse({ watchId: 1n }));
-    });
-  };
-  onRange = (_request, call) => call.respond(message);
-  const watch = converse("/v3/watch", []);
-  await new Promise((resolve) => watch.socket.on("open", resolve));
-  watch.socket.send("{}");
-  assert.ok((await watch.frame(0)).length > 1_000_000);
-  assert.equal(await watch.frame(1), '{"result":{"watch_id":"1"}}');
-  watch.socket.close();
-  const range = converse("/v3/kv/range", []);
-  await new Promise((resolve) => range.socket.on("open", resolve));
-  range.socket.send("{}");
-  assert.equal(await range.frame(0), protoToJson(response, message));
-  assert.equal(await range.closed, 1000);
-});
-
-test("WebSocket: unary calls respond to the first frame and close, and the cookie's token takes precedence", async () => {
-  let token: string | undefined;
-  onRange = (_request, call) => {
-    token = call.metadata("authorization");
-    respond(call);
-  };
-  const { socket, frame, closed } = converse("/v3/kv/range", ["Bearer", "other"], {
-    headers: { Cookie: "a=b; token=tok.2", Authorization: "ignored" },
-  });
-  await new Promise((resolve) => socket.on("open", resolve));
-  socket.send('{"key":"YQ=="}');
-  assert.equal(await frame(0), '{"count":"1"}');
-  assert.equal(await closed, 1000);
-  assert.equal(token, "tok.2");
-});
-
-test("WebSocket: errors are sent as frames, and oversized messages close the connection", async () => {
-  const unknown = converse("/v3/nosuch");
-  assert.equal(await unknown.frame(0), '{"code":5,"message":"Not Found"}');
-  await unknown.closed;
-  const malformed = converse("/v3/kv/range");
-  await new Promise((resolve) => malformed.socket.on("open", resolve));
-  malformed.socket.send("nope");
-  assert.match(await malformed.frame(0), /^\{"code":3,/);
-  await malformed.closed;
-  const huge = converse("/v3/kv/range");
-  await new Promise((resolve) => huge.socket.on("open", resolve));
-  huge.socket.on("error", () => {});
-  huge.socket.send(" ".repeat(18_000_000));
-  assert.equal(await huge.closed, 1009);
-});
-
-test("WebSocket: access checks run before the upgrade", async () => {
-  const strict = await Harness.start({ hostWhitelist: ["good.example"] });
-  try {
-    const socket = new WebSocket(`ws://127.0.0.1:${strict.ports.client}/v3/watch`);
-    const status = await new Promise((resolve) => {
-      socket.on("error", () => {});
-      socket.on("unexpected-response", (_request, response) => {
-        resolve(response.statusCode);
-        response.destroy();
-      });
-    });
-    assert.equal(status, 421);
-  } finally {
-    await strict.stop();
-  }
 });

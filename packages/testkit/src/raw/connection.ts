@@ -14,6 +14,31 @@
 import { connect, type Socket } from "node:net";
 import { assert } from "@kvorum/base";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import {
+  ACK,
+  CONTINUATION,
+  DATA,
+  DEFAULT_WINDOW_BYTES,
+  END_HEADERS,
+  END_STREAM,
+  FRAME_HEADER_BYTES,
+  GOAWAY,
+  HEADERS,
+  MAX_FRAME_BYTES,
+  PADDED,
+  PING,
+  PREFACE,
+  PRIORITY,
+  PUSH_PROMISE,
+  RESET_CANCEL,
+  RESET_REFUSED,
+  RST_STREAM,
+  readUint32,
+  SETTINGS,
+  WINDOW_UPDATE,
+  writeUint16,
+  writeUint32,
+} from "./frames.ts";
 import { type HeaderField, HpackDecoder, HpackEncoder, type ResponseHeaders } from "./hpack.ts";
 
 /** Receives the events of one call. The callbacks must not throw. */
@@ -57,39 +82,16 @@ export class CallTemplate {
   }
 }
 
-const FRAME_HEADER_BYTES = 9;
 const MESSAGE_PREFIX_BYTES = 5;
-const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 /** Flow-control receive window of the connection and of each stream, set to the maximum. */
 const RECEIVE_WINDOW_BYTES = 0x7fff_ffff;
 const RECEIVE_GRANT_BYTES = 0x1000_0000;
-const DEFAULT_WINDOW_BYTES = 65_535;
-const MAX_FRAME_BYTES = 16_384;
 const READ_BUFFER_BYTES = 256 * 1024;
-
-const DATA = 0;
-const HEADERS = 1;
-const RST_STREAM = 3;
-const SETTINGS = 4;
-const PUSH_PROMISE = 5;
-const PING = 6;
-const GOAWAY = 7;
-const WINDOW_UPDATE = 8;
-const CONTINUATION = 9;
-
-const END_STREAM = 1;
-const ACK = 1;
-const END_HEADERS = 4;
-const PADDED = 8;
-const PRIORITY = 0x20;
 
 const CANCELED = 1;
 const UNKNOWN = 2;
 const INTERNAL = 13;
 const UNAVAILABLE = 14;
-
-const RESET_CANCEL = 8;
-const RESET_REFUSED = 7;
 
 /** State of one open stream; pooled. */
 class Call {
@@ -784,24 +786,4 @@ export class RawConnection {
     this.#onClose = [];
     for (const callback of callbacks) callback(error);
   }
-}
-
-function readUint32(bytes: Uint8Array, at: number): number {
-  return (
-    ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
-  );
-}
-
-function writeUint32(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at] = value >>> 24;
-  bytes[at + 1] = value >>> 16;
-  bytes[at + 2] = value >>> 8;
-  bytes[at + 3] = value;
-  return at + 4;
-}
-
-function writeUint16(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at] = value >>> 8;
-  bytes[at + 1] = value;
-  return at + 2;
 }
