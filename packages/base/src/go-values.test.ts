@@ -10,7 +10,7 @@ import {
   ValueError,
 } from "./go-values.ts";
 
-function refusal(action: () => unknown): string {
+function rejection(action: () => unknown): string {
   try {
     action();
   } catch (error) {
@@ -25,16 +25,16 @@ test("parseInt64() accepts the full 64-bit range and rejects values outside it",
   assert.equal(parseInt64("-9223372036854775808", 10), -9223372036854775808n);
   assert.equal(parseInt64("694d5765fc71500b", 16), 0x694d5765fc71500bn);
   assert.equal(
-    refusal(() => parseInt64("9223372036854775808", 10)),
+    rejection(() => parseInt64("9223372036854775808", 10)),
     'strconv.ParseInt: parsing "9223372036854775808": value out of range',
   );
   assert.equal(
-    refusal(() => parseInt64("zz", 16)),
+    rejection(() => parseInt64("zz", 16)),
     'strconv.ParseInt: parsing "zz": invalid syntax',
   );
   for (const text of ["", "-", "1 ", "1.0", "0x1", "１"]) {
     assert.match(
-      refusal(() => parseInt64(text, 10)),
+      rejection(() => parseInt64(text, 10)),
       /invalid syntax$/,
     );
   }
@@ -53,7 +53,7 @@ test("parseInt64() with base 0 infers the base from the prefix and allows unders
   for (const [text, value] of accepted) assert.equal(parseInt64(text, 0), value, text);
   for (const text of ["08", "0x", "1__0", "_1", "1_"]) {
     assert.match(
-      refusal(() => parseInt64(text, 0)),
+      rejection(() => parseInt64(text, 0)),
       /invalid syntax$/,
       text,
     );
@@ -68,7 +68,7 @@ test("parseInt64() fails early on input with too many digits", () => {
 test("parseUint64() rejects a sign", () => {
   assert.equal(parseUint64("ffffffffffffffff", 16), 2n ** 64n - 1n);
   assert.equal(
-    refusal(() => parseUint64("-1", 16)),
+    rejection(() => parseUint64("-1", 16)),
     'strconv.ParseUint: parsing "-1": invalid syntax',
   );
 });
@@ -79,7 +79,7 @@ test("parseBool() accepts only Go's spellings", () => {
     assert.equal(parseBool(word), false);
   }
   assert.equal(
-    refusal(() => parseBool("x")),
+    rejection(() => parseBool("x")),
     'strconv.ParseBool: parsing "x": invalid syntax',
   );
 });
@@ -96,23 +96,23 @@ test("parseDuration() accepts Go's units and describes invalid input", () => {
   ];
   for (const [text, value] of accepted) assert.equal(parseDuration(text), value, text);
   assert.equal(
-    refusal(() => parseDuration("5")),
+    rejection(() => parseDuration("5")),
     'time: missing unit in duration "5"',
   );
   assert.equal(
-    refusal(() => parseDuration("abc")),
+    rejection(() => parseDuration("abc")),
     'time: invalid duration "abc"',
   );
   assert.equal(
-    refusal(() => parseDuration("5x")),
+    rejection(() => parseDuration("5x")),
     'time: unknown unit "x" in duration "5x"',
   );
   assert.equal(
-    refusal(() => parseDuration("")),
+    rejection(() => parseDuration("")),
     'time: invalid duration ""',
   );
   assert.match(
-    refusal(() => parseDuration("9999999h")),
+    rejection(() => parseDuration("9999999h")),
     /invalid duration/,
   );
 });

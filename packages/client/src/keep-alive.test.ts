@@ -158,12 +158,12 @@ test("keepAliveOnce() fails at its deadline even if every attempt is rejected", 
       return Promise.resolve(channel);
     },
   });
-  let isOver = false;
+  let isDone = false;
   const end = assert.rejects(keepAliveOnce(client, 7n, { timeoutMs: 1000 })).then(() => {
-    isOver = true;
+    isDone = true;
   });
   await time.advanceSettled(999);
-  assert.equal(isOver, false);
+  assert.equal(isDone, false);
   await time.advanceSettled(1);
   await end;
 });

@@ -11,14 +11,14 @@ const hasBash = spawnSync("bash", ["--version"]).status === 0;
  */
 function offered(words: readonly string[], line: string, response: string): string[] {
   const script = `${completionScripts.get("bash")!}
-etcdctl() { printf '<%s>' "\${@:2}" >&3; printf '%s' "$ANSWER"; }
+etcdctl() { printf '<%s>' "\${@:2}" >&3; printf '%s' "$RESPONSE"; }
 compopt() { echo "compopt $*"; }
 COMP_WORDS=("$@")
 COMP_CWORD=$(($# - 1))
 exec 3>&1
 __etcdctl_complete
 printf '\n%s' "\${COMPREPLY[@]}"`;
-  const env = { ...process.env, ANSWER: response, COMP_LINE: line };
+  const env = { ...process.env, RESPONSE: response, COMP_LINE: line };
   const { stdout } = spawnSync("bash", ["-c", script, "bash", ...words], { encoding: "utf8", env });
   return stdout.trim().split("\n");
 }

@@ -54,7 +54,7 @@ _etcdctl()
     local -a lines candidates
     local line directive
     lines=("\${(@f)$(\${words[1]} __complete "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
-    # Answers are for the value of --flag=value.
+    # The candidates are for the value of --flag=value.
     [[ \${words[CURRENT]} == -*=* ]] && compset -P '*='
     for line in $lines; do
         if [[ $line == :* ]]; then
@@ -84,7 +84,7 @@ const fish = `# fish completion for etcdctl                              -*- she
 function __etcdctl_complete
     set -l words (commandline -opc)
     set -l current (commandline -ct)
-    # Answers are for the value of --flag=value.
+    # The candidates are for the value of --flag=value.
     set -l flag (string match -r -- '^-[^=]*=' "$current")
     set -l value (string replace -r -- '^-[^=]*=' '' "$current")
     set -l answer ($words[1] __complete $words[2..-1] "$current" 2>/dev/null)

@@ -11,11 +11,11 @@ test("atomically: a failed first read causes no unhandled rejection", async () =
   const onUnhandled = (error: unknown): void => void unhandled.push(error);
   process.prependListener("unhandledRejection", onUnhandled);
   etcd.onCall = () => {
-    throw new CallFailure({ status: 13, message: "no answer", isSent: true });
+    throw new CallFailure({ status: 13, message: "no response", isSent: true });
   };
   await assert.rejects(
     store.atomically((view) => view.get("a")),
-    /no answer/,
+    /no response/,
   );
   await settled();
   process.removeListener("unhandledRejection", onUnhandled);

@@ -55,7 +55,7 @@ export class Lease {
   readonly #end = pollingAbortController(() => this.#checkClock());
   #expiresMs: number;
   #expiry: TimerHandle | null = null;
-  #isOver = false;
+  #isDone = false;
   #isRevoked = false;
   /** Why the latest renewal failed; undefined if it succeeded. */
   #renewalError: unknown;
@@ -111,7 +111,7 @@ export class Lease {
   }
 
   #checkClock(): void {
-    if (!this.#isOver && this.#ports.clock.monotonicMs() >= this.#expiresMs)
+    if (!this.#isDone && this.#ports.clock.monotonicMs() >= this.#expiresMs)
       this.#lose(this.#renewalError);
   }
 
@@ -221,7 +221,7 @@ export class Lease {
   }
 
   #finish(reason: Error): void {
-    this.#isOver = true;
+    this.#isDone = true;
     this.#expiry?.cancel();
     this.#end.abort(reason);
   }

@@ -183,7 +183,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     backend: disk.backend,
     logger,
     limits: flowLimits(settings.flowLimits),
-    refused: (proposal) => loop.refuse(proposal),
+    rejected: (proposal) => loop.reject(proposal),
   });
   const receiver = createPeerReceiver({
     store,

@@ -161,12 +161,12 @@ export class RaftEventHandler implements EffectLoopEvents {
     this.#parts.links.send(messages);
   }
 
-  refused(requestIds: readonly bigint[]): void {
-    this.#parts.proposer.refused(requestIds);
+  rejected(requestIds: readonly bigint[]): void {
+    this.#parts.proposer.rejected(requestIds);
   }
 
   mayChange(change: raftpb.ConfChange): boolean {
-    return this.#parts.membership.refusalOf(change) === null;
+    return this.#parts.membership.rejectionOf(change) === null;
   }
 
   snapshotTaken(index: number): void {

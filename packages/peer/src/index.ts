@@ -29,6 +29,6 @@ export {
   type PeerReceiver,
   type PeerTransport,
   type SnapshotBody,
-  SnapshotRefused,
+  SnapshotRejected,
   type SnapshotSink,
 } from "./transport-port.ts";

@@ -75,7 +75,7 @@ export interface SnapshotSink {
   write(chunk: Uint8Array): void;
   /**
    * Called when the body is complete. Resolves once the database is verified and durable and Raft
-   * has accepted the message. On failure, cleans up and rejects with SnapshotRefused or the disk
+   * has accepted the message. On failure, cleans up and rejects with SnapshotRejected or the disk
    * error.
    */
   finish(): Promise<void>;
@@ -91,7 +91,7 @@ export interface PeerReceiver {
    */
   receive(messages: readonly raftpb.Message[]): void;
   /**
-   * Starts receiving a snapshot. Throws SnapshotRefused if it cannot be accepted now.
+   * Starts receiving a snapshot. Throws SnapshotRejected if it cannot be accepted now.
    * @param format - the database format; null for bbolt.
    */
   openSnapshot(message: raftpb.Message, format: string | null): SnapshotSink;
@@ -112,6 +112,6 @@ export interface PeerReceiver {
 }
 
 /** Thrown to reject a snapshot. The error message is returned to the sender. */
-export class SnapshotRefused extends Error {
-  override readonly name = "SnapshotRefused";
+export class SnapshotRejected extends Error {
+  override readonly name = "SnapshotRejected";
 }

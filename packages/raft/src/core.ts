@@ -216,7 +216,7 @@ export class Core {
     // entry may be a pending conf change.
     this.pendingConfIndex = this.log.lastIndex();
     const isAppended = this.appendEntries([createEntry(EntryType.EntryNormal, null)]);
-    assert(isAppended, "the empty entry of a new leader is never refused");
+    assert(isAppended, "the empty entry of a new leader is never rejected");
     this.events.event({ kind: "became-leader", id: this.id, term: this.term });
   }
 

@@ -114,7 +114,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
     (core.vote === NONE && core.lead === NONE) ||
     (isPoll && message.term > core.term);
   if (!canVote || !core.log.isUpToDate({ term: message.logTerm, index: message.index })) {
-    refuseVote(core, message);
+    rejectVote(core, message);
     return;
   }
   core.events.event({
@@ -147,9 +147,9 @@ export function handleVoteRequest(core: Core, message: Message): void {
  * Rejects a vote request. The rejection carries the local term, so that a lagging candidate learns
  * the current term.
  */
-export function refuseVote(core: Core, message: Message): void {
+export function rejectVote(core: Core, message: Message): void {
   core.events.event({
-    kind: "vote-refused",
+    kind: "vote-rejected",
     id: core.id,
     last: lastPosition(core),
     vote: core.vote,

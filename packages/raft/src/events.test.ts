@@ -50,7 +50,7 @@ test("renderEvent() writes the ids of conf changes in decimal, and quotes their 
     autoLeave: false,
   };
   assert.equal(
-    renderEvent({ kind: "conf-change-refused", id, change, configuration, reason: "why" }),
+    renderEvent({ kind: "conf-change-rejected", id, change, configuration, reason: "why" }),
     "8e9e05c52164694d ignoring conf change transition:ConfChangeTransitionAuto " +
       'changes:{type:ConfChangeRemoveNode node_id:171} context:"{\\x00" ' +
       "at config voters=(ab): why",

@@ -62,7 +62,7 @@ export type RaftEvent =
   | { kind: "campaign-pending-conf-change"; id: bigint; term: number }
   | { kind: "quorum-lost"; id: bigint }
   | { kind: "leader-forgotten"; id: bigint; lead: bigint; term: number }
-  | { kind: "forget-leader-refused" }
+  | { kind: "forget-leader-rejected" }
   // Votes and terms
   | {
       kind: "vote-requested";
@@ -90,7 +90,7 @@ export type RaftEvent =
       term: number;
     }
   | {
-      kind: "vote-refused";
+      kind: "vote-rejected";
       id: bigint;
       last: LogPosition;
       vote: bigint;
@@ -158,13 +158,13 @@ export type RaftEvent =
   | { kind: "snapshot-ignored"; id: bigint; commit: number; snapshot: Snapshot }
   | { kind: "snapshot-fast-forwarded"; id: bigint; commit: number; snapshot: Snapshot }
   | { kind: "snapshot-deferred"; id: bigint; commit: number; snapshot: Snapshot }
-  | { kind: "snapshot-refused-role"; id: bigint; role: string }
-  | { kind: "snapshot-refused-not-member"; id: bigint; snapshot: Snapshot }
+  | { kind: "snapshot-rejected-role"; id: bigint; role: string }
+  | { kind: "snapshot-rejected-not-member"; id: bigint; snapshot: Snapshot }
   // Membership and transfer
   | { kind: "auto-leave-proposed"; configuration: Configuration }
   | { kind: "auto-leave-dropped"; configuration: Configuration }
   | {
-      kind: "conf-change-refused";
+      kind: "conf-change-rejected";
       id: bigint;
       change: ConfChangeV2;
       configuration: Configuration;
@@ -181,7 +181,7 @@ export type RaftEvent =
   // Reads
   | { kind: "read-without-leader"; id: bigint; term: number }
   | { kind: "read-dropped"; id: bigint; waitingCount: number }
-  | { kind: "read-answer-invalid"; id: bigint; from: bigint; entriesCount: number };
+  | { kind: "read-response-invalid"; id: bigint; from: bigint; entriesCount: number };
 
 export type EventKind = RaftEvent["kind"];
 
@@ -208,12 +208,12 @@ export const eventLevels: { readonly [Kind in EventKind]: EventLevel } = {
   "campaign-pending-conf-change": "warn",
   "quorum-lost": "warn",
   "leader-forgotten": "info",
-  "forget-leader-refused": "error",
+  "forget-leader-rejected": "error",
   "vote-requested": "info",
   "vote-received": "info",
   "votes-counted": "info",
   "vote-cast": "info",
-  "vote-refused": "info",
+  "vote-rejected": "info",
   "vote-ignored-lease": "info",
   "poll-yielded": "info",
   "higher-term-received": "info",
@@ -247,11 +247,11 @@ export const eventLevels: { readonly [Kind in EventKind]: EventLevel } = {
   "snapshot-ignored": "info",
   "snapshot-fast-forwarded": "info",
   "snapshot-deferred": "info",
-  "snapshot-refused-role": "warn",
-  "snapshot-refused-not-member": "warn",
+  "snapshot-rejected-role": "warn",
+  "snapshot-rejected-not-member": "warn",
   "auto-leave-proposed": "info",
   "auto-leave-dropped": "debug",
-  "conf-change-refused": "info",
+  "conf-change-rejected": "info",
   "transfer-starts": "info",
   "transfer-ignored": "info",
   "transfer-aborted": "info",
@@ -262,7 +262,7 @@ export const eventLevels: { readonly [Kind in EventKind]: EventLevel } = {
   "timeout-now-ignored": "debug",
   "read-without-leader": "info",
   "read-dropped": "warn",
-  "read-answer-invalid": "error",
+  "read-response-invalid": "error",
 };
 
 const messageTypeNames: readonly string[] = namesByNumber(MessageType);
@@ -330,7 +330,7 @@ export function renderEvent(event: RaftEvent): string {
       return `${hex(event.id)} stepped down to follower since quorum is not active`;
     case "leader-forgotten":
       return `${hex(event.id)} forgetting leader ${hex(event.lead)} at term ${event.term}`;
-    case "forget-leader-refused":
+    case "forget-leader-rejected":
       return "ignoring MsgForgetLeader due to ReadOnlyLeaseBased";
     case "vote-requested":
       return (
@@ -349,7 +349,7 @@ export function renderEvent(event: RaftEvent): string {
       );
     case "vote-cast":
       return voteText(event, `cast ${messageTypeName(event.message.type)} for`);
-    case "vote-refused":
+    case "vote-rejected":
       return voteText(event, `rejected ${messageTypeName(event.message.type)} from`);
     case "vote-ignored-lease":
       return (
@@ -508,9 +508,9 @@ export function renderEvent(event: RaftEvent): string {
         `${hex(event.id)} [commit: ${event.commit}] deferred snapshot ` +
         `${snapshotPosition(event.snapshot)}: a conf change is being applied`
       );
-    case "snapshot-refused-role":
+    case "snapshot-rejected-role":
       return `${hex(event.id)} attempted to restore snapshot as ${event.role}; should never happen`;
-    case "snapshot-refused-not-member":
+    case "snapshot-rejected-not-member":
       return (
         `${hex(event.id)} attempted to restore snapshot ${snapshotPosition(event.snapshot)} ` +
         "but it is not in its ConfState; should never happen"
@@ -525,7 +525,7 @@ export function renderEvent(event: RaftEvent): string {
         "not initiating automatic transition out of joint configuration " +
         `${renderConfiguration(event.configuration)}: raft proposal dropped`
       );
-    case "conf-change-refused":
+    case "conf-change-rejected":
       return (
         `${hex(event.id)} ignoring conf change ${renderConfChange(event.change)} at config ` +
         `${renderConfiguration(event.configuration)}: ${event.reason}`
@@ -565,7 +565,7 @@ export function renderEvent(event: RaftEvent): string {
       return `${hex(event.id)} no leader at term ${event.term}; dropping index reading msg`;
     case "read-dropped":
       return `${hex(event.id)} dropped a read, since ${event.waitingCount} are waiting already`;
-    case "read-answer-invalid":
+    case "read-response-invalid":
       return (
         `${hex(event.id)} invalid format of MsgReadIndexResp from ${hex(event.from)}, ` +
         `entries count: ${event.entriesCount}`

@@ -82,7 +82,7 @@ function restore(core: Core, snapshot: Snapshot): boolean {
   const term = snapshotTerm(snapshot);
   if (index <= log.committed) return false;
   if (core.role !== "follower") {
-    events.event({ kind: "snapshot-refused-role", id, role: core.role });
+    events.event({ kind: "snapshot-rejected-role", id, role: core.role });
     core.becomeFollower(core.term + 1, NONE);
     return false;
   }
@@ -93,7 +93,7 @@ function restore(core: Core, snapshot: Snapshot): boolean {
       confState.learners.includes(id) ||
       confState.votersOutgoing.includes(id));
   if (confState === null || !isMember) {
-    events.event({ kind: "snapshot-refused-not-member", id, snapshot });
+    events.event({ kind: "snapshot-rejected-not-member", id, snapshot });
     return false;
   }
   if (log.matchesTerm({ index, term })) {

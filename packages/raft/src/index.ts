@@ -45,7 +45,7 @@ export { type Peer, RawNode } from "./raw-node.ts";
 export { holdVoteRequests, type Ready } from "./ready.ts";
 export { type Role, roleNames, type SoftState } from "./roles.ts";
 export type { Status } from "./status.ts";
-export { refusalTexts, type StepRefusal } from "./step.ts";
+export { rejectionTexts, type StepRejection } from "./step.ts";
 export type { InitialState, LogGap, Storage } from "./storage.ts";
 export {
   allVoters,

@@ -51,13 +51,13 @@ export function proposeEntries(core: Core, entries: Entry[]): boolean {
 function guardConfChange(core: Core, entries: Entry[], position: number): void {
   const change = toConfChangeV2(decodeConfChange(entries[position]!));
   changeKind(change); // An unknown transition must not enter the log.
-  const reason = core.config.disableConfChangeValidation ? null : refusalReason(core, change);
+  const reason = core.config.disableConfChangeValidation ? null : rejectionReason(core, change);
   if (reason === null) {
     core.pendingConfIndex = core.log.lastIndex() + position + 1;
     return;
   }
   core.events.event({
-    kind: "conf-change-refused",
+    kind: "conf-change-rejected",
     id: core.id,
     change,
     configuration: core.tracker.configuration,
@@ -66,7 +66,7 @@ function guardConfChange(core: Core, entries: Entry[], position: number): void {
   entries[position] = createEntry(EntryType.EntryNormal, null);
 }
 
-function refusalReason(core: Core, change: ConfChangeV2): string | null {
+function rejectionReason(core: Core, change: ConfChangeV2): string | null {
   const { applied } = core.log;
   if (core.pendingConfIndex > applied) {
     return `possible unapplied conf change at index ${core.pendingConfIndex} (applied to ${applied})`;

@@ -34,7 +34,7 @@ import { proposeEntries } from "./proposals.ts";
 import type { Ready } from "./ready.ts";
 import type { Role, SoftState } from "./roles.ts";
 import { memberStatus, type Status } from "./status.ts";
-import { type StepRefusal, step, tick } from "./step.ts";
+import { type StepRejection, step, tick } from "./step.ts";
 import { isWellFormed } from "./well-formed.ts";
 
 /** An initial member of a new cluster. */
@@ -157,7 +157,7 @@ export class RawNode {
    * messages from removed members. This method trusts any message whose sender is a local thread
    * address.
    */
-  step(message: Message): StepRefusal | null {
+  step(message: Message): StepRejection | null {
     const { type, from } = message;
     if (!isLocalThread(from)) {
       if (isLocalType(type)) return "local-message";
@@ -182,7 +182,7 @@ export class RawNode {
    * appended or forwarded to the leader; they may still be lost in a leader change. Returns
    * "dropped" if they are definitely not in any log.
    */
-  propose(datas: readonly Uint8Array[]): StepRefusal | null {
+  propose(datas: readonly Uint8Array[]): StepRejection | null {
     assert(datas.length > 0, "a proposal without entries");
     const entries: Entry[] = [];
     for (let i = 0; i < datas.length; i++) {
@@ -196,11 +196,11 @@ export class RawNode {
    * log, because a change that is not allowed now is replaced by an empty entry. Throws an
    * AssertionError for an unknown transition.
    */
-  proposeConfChange(change: AnyConfChange): StepRefusal | null {
+  proposeConfChange(change: AnyConfChange): StepRejection | null {
     return this.#proposeOwn([encodeConfChange(change)]);
   }
 
-  #proposeOwn(entries: Entry[]): StepRefusal | null {
+  #proposeOwn(entries: Entry[]): StepRejection | null {
     // The leader need not copy the entries, because nothing else references them.
     if (this.core.role === "leader") return proposeEntries(this.core, entries) ? null : "dropped";
     const message = this.#localMessage(MessageType.MsgProp);

@@ -11,7 +11,7 @@ import {
   handleVoteResponse,
   isHeldByLease,
   maybeCampaign,
-  refuseVote,
+  rejectVote,
 } from "./election.ts";
 import { handleAppend, handleHeartbeat, handleSnapshot } from "./following.ts";
 import { appliedTo } from "./membership.ts";
@@ -41,9 +41,9 @@ import { forwardTransfer, startTransfer } from "./transfer.ts";
  * Why an input had no effect. "dropped" means that this member could neither append nor forward a
  * proposal, so it definitely did not take effect.
  */
-export type StepRefusal = "dropped" | "local-message" | "peer-not-found" | "malformed";
+export type StepRejection = "dropped" | "local-message" | "peer-not-found" | "malformed";
 
-export const refusalTexts: { readonly [Refusal in StepRefusal]: string } = {
+export const rejectionTexts: { readonly [Rejection in StepRejection]: string } = {
   dropped: "raft proposal dropped",
   "local-message": "raft: cannot step raft local message",
   "peer-not-found": "raft: cannot step as peer not found",
@@ -51,7 +51,7 @@ export const refusalTexts: { readonly [Refusal in StepRefusal]: string } = {
 };
 
 /** Processes a message that has passed the checks in raw-node.ts. */
-export function step(core: Core, message: Message): StepRefusal | null {
+export function step(core: Core, message: Message): StepRejection | null {
   if (message.term !== 0 && message.term !== core.term) {
     if (message.term > core.term) {
       if (!admitHigherTerm(core, message)) return null;
@@ -163,7 +163,7 @@ function handleLowerTerm(core: Core, message: Message): void {
   if (type === MessageType.MsgPreVote) {
     // Reject explicitly. Otherwise a cluster in which only some members use pre-vote could
     // deadlock.
-    refuseVote(core, message);
+    rejectVote(core, message);
     return;
   }
   if (type === MessageType.MsgStorageAppendResp) {
@@ -195,7 +195,7 @@ function handleStorageApplyResponse(core: Core, entries: readonly Entry[]): void
   core.reduceUncommitted(payloadSizeBytes(entries));
 }
 
-function stepLeader(core: Core, message: Message): StepRefusal | null {
+function stepLeader(core: Core, message: Message): StepRejection | null {
   switch (message.type) {
     case MessageType.MsgBeat:
       broadcastHeartbeat(core);
@@ -237,7 +237,7 @@ function stepLeader(core: Core, message: Message): StepRefusal | null {
   return null;
 }
 
-function stepCandidate(core: Core, message: Message): StepRefusal | null {
+function stepCandidate(core: Core, message: Message): StepRejection | null {
   const ownResponse =
     core.role === "pre-candidate" ? MessageType.MsgPreVoteResp : MessageType.MsgVoteResp;
   switch (message.type) {
@@ -266,7 +266,7 @@ function stepCandidate(core: Core, message: Message): StepRefusal | null {
   return null;
 }
 
-function stepFollower(core: Core, message: Message): StepRefusal | null {
+function stepFollower(core: Core, message: Message): StepRejection | null {
   const { id, term } = core;
   switch (message.type) {
     case MessageType.MsgProp:
@@ -309,7 +309,7 @@ function followLeader(core: Core, message: Message): void {
   core.lead = message.from;
 }
 
-function forwardProposal(core: Core, message: Message): StepRefusal | null {
+function forwardProposal(core: Core, message: Message): StepRejection | null {
   const { id, lead, term } = core;
   if (lead === NONE) {
     core.events.event({ kind: "proposal-without-leader", id, term });
@@ -341,7 +341,7 @@ function takeReadResponse(core: Core, message: Message): void {
   const entriesCount = message.entries.length;
   if (entriesCount !== 1) {
     core.events.event({
-      kind: "read-answer-invalid",
+      kind: "read-response-invalid",
       id: core.id,
       from: message.from,
       entriesCount,
@@ -354,7 +354,7 @@ function takeReadResponse(core: Core, message: Message): void {
 
 function forgetLeader(core: Core): void {
   if (core.config.readOnly === "lease-based") {
-    core.events.event({ kind: "forget-leader-refused" });
+    core.events.event({ kind: "forget-leader-rejected" });
     return;
   }
   if (core.lead === NONE) return;

@@ -89,7 +89,7 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   const access: AccessRules = {
     hostWhitelist: config.hostWhitelist,
     corsOrigins: config.corsOrigins,
-    refusesGatewayCertificates: config.clientTls.clientCertAuth && config.enableGrpcGateway,
+    rejectsGatewayCertificates: config.clientTls.clientCertAuth && config.enableGrpcGateway,
     isAuthEnabled: () => probe.isAuthEnabled(),
   };
   const gateway = config.enableGrpcGateway ? createGateway(options) : null;

@@ -77,7 +77,7 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.watchStreams.readFrom(() => watchStreams.openStreams);
   metrics.watchers.readFrom(() => store.watchHub.counters.watchersCount);
   metrics.slowWatchers.readFrom(() => store.watchHub.counters.slowWatchersCount);
-  metrics.pendingEvents.readFrom(() => store.watchHub.counters.refusedEventsCount);
+  metrics.pendingEvents.readFrom(() => store.watchHub.counters.rejectedEventsCount);
 
   registry.onScrape(() => {
     const { counters } = store;

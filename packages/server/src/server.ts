@@ -65,7 +65,7 @@ import type { ServerDependencies } from "./server-dependencies.ts";
 import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
-import { createTls, type MemberTls, type TlsPorts, TlsRefused } from "./tls/create-tls.ts";
+import { createTls, type MemberTls, type TlsPorts, TlsRejected } from "./tls/create-tls.ts";
 import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 
 /** How much larger a request may be on the wire than the resulting log entry. */
@@ -186,7 +186,7 @@ async function openTls(config: ServerConfig, logger: Logger, ports: TlsPorts): P
   try {
     return await createTls(config, logger, ports);
   } catch (error) {
-    if (!(error instanceof TlsRefused)) throw error;
+    if (!(error instanceof TlsRejected)) throw error;
     const { logMessage, message } = error;
     if (logMessage === "listener failed") {
       logger.error("setting up serving from embedded etcd failed.", { error: message });

@@ -76,7 +76,7 @@ export { wrapRequest } from "./log-entry/entry-writer.ts";
 export { AuthField, operationNames, RequestField } from "./log-entry/request-fields.ts";
 export {
   type BootstrapIdentity,
-  bootstrapRefusal,
+  bootstrapRejection,
   compareText,
   formatPeerUrls,
   type PeerUrl,
@@ -133,5 +133,5 @@ export {
   WatchHub,
   type WatchOptions,
 } from "./watch/watch-hub.ts";
-export { DUPLICATE_WATCH_ID, watchRefusal } from "./watch/watch-request.ts";
+export { DUPLICATE_WATCH_ID, watchRejection } from "./watch/watch-request.ts";
 export type { WatchBatch, Watcher, WatchSink } from "./watch/watcher.ts";

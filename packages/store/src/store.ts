@@ -247,7 +247,7 @@ export class Store {
   }
 
   /**
-   * Like `apply`, but applies a long-running entry incrementally. If `isOver` returns true before
+   * Like `apply`, but applies a long-running entry incrementally. If `shouldYield` returns true before
    * the entry is complete, this method returns null and the caller must continue with
    * `resumeApply`.
    *
@@ -258,13 +258,13 @@ export class Store {
   startApply(
     entry: CommittedEntry,
     context: ApplyContext,
-    isOver: () => boolean,
+    shouldYield: () => boolean,
   ): ApplyOutcome | null {
-    return this.#applier.apply(entry, context, isOver);
+    return this.#applier.apply(entry, context, shouldYield);
   }
 
-  resumeApply(isOver: () => boolean): ApplyOutcome | null {
-    return this.#applier.goOn(isOver);
+  resumeApply(shouldYield: () => boolean): ApplyOutcome | null {
+    return this.#applier.resume(shouldYield);
   }
 
   /** Stores raft's configuration after a conf change, in the batch that holds the change. */

@@ -69,7 +69,7 @@ async function probe(port: number): Promise<void> {
   await once(response.resume(), "end");
   // Old etcd releases lack this endpoint, but a 404 also proves liveness.
   if (response.statusCode !== 200 && response.statusCode !== 404) {
-    throw new LoadError(`/livez answers ${response.statusCode}`);
+    throw new LoadError(`/livez returned ${response.statusCode}`);
   }
 }
 

@@ -78,7 +78,7 @@ export class CountingClient {
         else if (bytes < leastBytes) fail(`${bytes} bytes, not ${leastBytes}`);
         else resolve(bytes);
       });
-      stream.setTimeout(SILENCE_LIMIT_MS, () => fail("no answer"));
+      stream.setTimeout(SILENCE_LIMIT_MS, () => fail("no response"));
       stream.write(Buffer.concat([head, request]));
       if (!isEndless) stream.end();
     });

@@ -29,7 +29,7 @@ const KEPT_LOG_CHARACTERS = 4000;
  * Sends an API request and resolves on success.
  * @throws LoadError, or the connection error
  */
-type Ask = (method: "GET" | "POST", path: string, body?: object) => Promise<void>;
+type CallApi = (method: "GET" | "POST", path: string, body?: object) => Promise<void>;
 
 export const kubeApiserverScenario: Scenario = {
   name: PROGRAM,
@@ -38,14 +38,14 @@ export const kubeApiserverScenario: Scenario = {
     const { durationMs } = site.options;
     const cluster = await site.startCluster();
     const urls = cluster.members.map(({ place }) => `http://${HOST}:${place.clientPort}`);
-    const ask = await startApiserver(site, urls);
+    const callApi = await startApiserver(site, urls);
     let created = 0;
     const createFor = async (when: string, ms: number): Promise<Figure> => {
       const [startMs, before] = [performance.now(), created];
       const write = async (): Promise<void> => {
         while (performance.now() - startMs < ms) {
           const object = { metadata: { name: `object-${created++}` }, data: { value: VALUE } };
-          await ask("POST", "/api/v1/namespaces/default/configmaps", object);
+          await callApi("POST", "/api/v1/namespaces/default/configmaps", object);
         }
       };
       await Promise.all(Array.from({ length: WRITERS }, write));
@@ -60,7 +60,7 @@ export const kubeApiserverScenario: Scenario = {
 };
 
 /** Starts kube-apiserver and resolves once objects can be created. */
-async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): Promise<Ask> {
+async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): Promise<CallApi> {
   const directory = TemporaryDirectory.create({ name: "apiserver" });
   const [port] = await freePorts(1);
   const token = randomUUID();
@@ -84,10 +84,10 @@ async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): 
     try {
       // kube-apiserver generates this certificate.
       agent.options.ca = readFileSync(join(directory.path, "apiserver.crt"));
-      const ask = asker({ agent, port: port!, token });
-      await ask("GET", "/readyz");
-      await ask("GET", "/api/v1/namespaces/default");
-      return ask;
+      const callApi = apiCaller({ agent, port: port!, token });
+      await callApi("GET", "/readyz");
+      await callApi("GET", "/api/v1/namespaces/default");
+      return callApi;
     } catch (error) {
       if (child.exitCode === null && performance.now() < untilMs) continue;
       throw new LoadError(`${PROGRAM} does not start: ${String(error)}\n${log}`);
@@ -121,12 +121,12 @@ function listenFlags(port: number): string[] {
   ];
 }
 
-function asker({ agent, port, token }: { agent: Agent; port: number; token: string }): Ask {
+function apiCaller({ agent, port, token }: { agent: Agent; port: number; token: string }): CallApi {
   const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
   return async (method, path, body) => {
-    const asking = request({ host: HOST, port, method, path, agent, headers });
-    asking.end(body === undefined ? undefined : JSON.stringify(body));
-    const [response] = (await once(asking, "response")) as [IncomingMessage];
+    const outgoing = request({ host: HOST, port, method, path, agent, headers });
+    outgoing.end(body === undefined ? undefined : JSON.stringify(body));
+    const [response] = (await once(outgoing, "response")) as [IncomingMessage];
     const said = await text(response);
     if (response.statusCode! >= 300) throw new LoadError(`${path}: ${response.statusCode} ${said}`);
   };

@@ -194,14 +194,14 @@ const listScenario: Scenario = {
     const port = member.clientPort;
     const durationMs = site.options.isQuick ? site.options.durationMs : LIST_MS;
     const reader = new CountingClient(port);
-    let isOver = false;
+    let isDone = false;
     const gets = smallRequests(site, {
       port,
       operation: "range",
       connections: 1,
       durationMs,
     }).finally(() => {
-      isOver = true;
+      isDone = true;
     });
     // Wait for the gets to finish warming up, so that their measurement includes the first list.
     await sleep(2 * warmUpMsOf(site));
@@ -210,7 +210,7 @@ const listScenario: Scenario = {
     do {
       await reader.read(read);
       lists++;
-    } while (!isOver);
+    } while (!isDone);
     const listMs = (performance.now() - startedMs) / lists;
     reader.close();
     const { p99Us, maxUs } = await gets;

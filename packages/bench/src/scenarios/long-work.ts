@@ -122,7 +122,7 @@ async function fill(
 async function longestGetMs(client: RawClient, work: Promise<unknown>): Promise<number> {
   const end = new AbortController();
   let longestMs = 0;
-  const ask = async (): Promise<void> => {
+  const probe = async (): Promise<void> => {
     while (!end.signal.aborted) {
       const startMs = performance.now();
       await client.invoke("KV/Range", GET, PATIENT);
@@ -130,15 +130,15 @@ async function longestGetMs(client: RawClient, work: Promise<unknown>): Promise<
       await sleep(1);
     }
   };
-  await Promise.all([ask(), work.finally(() => end.abort())]);
+  await Promise.all([probe(), work.finally(() => end.abort())]);
   return longestMs;
 }
 
 async function readJson(port: number, leastBytes: number): Promise<void> {
   const { key, rangeEnd } = prefixRange(PLAIN);
-  const asking = request({ host: "127.0.0.1", port, method: "POST", path: "/v3/kv/range" });
-  asking.end(`{"key":"${key.toString("base64")}","range_end":"${rangeEnd.toString("base64")}"}`);
-  const [response] = (await once(asking, "response")) as [IncomingMessage];
+  const outgoing = request({ host: "127.0.0.1", port, method: "POST", path: "/v3/kv/range" });
+  outgoing.end(`{"key":"${key.toString("base64")}","range_end":"${rangeEnd.toString("base64")}"}`);
+  const [response] = (await once(outgoing, "response")) as [IncomingMessage];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) bytes += chunk.length;
   if (bytes < leastBytes)

@@ -10,7 +10,7 @@ import type { UnaryPlan } from "../load-plan.ts";
 import { runLoad } from "../load-run.ts";
 
 /** A gRPC message with an empty response header. */
-const ANSWER = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0]);
+const RESPONSE = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0]);
 
 /** Warms up the client by running `plan` against the stub server. The plan's port is ignored. */
 export async function rehearse(plan: UnaryPlan): Promise<void> {
@@ -22,7 +22,7 @@ export async function rehearse(plan: UnaryPlan): Promise<void> {
     );
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
     stream.resume();
-    stream.on("end", () => stream.end(ANSWER));
+    stream.on("end", () => stream.end(RESPONSE));
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -38,15 +38,15 @@ export const tlsStormScenario: Scenario = {
     await rehearse(plan("put", settleMs));
     await runLoad(plan("put", settleMs));
     await runLoad(plan("range", settleMs));
-    let isOver = false;
+    let isDone = false;
     const storm = async (): Promise<number[]> => {
       const tookMs: number[] = [];
       do tookMs.push(await handshakeStorm(tlsPort!, isQuick ? 20 : 1000));
-      while (!isOver);
+      while (!isDone);
       return tookMs;
     };
     const calls = runLoad(plan("range", durationMs)).finally(() => {
-      isOver = true;
+      isDone = true;
     });
     const [load, tookMs] = await Promise.all([calls, storm()]);
     const meanMs = tookMs.reduce((sum, one) => sum + one, 0) / tookMs.length;

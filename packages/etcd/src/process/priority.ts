@@ -12,10 +12,10 @@ import type { Logger } from "@kvorum/telemetry";
  * The OS interface for reading and setting the priority. The setters throw if the OS denies the
  * change.
  */
-export interface Ranking {
+export interface Priorities {
   current(): number;
-  rankThread(niceness: number): void;
-  rankSession(niceness: number): void;
+  setThreadNiceness(niceness: number): void;
+  setSessionNiceness(niceness: number): void;
 }
 
 /**
@@ -23,10 +23,10 @@ export interface Ranking {
  * exist and keep their original priority. This is intended: they compile hot code, and with a
  * raised priority they would take CPU time from the member.
  */
-const systemPriorities: Ranking = {
+const systemPriorities: Priorities = {
   current: () => getPriority(),
-  rankThread: setPriority,
-  rankSession: setSessionPriority,
+  setThreadNiceness: setPriority,
+  setSessionNiceness: setSessionPriority,
 };
 
 /**
@@ -66,10 +66,10 @@ export function sessionOf(stat: string): number {
 export function applyNiceness(
   niceness: number,
   log: Pick<Logger, "info" | "warn">,
-  ranking: Ranking = systemPriorities,
+  priorities: Priorities = systemPriorities,
 ): void {
   const isDefault = niceness === DEFAULT_NICENESS;
-  if (niceness === 0 || (isDefault && ranking.current() !== 0)) return;
+  if (niceness === 0 || (isDefault && priorities.current() !== 0)) return;
   const attempt = (rank: (niceness: number) => void, failureMessage: string): boolean => {
     try {
       rank(niceness);
@@ -82,7 +82,7 @@ export function applyNiceness(
       return false;
     }
   };
-  if (attempt(ranking.rankThread, "failed to set process priority")) {
-    attempt(ranking.rankSession, "process priority applies only within its session");
+  if (attempt(priorities.setThreadNiceness, "failed to set process priority")) {
+    attempt(priorities.setSessionNiceness, "process priority applies only within its session");
   }
 }

@@ -65,7 +65,11 @@ function ranked(niceness: number, { current = 0, denied = [] as string[] } = {})
       info: (message) => void logged.push(`info: ${message}`),
       warn: (message) => void logged.push(`warn: ${message}`),
     },
-    { current: () => current, rankThread: rank("thread"), rankSession: rank("session") },
+    {
+      current: () => current,
+      setThreadNiceness: rank("thread"),
+      setSessionNiceness: rank("session"),
+    },
   );
   return { applied, logged };
 }

@@ -28,7 +28,7 @@ function v2(method: string, path: string, value: string): Uint8Array {
 const { EntryNormal, EntryConfChange, EntryConfChangeV2 } = raftpb.EntryType;
 const key = utf8ToBytes("key");
 
-test("Release.refusal() reports which entries each release cannot apply", () => {
+test("Release.rejection() reports which entries each release cannot apply", () => {
   const cases: readonly (readonly [Uint8Array | null, readonly number[]])[] = [
     [null, [4, 5, 6, 7]],
     [request({ put: { key } }), [4, 5, 6, 7]],

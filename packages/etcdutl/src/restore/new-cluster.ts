@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import {
-  bootstrapRefusal,
+  bootstrapRejection,
   deriveClusterId,
   deriveMemberId,
   type Member,
@@ -36,7 +36,7 @@ export interface NewCluster {
 export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
   const cluster = parseInitialCluster(flags.initialCluster);
   const peerUrls = parseMemberUrls(flags.peerUrls).map(splitUrl);
-  const rejection = await bootstrapRefusal(
+  const rejection = await bootstrapRejection(
     {
       name: flags.name,
       state: "new",

@@ -61,7 +61,7 @@ function flood(
 }
 
 function assertCalmed(harness: ServerHarness, limit: LimitName): void {
-  assert.ok(harness.isEndedTold, "the connection is closed");
+  assert.ok(harness.isEndReported, "the connection is closed");
   assert.equal(
     harness.connection.endCode,
     ErrorCode.ENHANCE_YOUR_CALM,
@@ -522,7 +522,7 @@ test("slow read: a socket that accepts no data for a minute is closed", () => {
   assert.equal(harness.connection.isEnded, false);
   harness.advance(2_000);
   assert.ok(harness.limitsReached.includes("output_stall"));
-  assert.ok(harness.isEndedTold);
+  assert.ok(harness.isEndReported);
   assert.equal(
     harness.memory.usedBytes,
     0,

@@ -47,7 +47,7 @@ function peer(options: HarnessOptions = {}): ServerHarness {
 
 function assertGoaway(harness: ServerHarness, code: number): void {
   assert.equal(harness.goawayCode, code, harness.connection.endReason);
-  assert.ok(harness.isEndedTold);
+  assert.ok(harness.isEndReported);
   const before = harness.seen.length;
   harness.send(frame(PING, 0, 0, new Uint8Array(8)));
   assert.equal(harness.seen.length, before, "no frame is handled after the connection closes");
@@ -76,7 +76,7 @@ test("3.4: an invalid preface closes the connection", () => {
   const harness = peer({ isRaw: true });
   harness.send(ascii("INVALID CONNECTION PREFACE\r\n\r\n"));
   assert.equal(harness.connection.endCode, ErrorCode.PROTOCOL_ERROR);
-  assert.ok(harness.isEndedTold);
+  assert.ok(harness.isEndReported);
 });
 
 test("3.4: the first frame of the client must be SETTINGS", () => {
@@ -410,20 +410,20 @@ test("6.7: PING is acknowledged with the same payload, and a PING ACK gets no re
 
 test("6.7: the server pings after an idle interval and closes the connection if there is no response", () => {
   const limits = { keepaliveIntervalMs: 10_000, keepaliveTimeoutMs: 5_000 };
-  const answering = peer({ limits });
+  const responder = peer({ limits });
   for (let round = 0; round < 3; round++) {
-    answering.advance(11_000);
-    const [ping] = answering.take();
+    responder.advance(11_000);
+    const [ping] = responder.take();
     assert.equal(ping?.type, PING);
-    answering.send(frame(PING, ACK, 0, ping.payload));
+    responder.send(frame(PING, ACK, 0, ping.payload));
   }
-  assert.equal(answering.connection.isEnded, false);
+  assert.equal(responder.connection.isEnded, false);
   const silent = peer({ limits });
   silent.advance(14_000);
   assert.equal(silent.connection.isEnded, false);
   silent.advance(3_000);
   assert.ok(silent.limitsReached.includes("keepalive_timeout"));
-  assert.ok(silent.isEndedTold);
+  assert.ok(silent.isEndReported);
 });
 
 test("6.7: PING on a stream is a connection error PROTOCOL_ERROR", () => {
@@ -462,7 +462,7 @@ test("6.8: after the client's GOAWAY, open calls finish and then the connection 
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("last"))));
   assert.equal(harness.field(1, "grpc-status"), "0");
   assert.equal(harness.connection.endCode, ErrorCode.NO_ERROR);
-  assert.ok(harness.isEndedTold);
+  assert.ok(harness.isEndReported);
 });
 
 test("6.8: the server's GOAWAY carries the highest stream ID that it processed", () => {

@@ -11,7 +11,7 @@ export interface CallServer {
   readonly http: StreamHost;
   readonly peer: Peer;
   readonly gzip: Gzip | null;
-  readonly answers: ResponseWriter;
+  readonly responses: ResponseWriter;
   readonly handlers: HandlerSlots;
   /** Whether calls are timed. */
   readonly measuresCalls: boolean;

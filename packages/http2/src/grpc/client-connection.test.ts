@@ -200,7 +200,7 @@ test("connection errors close the connection and fail all its calls with Unavail
     const harness = new ClientHarness();
     const logs = [harness.call().log, harness.call().log];
     harness.send(fault);
-    assert.ok(harness.isEndedTold);
+    assert.ok(harness.isEndReported);
     for (const log of logs) {
       assert.equal(log.error?.status, 14);
       assert.equal(log.error?.isUnprocessed, false, "the server may have processed the call");
@@ -321,7 +321,7 @@ test("keep-alive pings are sent only while calls are open", () => {
   assert.deepEqual(harness.take().map(describe), ["PING 0"]);
   harness.advance(3_000);
   assert.equal(log.error?.status, 14);
-  assert.ok(harness.isEndedTold);
+  assert.ok(harness.isEndReported);
 });
 
 test("corrupt responses never make the client throw, and every call finishes exactly once", () => {

@@ -96,7 +96,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
    * belong to other clients.
    */
   #isHandled = false;
-  #isEndTold = false;
+  #isEndReported = false;
   #aborted: CancelReason | null = null;
   #headSent = false;
   #cancel: ((reason: CancelReason) => void) | null = null;
@@ -149,7 +149,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   /** Called once the headers have arrived and the stream is in the table. */
   begin(): void {
     if (this.#handler === null) {
-      if (this.remoteClosed) this.#refuse();
+      if (this.remoteClosed) this.#reject();
     } else if (this.remoteClosed || !isSmall(this.#head.contentLength)) this.#handOn();
   }
 
@@ -177,7 +177,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
     }
     if (!this.isOpen) return;
     if (this.#handler === null) {
-      if (endStream || total > this.#http.limits.maxHttpBodyBytes) this.#refuse();
+      if (endStream || total > this.#http.limits.maxHttpBodyBytes) this.#reject();
       return;
     }
     if (length > 0) this.#take(buffer.slice(start, end));
@@ -225,8 +225,8 @@ export class HttpStream extends Http2Stream implements HttpCall {
         reader.onChunk(part);
       }
       const isComplete = this.remoteClosed && this.#parts.length === 0 && !this.isPaused;
-      if (!isComplete || !this.isOpen || this.#isEndTold) return;
-      this.#isEndTold = true;
+      if (!isComplete || !this.isOpen || this.#isEndReported) return;
+      this.#isEndReported = true;
       reader.onEnd();
     });
     this.#isDelivering = false;
@@ -263,9 +263,9 @@ export class HttpStream extends Http2Stream implements HttpCall {
     }
   }
 
-  #refuse(): void {
+  #reject(): void {
     this.isOpen = false;
-    this.#server.answers.notGrpc(this, this.#head.contentType);
+    this.#server.responses.notGrpc(this, this.#head.contentType);
   }
 
   #dropParts(): void {

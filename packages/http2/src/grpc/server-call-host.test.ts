@@ -81,13 +81,13 @@ test("a request of the maximum size is accepted, whole or in parts, and one byte
     assert.equal(call.inboundBytes, 0);
     assert.equal(server.http.counters.messageBytesReceived, 10);
 
-    const refusing = new FakeCallServer({ limits });
-    const large = refusing.begin(echo);
+    const rejecting = new FakeCallServer({ limits });
+    const large = rejecting.begin(echo);
     data(large, message(zeros(11)), true);
-    assert.deepEqual(refusing.http.lines(), [
+    assert.deepEqual(rejecting.http.lines(), [
       failed(8, "grpc: received message larger than max (11 vs. 10)"),
     ]);
-    assert.deepEqual(refusing.http.asked, ["limit message_size"]);
+    assert.deepEqual(rejecting.http.requested, ["limit message_size"]);
   }
 });
 
@@ -99,7 +99,7 @@ test("a compressed flag of 1 without an encoding, or of 2, is Internal and not a
     const server = new FakeCallServer();
     data(server.begin(echo), message(ascii("x"), flag), true);
     assert.deepEqual(server.http.lines(), [failed(13, text)]);
-    assert.deepEqual(server.http.asked, []);
+    assert.deepEqual(server.http.requested, []);
   }
 });
 
@@ -134,10 +134,10 @@ test("a response of the maximum size is sent, and one byte more fails before any
     const lines = server.http.lines();
     assert.deepEqual([lines[0], lines.at(-1)], [OK_HEAD, OK_END]);
     assert.equal(server.http.counters.messageBytesSent, 10);
-    const refusing = new FakeCallServer({ limits });
-    respond(refusing.begin(streaming()), 11);
-    assert.deepEqual(refusing.http.lines(), [failed(8, text)]);
-    assert.equal(refusing.http.counters.messagesSent, 0);
+    const rejecting = new FakeCallServer({ limits });
+    respond(rejecting.begin(streaming()), 11);
+    assert.deepEqual(rejecting.http.lines(), [failed(8, text)]);
+    assert.equal(rejecting.http.counters.messagesSent, 0);
   }
   assert.equal(new FakeCallServer({ limits }).begin(streaming()).send(zeros(11)), false);
 });
@@ -152,11 +152,11 @@ test("the total DATA length must match content-length", () => {
     const request = message(zeros(95));
     let at = 0;
     for (const [length, ends] of parts) {
-      if (server.http.asked.length > 0) break;
+      if (server.http.requested.length > 0) break;
       data(call, request.subarray(at, at + length), ends);
       at += length;
     }
-    return [...server.http.asked, ...calls.map(() => "handled")];
+    return [...server.http.requested, ...calls.map(() => "handled")];
   };
   assert.deepEqual(outcome(100, [[100, true]]), handled);
   assert.deepEqual(
@@ -195,16 +195,16 @@ test("client trailers half-close the stream, unless they are malformed or lack E
     [[["Upper", "1"]], true],
   ];
   for (const [fields, endStream] of bad) {
-    const refusing = new FakeCallServer();
-    const other = refusing.begin(echo);
+    const rejecting = new FakeCallServer();
+    const other = rejecting.begin(echo);
     data(other, message(ascii("x")));
     trailers(other, fields, endStream);
-    assert.deepEqual(refusing.http.asked, ["error 1 malformed trailers"]);
+    assert.deepEqual(rejecting.http.requested, ["error 1 malformed trailers"]);
     assert.equal(other.remoteClosed, false);
   }
   const short = new FakeCallServer();
   trailers(short.begin(echo, { contentLength: 5 }), []);
-  assert.deepEqual(short.http.asked, ["error 1 DATA unlike content-length"]);
+  assert.deepEqual(short.http.requested, ["error 1 DATA unlike content-length"]);
 });
 
 test("a half-close in mid-message, with no message or after two messages is Internal", () => {
@@ -595,7 +595,7 @@ test("a compressed request is inflated, with distinct errors for corrupt and ove
   assert.deepEqual(large.http.lines(), [
     failed(8, "grpc: received message after decompression larger than max 10"),
   ]);
-  assert.deepEqual(large.http.asked, ["limit message_size"]);
+  assert.deepEqual(large.http.requested, ["limit message_size"]);
   assert.deepEqual(respond(zeros(1), reversing).http.lines(), [
     failed(13, "grpc: failed to decompress the received message: damaged"),
   ]);

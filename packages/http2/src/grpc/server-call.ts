@@ -43,7 +43,7 @@ class Callbacks {
   /** Messages received while the handler was not reading. */
   readonly inbox: Uint8Array[] = [];
   isDelivering = false;
-  wasHalfCloseTold = false;
+  wasHalfCloseReported = false;
 }
 
 class DeadlineTimer extends WheelTimer {
@@ -383,13 +383,13 @@ export class ServerCall
     const callbacks = this.#callbacks;
     if (
       callbacks === null ||
-      callbacks.wasHalfCloseTold ||
+      callbacks.wasHalfCloseReported ||
       callbacks.halfClose === null ||
       callbacks.inbox.length > 0
     ) {
       return;
     }
-    callbacks.wasHalfCloseTold = true;
+    callbacks.wasHalfCloseReported = true;
     try {
       callbacks.halfClose();
     } catch (error) {
@@ -414,13 +414,13 @@ export class ServerCall
     this.#finish(GrpcStatus.OK, body, length);
     if (body.length > LONG_BODY_BYTES) {
       this.#sendHeaders();
-      this.#server.answers.long(this, head, body);
+      this.#server.responses.long(this, head, body);
     } else if (!this.#headersSent && !this.#usesGzip) {
       this.#headersSent = true;
-      this.#server.answers.whole(this, head, body);
+      this.#server.responses.whole(this, head, body);
     } else {
       this.#write(head, body);
-      this.#server.answers.finishOk(this);
+      this.#server.responses.finishOk(this);
     }
     this.releaseSlot();
   }
@@ -446,7 +446,7 @@ export class ServerCall
     if (!this.isOpen) return false;
     if (this.#awaitedBytes > 0) return this.#http.sending.hasCapacity(this);
     this.#finish(GrpcStatus.OK);
-    this.#server.answers.finishOk(this);
+    this.#server.responses.finishOk(this);
     this.releaseSlot();
     return false;
   }
@@ -476,7 +476,7 @@ export class ServerCall
     if (this.isOpen) {
       this.#finish(GrpcStatus.OK);
       this.#sendHeaders();
-      this.#server.answers.finishOk(this);
+      this.#server.responses.finishOk(this);
     }
     this.releaseSlot();
   }
@@ -484,7 +484,7 @@ export class ServerCall
   fail(status: number, message: string): void {
     if (this.isOpen) {
       this.#finish(status);
-      this.#server.answers.finishFailed(this, {
+      this.#server.responses.finishFailed(this, {
         status,
         message,
         headersSent: this.#headersSent,
@@ -517,19 +517,19 @@ export class ServerCall
 
   #write(head: Uint8Array, body: Uint8Array): void {
     this.#sendHeaders();
-    const { answers, gzip } = this.#server;
+    const { responses, gzip } = this.#server;
     if (gzip !== null && this.#usesGzip) {
       const joined = head.length === 0 ? body : concatBytes([head, body]);
-      answers.message(this, true, EMPTY_BYTES, gzip.deflate(joined));
+      responses.message(this, true, EMPTY_BYTES, gzip.deflate(joined));
     } else {
-      answers.message(this, false, head, body);
+      responses.message(this, false, head, body);
     }
   }
 
   #sendHeaders(): void {
     if (this.#headersSent) return;
     this.#headersSent = true;
-    this.#server.answers.headers(this, this.#usesGzip);
+    this.#server.responses.headers(this, this.#usesGzip);
   }
 
   // ---- Completion.
@@ -606,7 +606,7 @@ export class ServerCall
     this.#http.setNow(nowMs);
     const headersSent = this.#headersSent;
     this.#cancel("deadline");
-    this.#server.answers.finishFailed(this, {
+    this.#server.responses.finishFailed(this, {
       status: GrpcStatus.DeadlineExceeded,
       message: "context deadline exceeded",
       headersSent,

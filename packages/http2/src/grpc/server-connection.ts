@@ -54,7 +54,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly http: Http2Connection;
   readonly peer: Peer;
   readonly gzip: Gzip | null;
-  readonly answers: ResponseWriter;
+  readonly responses: ResponseWriter;
   readonly handlers: HandlerSlots;
   readonly measuresCalls: boolean;
   readonly clockMs: () => number;
@@ -64,7 +64,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly #routes: GrpcRoutes;
   readonly #observer: Http2Observer;
   readonly #onHttpRequest: HttpHandler | null;
-  readonly #patience: ResetPingLimits;
+  readonly #resetPingLimits: ResetPingLimits;
   /** Number of resets received for already closed streams. */
   #lateResets = 0;
   #highestId = -1;
@@ -80,14 +80,14 @@ export class ServerConnection implements ConnectionRole, CallServer {
     this.http = new Http2Connection(options, this);
     this.peer = options.peer;
     this.gzip = options.gzip;
-    this.answers = new ResponseWriter(this.http);
+    this.responses = new ResponseWriter(this.http);
     this.handlers = new HandlerSlots(this.http, () => this.http.glitch());
     this.clockMs = options.clockMs;
     this.measuresCalls = observer.callEnded !== undefined || observer.slowCalls !== undefined;
     this.#routes = options.routes;
     this.#observer = observer;
     this.#onHttpRequest = options.onHttpRequest;
-    this.#patience = new ResetPingLimits(limits, options.nowMs);
+    this.#resetPingLimits = new ResetPingLimits(limits, options.nowMs);
     const settings: (readonly [number, number])[] = [
       [SETTINGS_MAX_CONCURRENT_STREAMS, limits.maxConcurrentStreams],
       [SETTINGS_INITIAL_WINDOW_SIZE, limits.streamWindowBytes],
@@ -128,14 +128,14 @@ export class ServerConnection implements ConnectionRole, CallServer {
       list.parsed = head;
     }
     if (head.malformed !== null || (endStream && head.contentLength > 0)) {
-      this.#refuse(id, endStream, ErrorCode.PROTOCOL_ERROR);
+      this.#reject(id, endStream, ErrorCode.PROTOCOL_ERROR);
       return;
     }
     const { limits } = http;
     const isOverMemory = http.isOverMemory;
     if (isOverMemory || http.streams.size >= limits.maxConcurrentStreams) {
       http.countLimit(isOverMemory ? "connection_memory" : "streams");
-      this.#refuse(id, endStream, ErrorCode.REFUSED_STREAM);
+      this.#reject(id, endStream, ErrorCode.REFUSED_STREAM);
       return;
     }
     if (head.earlyResponse !== null) {
@@ -186,7 +186,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /** Resets a new stream without processing it. */
-  #refuse(id: number, endStream: boolean, code: ErrorCode): void {
+  #reject(id: number, endStream: boolean, code: ErrorCode): void {
     const http = this.http;
     http.streams.openedCount++;
     http.counters.streamsRefused++;
@@ -199,7 +199,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   #respondEarly(id: number, endStream: boolean, response: EarlyResponse): void {
     const http = this.http;
     http.streams.openedCount++;
-    this.answers.early(id, response);
+    this.responses.early(id, response);
     if (endStream) return;
     http.writer.reset(id, ErrorCode.NO_ERROR);
     http.streams.linger(id);
@@ -238,11 +238,11 @@ export class ServerConnection implements ConnectionRole, CallServer {
     if (stream instanceof ServerCall) {
       if (stream.endsByReset) return;
       if (stream.deadlineMs !== null) {
-        if (!this.#patience.onExpiry(nowMs)) this.http.limit("resets", "streams reset");
+        if (!this.#resetPingLimits.onExpiry(nowMs)) this.http.limit("resets", "streams reset");
         return;
       }
     }
-    const passed = this.#patience.onReset(stream, nowMs);
+    const passed = this.#resetPingLimits.onReset(stream, nowMs);
     if (passed === "premature_resets")
       this.http.limit(passed, "too many streams reset prematurely");
     else if (passed === "resets") this.http.limit(passed, "streams reset");
@@ -251,7 +251,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   onPing(): void {
     const { nowMs, writer, streams } = this.http;
     const framesSent = writer.dataFramesSent + writer.headersSent;
-    if (this.#patience.onPing(nowMs, framesSent, streams.size > 0)) return;
+    if (this.#resetPingLimits.onPing(nowMs, framesSent, streams.size > 0)) return;
     this.http.limit("ping_flood", "too_many_pings");
   }
 
@@ -327,7 +327,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   onStreamClosed(): void {
-    this.#patience.onStreamClosed();
+    this.#resetPingLimits.onStreamClosed();
     if (this.isDraining) this.#endIfDrained();
   }
 

@@ -232,15 +232,15 @@ test("TLS: the server sees the client's common name and its metadata", async () 
   const who = await nameless.unary("/t.S/Who", ascii(""));
   assert.equal(Buffer.from(who).toString(), " undefined agent/1");
   await nameless.close();
-  const refused = await rejection(
+  const failure = await rejection(
     GrpcChannel.connect({ host: "localhost", port: secure.port, tls: {} }),
   );
-  assert.equal(refused.status, 14);
+  assert.equal(failure.status, 14);
   await secure.close();
 });
 
 test("with servesPlainHttp off, non-gRPC requests are served only over TLS", async () => {
-  const answered = (authority: string): Promise<number> =>
+  const statusOf = (authority: string): Promise<number> =>
     new Promise((resolve, reject) => {
       const session = connectHttp2(authority, { ca: CA_CERTIFICATE });
       session.on("error", reject);
@@ -255,10 +255,10 @@ test("with servesPlainHttp off, non-gRPC requests are served only over TLS", asy
     servesPlainHttp: false,
   };
   const secure = await listen(options, { cert: SERVER_CERTIFICATE, key: SERVER_KEY });
-  assert.equal(await answered(`https://localhost:${secure.port}`), 200);
+  assert.equal(await statusOf(`https://localhost:${secure.port}`), 200);
   await secure.close();
   const plain = await listen(options);
-  assert.equal(await answered(`http://localhost:${plain.port}`), 415);
+  assert.equal(await statusOf(`http://localhost:${plain.port}`), 415);
   await plain.close();
 });
 

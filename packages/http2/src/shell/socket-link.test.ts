@@ -48,7 +48,7 @@ function largeResponseServer(): Http2Server {
   return new Http2Server({ routes, clock });
 }
 
-function ask(context: TestContext, server: Http2Server, path: string): QuickSocket {
+function sendRequest(context: TestContext, server: Http2Server, path: string): QuickSocket {
   const socket = new QuickSocket();
   context.after(() => socket.destroy());
   const opening = [PREFACE, settings([4, 1 << 30]), windowUpdate(0, 1 << 30)];
@@ -61,7 +61,7 @@ function ask(context: TestContext, server: Http2Server, path: string): QuickSock
 }
 
 test("a large response to a fast client is written over several event-loop iterations", async (context) => {
-  const socket = ask(context, largeResponseServer(), "/t.S/Large");
+  const socket = sendRequest(context, largeResponseServer(), "/t.S/Large");
   for (let before = 0; before < 16 * MIB; ) {
     const turnBytes = socket.takenBytes - before;
     assert.ok(turnBytes > 0 && turnBytes < 2 * MIB, `${turnBytes} bytes in one turn`);
@@ -72,10 +72,10 @@ test("a large response to a fast client is written over several event-loop itera
 
 test("large responses to many fast clients are written round-robin and do not delay a small one", async (context) => {
   const server = largeResponseServer();
-  const sockets = Array.from({ length: 20 }, () => ask(context, server, "/t.S/Large"));
+  const sockets = Array.from({ length: 20 }, () => sendRequest(context, server, "/t.S/Large"));
   const taken = (): number[] => sockets.map(({ takenBytes }) => takenBytes);
   const sum = (): number => taken().reduce((a, b) => a + b);
-  assert.ok(ask(context, server, "/t.S/Small").takenBytes > 100);
+  assert.ok(sendRequest(context, server, "/t.S/Small").takenBytes > 100);
   while (Math.min(...taken()) < 16 * MIB) {
     const before = sum();
     await new Promise((resolve) => setImmediate(resolve));

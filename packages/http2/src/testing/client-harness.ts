@@ -46,7 +46,7 @@ export class ClientHarness implements ConnectionHost {
   readonly seen: SeenFrame[] = [];
   readonly pool = new BufferPool();
   isReady = false;
-  isEndedTold = false;
+  isEndReported = false;
   #wantsResume = false;
   #taken = 0;
   #prefaceLeft = PREFACE.length;
@@ -86,7 +86,7 @@ export class ClientHarness implements ConnectionHost {
   readingChanged(): void {}
 
   ended(): void {
-    this.isEndedTold = true;
+    this.isEndReported = true;
   }
 
   limitReached(): void {}

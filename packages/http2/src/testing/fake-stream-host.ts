@@ -37,7 +37,7 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
   nowMs = 0;
   isEnded = false;
   /** The resets, stream errors and limit hits that the call reported, in order. */
-  readonly asked: string[] = [];
+  readonly requested: string[] = [];
   readonly #parser = new FrameParser();
 
   constructor(limits: Partial<Http2Limits> = {}) {
@@ -65,15 +65,15 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
   }
 
   resetStream(_stream: Http2Stream, code: ErrorCode): void {
-    this.asked.push(`reset ${code}`);
+    this.requested.push(`reset ${code}`);
   }
 
   countLimit(name: LimitName): void {
-    this.asked.push(`limit ${name}`);
+    this.requested.push(`limit ${name}`);
   }
 
   streamError(_stream: Http2Stream, code: ErrorCode, reason: string): void {
-    this.asked.push(`error ${code} ${reason}`);
+    this.requested.push(`error ${code} ${reason}`);
   }
 
   // ---- SendSink and WindowUpdateSink.
@@ -125,7 +125,7 @@ export class FakeCallServer implements CallServer {
   readonly http: FakeStreamHost;
   readonly peer = { address: "test", tlsCommonName: null };
   readonly gzip: Gzip | null;
-  readonly answers: ResponseWriter;
+  readonly responses: ResponseWriter;
   readonly handlers: HandlerSlots;
   readonly measuresCalls: boolean;
   readonly slowCallMs: number;
@@ -137,7 +137,7 @@ export class FakeCallServer implements CallServer {
   constructor(options: FakeServerOptions = {}) {
     this.http = new FakeStreamHost(options.limits);
     this.gzip = options.gzip ?? null;
-    this.answers = new ResponseWriter(this.http);
+    this.responses = new ResponseWriter(this.http);
     this.handlers = new HandlerSlots(this.http, () => {});
     this.measuresCalls = options.measuresCalls ?? false;
     this.slowCallMs = options.slowCallMs ?? Number.POSITIVE_INFINITY;

@@ -57,7 +57,7 @@ export class ServerHarness implements ConnectionHost {
   readonly seen: SeenFrame[] = [];
   isStuck: boolean;
   wantsResume = false;
-  isEndedTold = false;
+  isEndReported = false;
   readonly #parser = new FrameParser();
   #taken = 0;
 
@@ -98,7 +98,7 @@ export class ServerHarness implements ConnectionHost {
   readingChanged(): void {}
 
   ended(): void {
-    this.isEndedTold = true;
+    this.isEndReported = true;
   }
 
   limitReached(limit: LimitName): void {

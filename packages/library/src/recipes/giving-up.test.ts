@@ -60,14 +60,14 @@ for (const [name, prepare] of Object.entries(waits)) {
     const etcd = new SmallEtcd();
     const wait = await prepare(etcd.connect().store);
     const before = etcd.keys.length;
-    let isOver = false;
+    let isDone = false;
     const given = assert
       .rejects(wait({ timeoutMs: 3_000 }), endsWith("ContextDeadlineExceeded"))
       .finally(() => {
-        isOver = true;
+        isDone = true;
       });
     await etcd.time.advanceSettled(2_000);
-    assert.equal(isOver, false);
+    assert.equal(isDone, false);
     await etcd.time.advanceSettled(2_000);
     await given;
     assert.equal(etcd.keys.length, before);

@@ -86,16 +86,16 @@ export class LocalLockQueue {
    * release.
    */
   releaseOf(held: HoldingLease): (options: CallOptions) => Promise<void> {
-    let isOver = false;
+    let isDone = false;
     return async (options) => {
       try {
         await held.end(options);
       } catch (error) {
-        if (!isOver) this.#leftover = held.leave;
+        if (!isDone) this.#leftover = held.leave;
         throw error;
       } finally {
-        if (!isOver) this.#pass();
-        isOver = true;
+        if (!isDone) this.#pass();
+        isDone = true;
       }
     };
   }

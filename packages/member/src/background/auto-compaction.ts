@@ -39,7 +39,7 @@ export class AutoCompaction {
   /** Revision samples, oldest first. `atMs` is a monotonic clock time. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextCompactionMs: number;
-  #askedRevision = 0;
+  #requestedRevision = 0;
 
   constructor(options: AutoCompactionOptions) {
     this.#options = options;
@@ -76,7 +76,7 @@ export class AutoCompaction {
     if (target === undefined) return;
     this.#samples = this.#samples.filter(({ atMs }) => atMs >= target.atMs);
     if (!isLeader()) return;
-    const isLost = compactRevision() < this.#askedRevision;
+    const isLost = compactRevision() < this.#requestedRevision;
     if (nowMs < this.#nextCompactionMs && !isLost) return;
     this.#nextCompactionMs = nowMs + Math.min(policy.windowMs, HOUR_MS);
     this.#compactAt(target.revision);
@@ -84,7 +84,7 @@ export class AutoCompaction {
 
   #compactAt(revision: number): void {
     if (revision <= Math.max(0, this.#options.compactRevision())) return;
-    this.#askedRevision = revision;
+    this.#requestedRevision = revision;
     this.#options.compact(revision);
   }
 }

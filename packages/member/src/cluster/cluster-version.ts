@@ -8,7 +8,7 @@
 import { bytesToUtf8, isNewerVersion, utf8ToBytes } from "@kvorum/base";
 import { type Backend, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import { logClusterVersion, releaseRefusal } from "./version-monitor.ts";
+import { logClusterVersion, releaseRejection } from "./version-monitor.ts";
 
 /** The first release that records a storage version. */
 const FIRST_STORAGE_VERSION = "3.6.0";
@@ -53,10 +53,10 @@ export class ClusterVersion {
    * case `failed` has been called and the member must not start.
    */
   admitsStart(): boolean {
-    const { clusterVersion, refusedVersion } = this.#options.members;
-    if (refusedVersion !== null) {
+    const { clusterVersion, rejectedVersion } = this.#options.members;
+    if (rejectedVersion !== null) {
       this.#options.logger.warn("ignored an invalid stored cluster version", {
-        "cluster-version": refusedVersion,
+        "cluster-version": rejectedVersion,
         instead: clusterVersion ?? "not decided",
       });
     }
@@ -80,7 +80,7 @@ export class ClusterVersion {
   /** Fails the member and returns false if its release is older than `clusterVersion`. */
   #admits(clusterVersion: string): boolean {
     const { serverVersion, logger, failed } = this.#options;
-    const rejection = releaseRefusal({ ownServer: serverVersion, clusterVersion });
+    const rejection = releaseRejection({ ownServer: serverVersion, clusterVersion });
     if (rejection === null) return true;
     logger.error(rejection.message, rejection.fields);
     failed(new OutdatedRelease(rejection.message));

@@ -46,7 +46,7 @@ function cluster(
   };
   const requests = new FakePeerRequests();
   for (const [id, hashKv] of Object.entries(others))
-    requests.answers.set(`http://${id}`, { hashKv });
+    requests.responses.set(`http://${id}`, { hashKv });
   const { log, lines } = recordLog();
   const time = new FakeTime();
   const alarms: bigint[] = [];
@@ -71,14 +71,14 @@ function cluster(
   return { ports, requests, lines, time, alarms, failures, monitor, state: full };
 }
 
-const refuse = (code: "FutureRev" | "Compacted" | "ClusterIDMismatch") => (): PeerHash => {
+const failWith = (code: "FutureRev" | "Compacted" | "ClusterIDMismatch") => (): PeerHash => {
   throw new RequestError(code);
 };
 
 test("checkBeforeServing() passes when all members agree at the local revision", async () => {
   const { ports, requests, lines } = cluster({ 1: () => told(1), 2: () => told(1) });
   assert.equal(await checkBeforeServing(ports), null);
-  assert.deepEqual(requests.asked, ["hashKv(5) http://1", "hashKv(5) http://2"]);
+  assert.deepEqual(requests.requested, ["hashKv(5) http://1", "hashKv(5) http://2"]);
   assert.equal(lines.at(-1), "info: initial corruption checking passed; no corruption");
 });
 
@@ -90,11 +90,11 @@ test("checkBeforeServing() prevents startup if a peer's hash differs at the same
 test("checkBeforeServing() only logs inconclusive results", async () => {
   const { ports, lines } = cluster({
     1: () => told(9, { compactRevision: 3 }),
-    2: refuse("FutureRev"),
-    3: refuse("Compacted"),
-    4: refuse("ClusterIDMismatch"),
+    2: failWith("FutureRev"),
+    3: failWith("Compacted"),
+    4: failWith("ClusterIDMismatch"),
   });
-  ports.requests.answers.delete("http://1");
+  ports.requests.responses.delete("http://1");
   assert.equal(await checkBeforeServing(ports), null);
   assert.deepEqual(
     lines.filter((line) => line.startsWith("warn") && !line.includes("hash kv request")),
@@ -104,7 +104,7 @@ test("checkBeforeServing() only logs inconclusive results", async () => {
       "warn: cluster ID mismatch",
     ],
   );
-  ports.requests.answers.set("http://1", { hashKv: () => told(9, { compactRevision: 3 }) });
+  ports.requests.responses.set("http://1", { hashKv: () => told(9, { compactRevision: 3 }) });
   assert.equal(await checkBeforeServing(ports), null);
   assert.ok(lines.includes("warn: found different compact revision values from remote peer"));
 });
@@ -114,7 +114,7 @@ test("checkPeriodically() accepts members that agree or are behind", async () =>
     {
       1: () => told(1),
       2: () => told(7, { compactRevision: 1, revision: 4 }),
-      3: refuse("FutureRev"),
+      3: failWith("FutureRev"),
     },
     { own: [hashed(1), hashed(3, 6, 4)] },
   );
@@ -152,10 +152,10 @@ test("CorruptionMonitor checks periodically, and only on the leader", async () =
   monitor.start();
   state.isLeader = false;
   await time.advanceSettled(30_000);
-  assert.deepEqual(requests.asked, []);
+  assert.deepEqual(requests.requested, []);
   state.isLeader = true;
   await time.advanceSettled(10_000);
-  assert.equal(requests.asked.length, 1);
+  assert.equal(requests.requested.length, 1);
   state.read = () => Promise.reject(new RequestError("LeaderChanged"));
   await time.advanceSettled(10_000);
   assert.ok(lines.includes("warn: failed to check hash KV: etcdserver: leader changed"));
@@ -178,12 +178,12 @@ test("checkCompactHashes() stops at the newest hash on which the whole cluster a
     { stored: [hashed(1, 9), hashed(1, 8)] },
   );
   await monitor.checkCompactHashes();
-  assert.deepEqual(requests.asked, ["hashKv(9) http://1", "hashKv(9) http://2"]);
+  assert.deepEqual(requests.requested, ["hashKv(9) http://1", "hashKv(9) http://2"]);
   await monitor.checkCompactHashes();
-  assert.equal(requests.asked.length, 2);
+  assert.equal(requests.requested.length, 2);
   state.stored = [hashed(1, 12), ...state.stored];
   await monitor.checkCompactHashes();
-  assert.deepEqual(requests.asked.slice(2), ["hashKv(12) http://1", "hashKv(12) http://2"]);
+  assert.deepEqual(requests.requested.slice(2), ["hashKv(12) http://1", "hashKv(12) http://2"]);
   assert.deepEqual(alarms, []);
   assert.ok(lines.includes("info: successfully checked hash on whole cluster"));
 });
@@ -198,7 +198,7 @@ test("checkCompactHashes() falls back to an older hash if some members could not
   );
   await monitor.checkCompactHashes();
   assert.deepEqual(
-    requests.asked.map((requested) => requested.slice(0, 9)),
+    requests.requested.map((requested) => requested.slice(0, 9)),
     ["hashKv(9)", "hashKv(9)", "hashKv(8)", "hashKv(8)"],
   );
   assert.deepEqual(alarms, []);
@@ -223,7 +223,10 @@ test("checkCompactHashes() raises an alarm with member ID 0 if there is no major
   const pair = cluster({ 1: () => told(2) }, { stored: [hashed(1, 9)] });
   await pair.monitor.checkCompactHashes();
   assert.deepEqual(pair.alarms, [0n]);
-  const silent = cluster({ 1: () => told(2), 2: refuse("FutureRev") }, { stored: [hashed(1, 9)] });
+  const silent = cluster(
+    { 1: () => told(2), 2: failWith("FutureRev") },
+    { stored: [hashed(1, 9)] },
+  );
   await silent.monitor.checkCompactHashes();
   assert.deepEqual(silent.alarms, [0n]);
 });

@@ -16,12 +16,12 @@ import { type PeerHash, PeerRequestError, type PeerRequests } from "@kvorum/peer
 import { RequestError } from "@kvorum/proto";
 import { memberIdText, type StoredHash } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import type { AskedMember } from "./member-versions.ts";
+import type { QueriedMember } from "./member-versions.ts";
 
 export interface HashPorts {
   readonly ownId: bigint;
   /** All members, including this one. */
-  readonly members: () => readonly AskedMember[];
+  readonly members: () => readonly QueriedMember[];
   /** Computes the local HashKV at the current revision. Rejects with a RequestError. */
   readonly hashNow: () => Promise<StoredHash>;
   readonly requests: Pick<PeerRequests, "hashKv">;
@@ -182,11 +182,11 @@ export class CorruptionMonitor {
   async checkPeriodically(): Promise<void> {
     const ports = this.#ports;
     const first = await ports.hashNow();
-    const answers = await queryPeers(ports, first.hashRevision);
+    const peerHashes = await queryPeers(ports, first.hashRevision);
     await ports.linearizableRead();
     const second = await ports.hashNow();
     if (this.#isStopped) return;
-    const accused = accuse({ ownId: ports.ownId, first, second, answers });
+    const accused = accuse({ ownId: ports.ownId, first, second, peerHashes });
     for (const { id, message } of accused) {
       ports.log.warn(message, {
         "remote-peer-id": memberIdText(id),
@@ -197,7 +197,7 @@ export class CorruptionMonitor {
     // Raise an alarm only for the first mismatch. It proves corruption, and any other mismatches
     // would be consequences of it.
     if (accused.length > 0) ports.raiseAlarm(accused[0]!.id);
-    const checkedCount = answers.filter(({ hash }) => hash !== null).length;
+    const checkedCount = peerHashes.filter(({ hash }) => hash !== null).length;
     ports.log.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
   }
 
@@ -219,9 +219,9 @@ export class CorruptionMonitor {
    * Logs the result for one hash and raises any alarms. Returns true if older hashes can be
    * skipped.
    */
-  #judge(own: StoredHash, answers: readonly PeerResponse[]): boolean {
+  #judge(own: StoredHash, peerHashes: readonly PeerResponse[]): boolean {
     const ports = this.#ports;
-    const verdict = checkCompactHash({ ownId: ports.ownId, own, answers });
+    const verdict = checkCompactHash({ ownId: ports.ownId, own, peerHashes });
     const fields = { revision: own.hashRevision, "compact-revision": own.compactRevision };
     switch (verdict.kind) {
       case "equal":
@@ -264,9 +264,9 @@ function accuse(evidence: {
   readonly ownId: bigint;
   readonly first: StoredHash;
   readonly second: StoredHash;
-  readonly answers: readonly PeerResponse[];
+  readonly peerHashes: readonly PeerResponse[];
 }): readonly Accusation[] {
-  const { ownId, first, second, answers } = evidence;
+  const { ownId, first, second, peerHashes } = evidence;
   const found: Accusation[] = [];
   if (
     second.hash !== first.hash &&
@@ -275,7 +275,7 @@ function accuse(evidence: {
   ) {
     found.push({ id: ownId, message: "found hash mismatch" });
   }
-  for (const { id, hash } of answers) {
+  for (const { id, hash } of peerHashes) {
     if (hash === null) continue;
     // The leader has applied every entry that the peer had applied when it responded, so the peer's
     // revision cannot be higher.
@@ -301,12 +301,12 @@ type CompactVerdict =
 function checkCompactHash(evidence: {
   readonly ownId: bigint;
   readonly own: StoredHash;
-  readonly answers: readonly PeerResponse[];
+  readonly peerHashes: readonly PeerResponse[];
 }): CompactVerdict {
-  const { ownId, own, answers } = evidence;
+  const { ownId, own, peerHashes } = evidence;
   const holders = new Map<number, bigint[]>([[own.hash, [ownId]]]);
   let comparedCount = 0;
-  for (const { id, hash } of answers) {
+  for (const { id, hash } of peerHashes) {
     if (hash === null || hash.compactRevision !== own.compactRevision) continue;
     comparedCount++;
     const ids = holders.get(hash.hash);
@@ -314,9 +314,9 @@ function checkCompactHash(evidence: {
     else ids.push(id);
   }
   if (holders.size === 1) {
-    return { kind: comparedCount === answers.length ? "equal" : "incomplete" };
+    return { kind: comparedCount === peerHashes.length ? "equal" : "incomplete" };
   }
-  const quorum = Math.floor((answers.length + 1) / 2) + 1;
+  const quorum = Math.floor((peerHashes.length + 1) / 2) + 1;
   const majority = [...holders.values()].find((ids) => ids.length >= quorum);
   if (majority === undefined) return { kind: "unknown culprit" };
   const others = [...holders.values()].filter((ids) => ids !== majority);

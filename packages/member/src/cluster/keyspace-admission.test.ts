@@ -38,21 +38,21 @@ function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) 
     },
   });
   const check = (): Promise<RequestError | null> => new Promise((done) => admission.check(done));
-  return { check, time, asked: () => requested };
+  return { check, time, requested: () => requested };
 }
 
 const go = (server: string): PeerVersions => ({ server, cluster: null, storage: null });
 
 test("KeyspaceAdmission caches that peers apply v2 entries, and queries them again later", async () => {
-  const { check, time, asked } = start((url) =>
+  const { check, time, requested } = start((url) =>
     url.includes("2") ? go("3.4.23") : { ...go("3.7.1"), isKvorum: true, appliesV2: true },
   );
   assert.equal(await check(), null);
   assert.equal(await check(), null);
-  assert.equal(asked(), 2);
+  assert.equal(requested(), 2);
   time.advance(60_001);
   assert.equal(await check(), null);
-  assert.equal(asked(), 4);
+  assert.equal(requested(), 4);
 });
 
 test("KeyspaceAdmission rejects requests while a v2 entry would crash a peer", async () => {
@@ -77,7 +77,7 @@ test("KeyspaceAdmission admits requests while a member is unreachable", async ()
 test("KeyspaceAdmission does not delay requests while it re-queries an unresponsive member", async () => {
   const silent: (() => void)[] = [];
   let isFirst = true;
-  const { check, time, asked } = start(async (url) => {
+  const { check, time, requested } = start(async (url) => {
     if (url.includes("2")) return go("3.4.23");
     if (!isFirst) await new Promise<void>((resolve) => silent.push(resolve));
     isFirst = false;
@@ -88,6 +88,6 @@ test("KeyspaceAdmission does not delay requests while it re-queries an unrespons
   // Member 3 does not respond until the end of the test.
   assert.equal(await check(), null);
   assert.equal(await check(), null);
-  assert.equal(asked(), 3);
+  assert.equal(requested(), 3);
   for (const respond of silent) respond();
 });

@@ -43,7 +43,7 @@ export class KeyspaceAdmission {
   readonly #options: KeyspaceAdmissionOptions;
   readonly #verdicts = new Map<bigint, Verdict>();
   /** Version queries in flight, by member ID. */
-  readonly #asking = new Map<bigint, Promise<void>>();
+  readonly #pendingQueries = new Map<bigint, Promise<void>>();
 
   constructor(options: KeyspaceAdmissionOptions) {
     this.#options = options;
@@ -57,29 +57,29 @@ export class KeyspaceAdmission {
     for (const member of members.list) {
       const verdict = this.#verdicts.get(member.id);
       if (member.id === id || (verdict?.untilMs ?? 0) > nowMs) continue;
-      const response = this.#askAgain(member);
+      const response = this.#queryOnce(member);
       if ((verdict?.usableUntilMs ?? 0) <= nowMs) awaited.push(response);
     }
-    if (awaited.length === 0) decided(this.#refusal());
-    else void Promise.all(awaited).then(() => decided(this.#refusal()));
+    if (awaited.length === 0) decided(this.#rejection());
+    else void Promise.all(awaited).then(() => decided(this.#rejection()));
   }
 
-  #askAgain(member: Member): Promise<void> {
-    let response = this.#asking.get(member.id);
+  #queryOnce(member: Member): Promise<void> {
+    let response = this.#pendingQueries.get(member.id);
     if (response === undefined) {
-      response = this.#ask(member).finally(() => this.#asking.delete(member.id));
-      this.#asking.set(member.id, response);
+      response = this.#query(member).finally(() => this.#pendingQueries.delete(member.id));
+      this.#pendingQueries.set(member.id, response);
     }
     return response;
   }
 
-  #refusal(): RequestError | null {
+  #rejection(): RequestError | null {
     const { members } = this.#options;
-    const isRefused = members.list.some(({ id }) => this.#verdicts.get(id)?.appliesV2 === false);
-    return isRefused ? new RequestError("NotCapable") : null;
+    const isRejected = members.list.some(({ id }) => this.#verdicts.get(id)?.appliesV2 === false);
+    return isRejected ? new RequestError("NotCapable") : null;
   }
 
-  async #ask(member: Member): Promise<void> {
+  async #query(member: Member): Promise<void> {
     const { clock, requests, logger } = this.#options;
     let appliesV2 = true;
     let isReached = true;

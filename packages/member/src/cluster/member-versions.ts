@@ -10,7 +10,7 @@ export const VERSION_TIMEOUT_MS = 1000;
 /** Versions by member ID; null for an unreachable member. */
 export type KnownVersions = ReadonlyMap<bigint, PeerVersions | null>;
 
-export interface AskedMember {
+export interface QueriedMember {
   readonly id: bigint;
   readonly peerUrls: readonly string[];
 }
@@ -27,7 +27,7 @@ export interface MemberVersionsPorts {
  * Rejects only on a bug.
  */
 export async function queryVersions(
-  members: readonly AskedMember[],
+  members: readonly QueriedMember[],
   { requests, log, timeoutMs }: MemberVersionsPorts,
 ): Promise<KnownVersions> {
   const known = new Map<bigint, PeerVersions | null>();

@@ -106,7 +106,7 @@ export class MembershipChanges implements Membership {
     loop.proposeConfChange(change, () => {
       if (!this.#waiting.has(change.id)) return false;
       if (loop.changesCount === changesCount || this.#due.has(change.id)) return true;
-      const rejection = this.refusalOf(change);
+      const rejection = this.rejectionOf(change);
       if (rejection !== null) this.#settle(change.id, rejection);
       return rejection === null;
     });
@@ -116,7 +116,7 @@ export class MembershipChanges implements Membership {
    * Revalidates a change that was queued behind other changes. Changes that are individually safe
    * can cause a loss of quorum when combined.
    */
-  refusalOf({ type, nodeId }: Pick<raftpb.ConfChange, "type" | "nodeId">): RequestError | null {
+  rejectionOf({ type, nodeId }: Pick<raftpb.ConfChange, "type" | "nodeId">): RequestError | null {
     const { ConfChangeAddLearnerNode, ConfChangeAddNode, ConfChangeRemoveNode } =
       raftpb.ConfChangeType;
     const view = this.view();

@@ -41,12 +41,12 @@ test("chooseForm() never picks an entry format that would crash a member", () =>
 
 test("settleForm() retries for a while if the choice depends on unresponsive members", async () => {
   const time = new FakeTime();
-  let asks = 0;
+  let queriesCount = 0;
   let third: PeerVersions | null = null;
   const settling = settleForm({
     clusterVersion: () => null,
-    askOthers: async () => {
-      asks++;
+    queryOthers: async () => {
+      queriesCount++;
       return new Map([
         [2n, kvorum],
         [3n, third],
@@ -57,7 +57,7 @@ test("settleForm() retries for a while if the choice depends on unresponsive mem
     signal: never,
   });
   await time.advanceSettled(1000);
-  assert.equal(asks, 11);
+  assert.equal(queriesCount, 11);
   third = kvorum;
   await time.advanceSettled(100);
   assert.equal(await settling, "v3");
@@ -67,7 +67,7 @@ test("settleForm() decides without a member that stays unresponsive", async () =
   const time = new FakeTime();
   const settling = settleForm({
     clusterVersion: () => null,
-    askOthers: async () => new Map([[2n, null]]),
+    queryOthers: async () => new Map([[2n, null]]),
     clock: time,
     timers: time,
     signal: never,
@@ -82,7 +82,7 @@ test("settleForm() stops waiting when its signal is aborted, and leaks no timer"
   const caller = new AbortController();
   const settling = settleForm({
     clusterVersion: () => null,
-    askOthers: async () => new Map([[2n, null]]),
+    queryOthers: async () => new Map([[2n, null]]),
     clock: time,
     timers: time,
     signal: caller.signal,
@@ -96,8 +96,8 @@ test("settleForm() stops waiting when its signal is aborted, and leaks no timer"
 
 test("settleForm() queries no peer if the cluster version determines the format", async () => {
   const time = new FakeTime();
-  const askOthers = () => Promise.reject(new Error("not expected"));
-  const ports = { askOthers, clock: time, timers: time, signal: never };
+  const queryOthers = () => Promise.reject(new Error("not expected"));
+  const ports = { queryOthers, clock: time, timers: time, signal: never };
   assert.equal(await settleForm({ ...ports, clusterVersion: () => "3.6.0" }), "v3");
 });
 

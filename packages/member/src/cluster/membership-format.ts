@@ -68,7 +68,7 @@ const RETRY_MS = 100;
 export interface FormPorts {
   readonly clusterVersion: () => string | null;
   /** Queries the versions of all other members. */
-  readonly askOthers: () => Promise<KnownVersions>;
+  readonly queryOthers: () => Promise<KnownVersions>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Aborted when the result is no longer needed. */
@@ -85,10 +85,10 @@ export async function settleForm(ports: FormPorts): Promise<SetterForm> {
   for (;;) {
     let choice = chooseForm({ clusterVersion: ports.clusterVersion(), others: [null] });
     if (choice.isCertain) return choice.form;
-    const others = [...(await ports.askOthers()).values()];
+    const others = [...(await ports.queryOthers()).values()];
     choice = chooseForm({ clusterVersion: ports.clusterVersion(), others });
-    const isOver = ports.signal.aborted || ports.clock.monotonicMs() >= untilMs;
-    if (choice.isCertain || isOver) return choice.form;
+    const isDone = ports.signal.aborted || ports.clock.monotonicMs() >= untilMs;
+    if (choice.isCertain || isDone) return choice.form;
     await pause(ports);
   }
 }

@@ -25,17 +25,17 @@ export interface PromotionsOptions {
 
 export class Promotions {
   readonly #options: PromotionsOptions;
-  readonly #way: LeaderForwarding;
+  readonly #forwarding: LeaderForwarding;
 
   constructor(options: PromotionsOptions) {
     this.#options = options;
-    this.#way = new LeaderForwarding(options.way);
+    this.#forwarding = new LeaderForwarding(options.way);
   }
 
   /** Rejects with a RequestError. */
   promote(id: bigint, credentials: () => Promise<string>): Promise<readonly etcdserverpb.Member[]> {
     const { requests } = this.#options;
-    return this.#way.ask({
+    return this.#forwarding.forward({
       here: () => this.#judge(id),
       there: async (urls, limits) =>
         await requests.promote(urls, id, { ...limits, token: await credentials() }),
@@ -44,14 +44,14 @@ export class Promotions {
   }
 
   stop(): void {
-    this.#way.stop();
+    this.#forwarding.stop();
   }
 
   async #judge(id: bigint): Promise<readonly etcdserverpb.Member[]> {
     const { metrics } = this.#options;
     try {
       // Validate against a membership that includes every entry known to be committed.
-      await this.#way.catchUp();
+      await this.#forwarding.catchUp();
       const members = await this.#promoteHere(id);
       metrics.learnerPromoteSuccesses.increment();
       return members;

@@ -117,7 +117,7 @@ export class Publication {
       timers,
       signal: this.#stopping.signal,
       clusterVersion: () => members.clusterVersion,
-      askOthers: () =>
+      queryOthers: () =>
         queryVersions(
           members.list.filter((member) => member.id !== id),
           { requests, log, timeoutMs: VERSION_TIMEOUT_MS },

@@ -8,7 +8,7 @@ import {
   decideClusterVersion,
   isDowngradeComplete,
   logClusterVersion,
-  releaseRefusal,
+  releaseRejection,
   VersionMonitor,
 } from "./version-monitor.ts";
 
@@ -51,10 +51,10 @@ test("isDowngradeComplete() requires every member to run the target release", ()
   assert.equal(isDowngradeComplete("3.6.0", minors("3.6.4", null)), false);
 });
 
-test("releaseRefusal() rejects only a member that is older than the cluster version", () => {
-  assert.equal(releaseRefusal({ ownServer: "3.7.1", clusterVersion: "3.7.0" }), null);
-  assert.equal(releaseRefusal({ ownServer: "3.7.1", clusterVersion: null }), null);
-  assert.deepEqual(releaseRefusal({ ownServer: "3.7.1", clusterVersion: "3.10.0" }), {
+test("releaseRejection() rejects only a member that is older than the cluster version", () => {
+  assert.equal(releaseRejection({ ownServer: "3.7.1", clusterVersion: "3.7.0" }), null);
+  assert.equal(releaseRejection({ ownServer: "3.7.1", clusterVersion: null }), null);
+  assert.deepEqual(releaseRejection({ ownServer: "3.7.1", clusterVersion: "3.10.0" }), {
     message: "invalid downgrade; server version is lower than determined cluster version",
     fields: { "current-server-version": "3.7.1", "determined-cluster-version": "3.10" },
   });
@@ -113,22 +113,22 @@ test("VersionMonitor decides immediately on becoming leader, then every 4 s", as
     isLeader: true,
     ids: [1n, 2n, 3n],
   });
-  requests.answers.set("http://2", { versions: () => server("3.6.1") });
+  requests.responses.set("http://2", { versions: () => server("3.6.1") });
   monitor.start();
   monitor.leading();
   await settled();
-  assert.deepEqual(requests.asked, ["versions http://2", "versions http://3"]);
+  assert.deepEqual(requests.requested, ["versions http://2", "versions http://3"]);
   assert.deepEqual(requests.timeoutsMs, [7000, 7000]);
   assert.deepEqual(proposed, ["3.0.0"]);
   assert.ok(lines[0]!.startsWith("warn: failed to get version: "));
   state.current = "3.0.0";
-  requests.answers.set("http://3", { versions: () => server("3.7.1") });
+  requests.responses.set("http://3", { versions: () => server("3.7.1") });
   await time.advanceSettled(3999);
   assert.deepEqual(proposed, ["3.0.0"]);
   await time.advanceSettled(1);
   assert.deepEqual(proposed, ["3.0.0", "3.6.0"]);
   state.current = "3.6.0";
-  requests.answers.set("http://2", { versions: () => server("3.7.0") });
+  requests.responses.set("http://2", { versions: () => server("3.7.0") });
   await time.advanceSettled(4000);
   assert.deepEqual(proposed, ["3.0.0", "3.6.0", "3.7.0"]);
   state.current = "3.7.0";
@@ -147,9 +147,9 @@ test("VersionMonitor proposes nothing as a follower, or if leadership is lost du
   });
   monitor.start();
   await time.advanceSettled(10_000);
-  assert.deepEqual(requests.asked, []);
+  assert.deepEqual(requests.requested, []);
   state.isLeader = true;
-  requests.answers.set("http://2", {
+  requests.responses.set("http://2", {
     versions: () => {
       state.isLeader = false;
       return server("3.7.1");
@@ -157,7 +157,7 @@ test("VersionMonitor proposes nothing as a follower, or if leadership is lost du
   });
   monitor.leading();
   await settled();
-  assert.deepEqual([requests.asked.length, proposed.length], [1, 0]);
+  assert.deepEqual([requests.requested.length, proposed.length], [1, 0]);
   monitor.stop();
 });
 
@@ -169,7 +169,7 @@ test("VersionMonitor polls again if a downgrade was canceled during the poll", a
     ids: [1n, 2n],
   });
   let release = "3.7.1";
-  requests.answers.set("http://2", {
+  requests.responses.set("http://2", {
     versions: () => {
       const response = server(release);
       // The last member is downgraded to 3.6, then the downgrade is canceled.
@@ -181,7 +181,7 @@ test("VersionMonitor polls again if a downgrade was canceled during the poll", a
   monitor.start();
   monitor.leading();
   await settled();
-  assert.deepEqual([requests.asked.length, proposed], [2, []]);
+  assert.deepEqual([requests.requested.length, proposed], [2, []]);
   monitor.stop();
   assert.equal(time.waitingCount, 0);
 });
@@ -193,7 +193,7 @@ test("VersionMonitor makes no new decision while its last one is still unapplied
     isLeader: true,
     ids: [1n, 2n],
   });
-  requests.answers.set("http://2", { versions: () => server("3.7.1") });
+  requests.responses.set("http://2", { versions: () => server("3.7.1") });
   monitor.start();
   monitor.leading();
   await settled();
@@ -201,7 +201,7 @@ test("VersionMonitor makes no new decision while its last one is still unapplied
   writes[0]!();
   assert.equal(dues[0]!(), false);
   // Member 2 stops responding. A new decision would lower the version that the log is about to set.
-  requests.answers.delete("http://2");
+  requests.responses.delete("http://2");
   await time.advanceSettled(8000);
   assert.deepEqual(proposed, ["3.7.0"]);
   // By the time this leader starts a new term, the entry has either been applied or lost.
@@ -245,7 +245,7 @@ test("VersionMonitor runs one poll at a time, and polls again after a leadership
     ids: [1n, 2n],
   });
   const waiting: ((versions: PeerVersions) => void)[] = [];
-  requests.answers.set("http://2", {
+  requests.responses.set("http://2", {
     versions: () => new Promise<PeerVersions>((resolve) => waiting.push(resolve)),
   });
   monitor.start();
@@ -270,11 +270,11 @@ test("VersionMonitor finishes a downgrade when all members run the target versio
     isLeader: true,
     ids: [1n, 2n],
   });
-  requests.answers.set("http://2", { versions: () => server("3.8.0") });
+  requests.responses.set("http://2", { versions: () => server("3.8.0") });
   monitor.start();
   await time.advanceSettled(5000);
   assert.deepEqual(proposed, []);
-  requests.answers.set("http://2", { versions: () => server("3.7.3") });
+  requests.responses.set("http://2", { versions: () => server("3.7.3") });
   await time.advanceSettled(5000);
   assert.deepEqual(proposed, ["end"]);
   state.target = null;
@@ -290,7 +290,7 @@ test("VersionMonitor reports an unexpected error and keeps running", async () =>
     isLeader: true,
     ids: [1n, 2n],
   });
-  requests.answers.set("http://2", {
+  requests.responses.set("http://2", {
     versions: () => {
       throw new TypeError("bug");
     },
@@ -299,7 +299,7 @@ test("VersionMonitor reports an unexpected error and keeps running", async () =>
   monitor.leading();
   await settled();
   assert.equal(failures.length, 1);
-  requests.answers.set("http://2", { versions: () => server("3.7.0") });
+  requests.responses.set("http://2", { versions: () => server("3.7.0") });
   await time.advanceSettled(4000);
   assert.deepEqual(proposed, ["3.7.0"]);
   monitor.stop();

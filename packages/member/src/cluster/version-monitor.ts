@@ -17,7 +17,7 @@ import {
 } from "@kvorum/base";
 import type { PeerVersions } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
-import { type AskedMember, type MemberVersionsPorts, queryVersions } from "./member-versions.ts";
+import { type MemberVersionsPorts, type QueriedMember, queryVersions } from "./member-versions.ts";
 
 /** Delay between polls. */
 const POLL_PAUSE_MS = 4000;
@@ -39,7 +39,7 @@ export interface VersionMonitorPorts extends MemberVersionsPorts {
   readonly ownId: bigint;
   readonly ownVersions: () => PeerVersions;
   /** All members, including this one. */
-  readonly members: () => readonly AskedMember[];
+  readonly members: () => readonly QueriedMember[];
   readonly clusterVersion: () => string | null;
   /** Target version of the downgrade in progress. */
   readonly downgradeTarget: () => string | null;
@@ -244,7 +244,7 @@ function lowestOf(servers: readonly (MinorVersion | null)[]): MinorVersion | nul
  * function returns the fatal log message. Otherwise it returns null. Call at startup and after each
  * cluster version change.
  */
-export function releaseRefusal(state: {
+export function releaseRejection(state: {
   readonly ownServer: string;
   readonly clusterVersion: string | null;
 }): { readonly message: string; readonly fields: { readonly [name: string]: string } } | null {

@@ -384,13 +384,13 @@ test("prepareData() imports v2 keys from the snapshot and the WAL entries after 
   });
 });
 
-interface Refusal {
+interface Rejection {
   readonly what: string;
   readonly data: GoData;
   readonly expected: RegExp;
 }
 
-const rejections: readonly Refusal[] = [
+const rejections: readonly Rejection[] = [
   {
     what: "an entry of a kind that etcd never applies",
     data: {
@@ -536,8 +536,8 @@ test("prepareData() rejects a store without its WAL, and does not create one", a
   const walDirectory = join(places.dataDir, "member", "wal");
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
   const before = listing(places.dataDir);
-  const refused = /kvorum.mdb: no WAL found in .*wal; .*--wal-dir.*--force-new-cluster/;
-  await assert.rejects(prepareData(settings, places, environment), refused);
+  const rejected = /kvorum.mdb: no WAL found in .*wal; .*--wal-dir.*--force-new-cluster/;
+  await assert.rejects(prepareData(settings, places, environment), rejected);
   assert.deepEqual(listing(places.dataDir), before);
   await prepareData(settings, { ...places, walDir: `${walDirectory}-elsewhere` }, environment);
   await prepareData({ ...settings, forceNewCluster: true }, places, environment);

@@ -9,10 +9,10 @@ const isStopped = (error: unknown): boolean =>
 test("ended() waits for aborted jobs to finish, and no job starts after stop()", async () => {
   const jobs = new FileJobs();
   const log: string[] = [];
-  let goOn = (): void => {};
+  let resume = (): void => {};
   const work = jobs.run(async (signal) => {
     await new Promise<void>((resolve) => {
-      goOn = resolve;
+      resume = resolve;
     });
     log.push("work has ended");
     signal.throwIfAborted();
@@ -25,7 +25,7 @@ test("ended() waits for aborted jobs to finish, and no job starts after stop()",
     isStopped,
   );
   assert.deepEqual(log, []);
-  goOn();
+  resume();
   await Promise.all([failed, ended]);
   assert.deepEqual(log, ["work has ended", "ended"]);
 });

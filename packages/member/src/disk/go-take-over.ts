@@ -52,7 +52,7 @@ export async function takeOverGoMember(
   const { snapDirectory, walDirectory } = directory;
   const database = join(snapDirectory, BBOLT_FILE);
   if (!directory.hasWal) {
-    throw refusal(
+    throw rejection(
       database,
       `no WAL found in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
     );
@@ -118,7 +118,7 @@ export async function takeOverGoMember(
  * A log that is left over from moving the WAL to a dedicated disk is harmless. It ends before the
  * database's index.
  */
-function refuseSecondLog(
+function rejectSecondLog(
   { directory, environment: { fileSystem } }: PreparationTask,
   database: { readonly path: string; readonly consistentIndex: number },
 ): void {
@@ -127,7 +127,7 @@ function refuseSecondLog(
   const isSecond = resolve(walDirectory) !== resolve(beside);
   if (!isSecond || !Wal.exists({ fileSystem, directory: beside })) return;
   if (committedIndexOf(fileSystem, beside) < database.consistentIndex) return;
-  throw refusal(
+  throw rejection(
     database.path,
     `found a WAL in both ${beside} and ${walDirectory}. After a restore, ` +
       "the first is current: start without --wal-dir, or replace the second with it. " +
@@ -175,7 +175,7 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
   const { fileSystem } = task.environment;
   let source = join(directory.snapDirectory, BBOLT_FILE);
   let facts = readDatabaseFacts(fileSystem, source);
-  refuseSecondLog(task, { path: source, consistentIndex: facts.consistentIndex });
+  rejectSecondLog(task, { path: source, consistentIndex: facts.consistentIndex });
   const start = chooseStart(task, log, facts);
   const { marker } = start;
   if (facts.consistentIndex < marker.index) {
@@ -190,7 +190,7 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
     source = received;
     facts = { ...readDatabaseFacts(fileSystem, source), consistentIndex: marker.index };
   }
-  refuseNewer(source, facts, settings);
+  rejectNewer(source, facts, settings);
   const { entries } = log.readFrom(marker);
   const index = facts.consistentIndex;
   const last = entries[entries.length - 1]?.Index ?? marker.index;
@@ -201,9 +201,9 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
     );
   }
   const term = index === marker.index ? marker.term : entries[index - marker.index - 1]!.Term;
-  const state = refusingEntries(directory.walDirectory, () =>
+  const state = rejectingEntries(directory.walDirectory, () =>
     replayMembership({
-      start: { ...start, membership: start.membership ?? NOBODY },
+      start: { ...start, membership: start.membership ?? NO_MEMBERS },
       entries,
       // If the database's records are authoritative, only validate the log.
       index: start.membership === null ? 0 : index,
@@ -220,7 +220,7 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
   };
 }
 
-const NOBODY: MembershipState = { members: [], removedIds: [], clusterVersion: null };
+const NO_MEMBERS: MembershipState = { members: [], removedIds: [], clusterVersion: null };
 
 /**
  * Chooses the newest snapshot that is recorded in the log and has a readable file. In 3.6 and later
@@ -249,7 +249,7 @@ function chooseStart(task: PreparationTask, log: LockedLog, facts: DatabaseFacts
   return {
     marker: { index: 0, term: 0 },
     confState: { voters: [], learners: [] },
-    membership: NOBODY,
+    membership: NO_MEMBERS,
     keyspace: EMPTY_KEYSPACE,
   };
 }
@@ -274,7 +274,7 @@ function confStateOf({ members }: MembershipState): StoredConfState {
   };
 }
 
-function refuseNewer(
+function rejectNewer(
   path: string,
   facts: DatabaseFacts,
   { serverVersion }: PreparationSettings,
@@ -285,21 +285,21 @@ function refuseNewer(
     ["cluster", facts.clusterVersion],
   ] as const) {
     if (isNewerVersion(version, newest)) {
-      throw refusal(path, `its ${what} version ${version} is newer than ${newest}`);
+      throw rejection(path, `its ${what} version ${version} is newer than ${newest}`);
     }
   }
 }
 
-function refusingEntries<T>(walDirectory: string, read: () => T): T {
+function rejectingEntries<T>(walDirectory: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof UnsupportedEntry) throw refusal(walDirectory, error.message);
+    if (error instanceof UnsupportedEntry) throw rejection(walDirectory, error.message);
     throw error;
   }
 }
 
-function refusal(path: string, reason: string): StorageError {
+function rejection(path: string, reason: string): StorageError {
   return new StorageError("unusable", {
     action: "take over the data of a Go member:",
     path,

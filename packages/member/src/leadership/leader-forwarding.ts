@@ -37,7 +37,7 @@ export class LeaderForwarding {
   readonly #ports: LeaderForwardingPorts;
   readonly #pauses = new Map<TimerHandle, () => void>();
   /** Abort functions of the forwarded requests in flight. */
-  readonly #asked = new Set<() => void>();
+  readonly #pending = new Set<() => void>();
   #isStopped = false;
 
   constructor(ports: LeaderForwardingPorts) {
@@ -55,7 +55,7 @@ export class LeaderForwarding {
    * - Canceled if the caller has canceled.
    * - Stopped if `stop` has been called.
    */
-  async ask<T>({ here, there, isWanted }: LeaderQuestion<T>): Promise<T> {
+  async forward<T>({ here, there, isWanted }: LeaderQuestion<T>): Promise<T> {
     const { clock, isLeader, leaderUrls, requestTimeoutMs } = this.#ports;
     const untilMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
@@ -69,7 +69,7 @@ export class LeaderForwarding {
       const isHere = isLeader();
       try {
         if (isHere) return await here();
-        if (urls !== null) return await this.#answerOf(there(urls, { timeoutMs }));
+        if (urls !== null) return await this.#responseOf(there(urls, { timeoutMs }));
       } catch (error) {
         if (isHere ? !isCode(error, "NotPrimaryLessor") : !mayRetry(error)) throw error;
       }
@@ -83,14 +83,14 @@ export class LeaderForwarding {
    * are idempotent.
    */
   leaderChanged(): void {
-    for (const giveUp of this.#asked) giveUp();
+    for (const giveUp of this.#pending) giveUp();
   }
 
-  #answerOf<T>(response: Promise<T>): Promise<T> {
+  #responseOf<T>(response: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const giveUp = (): void => reject(new RequestError("NotPrimaryLessor"));
-      this.#asked.add(giveUp);
-      response.then(resolve, reject).finally(() => this.#asked.delete(giveUp));
+      this.#pending.add(giveUp);
+      response.then(resolve, reject).finally(() => this.#pending.delete(giveUp));
     });
   }
 

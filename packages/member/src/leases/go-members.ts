@@ -26,8 +26,8 @@ interface PeerKindResult {
 
 export class GoMembers {
   readonly #options: GoMembersOptions;
-  readonly #answers = new Map<bigint, PeerKindResult>();
-  #asking: Promise<void> | null = null;
+  readonly #results = new Map<bigint, PeerKindResult>();
+  #pendingQuery: Promise<void> | null = null;
 
   constructor(options: GoMembersOptions) {
     this.#options = options;
@@ -39,36 +39,36 @@ export class GoMembers {
    */
   get areThere(): boolean | null {
     if (this.#unknown.length === 0) return this.#hasGo;
-    void this.#ask();
+    void this.#query();
     return null;
   }
 
   /** Like `areThere`, but waits for the queries. */
   async find(): Promise<boolean> {
-    if (this.#unknown.length > 0) await this.#ask();
+    if (this.#unknown.length > 0) await this.#query();
     return this.#hasGo;
   }
 
   get #hasGo(): boolean {
-    return this.#options.members.list.some(({ id }) => this.#answers.get(id)?.isGo === true);
+    return this.#options.members.list.some(({ id }) => this.#results.get(id)?.isGo === true);
   }
 
   get #unknown(): Members["list"] {
     const { clock, id, members } = this.#options;
     const nowMs = clock.monotonicMs();
     return members.list.filter(
-      (member) => member.id !== id && (this.#answers.get(member.id)?.untilMs ?? 0) <= nowMs,
+      (member) => member.id !== id && (this.#results.get(member.id)?.untilMs ?? 0) <= nowMs,
     );
   }
 
-  #ask(): Promise<void> {
-    this.#asking ??= this.#askUnknown().finally(() => {
-      this.#asking = null;
+  #query(): Promise<void> {
+    this.#pendingQuery ??= this.#queryUnknown().finally(() => {
+      this.#pendingQuery = null;
     });
-    return this.#asking;
+    return this.#pendingQuery;
   }
 
-  async #askUnknown(): Promise<void> {
+  async #queryUnknown(): Promise<void> {
     const { clock, requests } = this.#options;
     await Promise.all(
       this.#unknown.map(async ({ id, peerUrls }) => {
@@ -78,9 +78,9 @@ export class GoMembers {
           isGo = versions.isKvorum !== true;
         } catch (error) {
           if (!(error instanceof PeerRequestError)) throw error;
-          isGo = this.#answers.get(id)?.isGo ?? false;
+          isGo = this.#results.get(id)?.isGo ?? false;
         }
-        this.#answers.set(id, { isGo, untilMs: clock.monotonicMs() + PEER_KIND_TTL_MS });
+        this.#results.set(id, { isGo, untilMs: clock.monotonicMs() + PEER_KIND_TTL_MS });
       }),
     );
   }

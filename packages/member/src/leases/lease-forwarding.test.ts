@@ -92,9 +92,9 @@ const lease = new PeerLease({
 
 test("renew() on a follower forwards to the leader with the full request timeout", async () => {
   const { requests, leases } = member();
-  requests.answers.set(URL, { renewLease: () => 60 });
+  requests.responses.set(URL, { renewLease: () => 60 });
   assert.equal(await leases.renew(ID, WANTED), 60);
-  assert.deepEqual(requests.asked, [`renewLease ${URL}`]);
+  assert.deepEqual(requests.requested, [`renewLease ${URL}`]);
   assert.deepEqual(requests.timeoutsMs, [7000]);
 });
 
@@ -102,15 +102,15 @@ test("renew() retries every 50 ms until a new leader responds", async () => {
   const { requests, leases, state, time } = member();
   const renewed = watched(leases.renew(ID, WANTED));
   await time.advanceSettled(100);
-  assert.equal(requests.asked.length, 3);
+  assert.equal(requests.requested.length, 3);
   assert.deepEqual(requests.timeoutsMs, [7000, 6950, 6900]);
-  requests.answers.set(URL, {
+  requests.responses.set(URL, {
     renewLease: () => {
       throw new RequestError("NotPrimaryLessor");
     },
   });
   await time.advanceSettled(50);
-  requests.answers.set(URL, {
+  requests.responses.set(URL, {
     renewLease: () => {
       throw new RequestError("TimeoutWaitAppliedIndex");
     },
@@ -118,7 +118,7 @@ test("renew() retries every 50 ms until a new leader responds", async () => {
   await time.advanceSettled(50);
   assert.equal(renewed.outcome, "waiting");
   state.leaderUrls = ["http://other"];
-  requests.answers.set("http://other", { renewLease: () => 60 });
+  requests.responses.set("http://other", { renewLease: () => 60 });
   await time.advanceSettled(50);
   assert.equal(renewed.outcome, 60);
   assert.equal(time.waitingCount, 0);
@@ -126,8 +126,8 @@ test("renew() retries every 50 ms until a new leader responds", async () => {
 
 test("renew() forwards to the new leader if the old one never responds", async () => {
   const { requests, leases, state, time } = member();
-  requests.answers.set(URL, { renewLease: () => new Promise(() => {}) });
-  requests.answers.set("http://other", { renewLease: () => 60 });
+  requests.responses.set(URL, { renewLease: () => new Promise(() => {}) });
+  requests.responses.set("http://other", { renewLease: () => 60 });
   const renewed = watched(leases.renew(ID, WANTED));
   await time.advanceSettled(1000);
   assert.equal(renewed.outcome, "waiting");
@@ -139,7 +139,7 @@ test("renew() forwards to the new leader if the old one never responds", async (
 
 test("renew() passes on the leader's LeaseNotFound", async () => {
   const { requests, leases } = member();
-  requests.answers.set(URL, {
+  requests.responses.set(URL, {
     renewLease: () => {
       throw new RequestError("LeaseNotFound");
     },
@@ -185,12 +185,12 @@ test("renew() fails after the request timeout, with or without a leader", async 
   const second = watched(leaderless.leases.renew(ID, WANTED));
   await leaderless.time.advanceSettled(7000);
   assert.equal(second.outcome, "NoLeader");
-  assert.deepEqual(leaderless.requests.asked, []);
+  assert.deepEqual(leaderless.requests.requested, []);
 });
 
 test("renew() continues locally if this member becomes the leader", async () => {
   const { requests, leases, state, time } = member();
-  requests.answers.set(URL, {
+  requests.responses.set(URL, {
     renewLease: () => {
       state.isLeader = true;
       state.outcome = "not primary";
@@ -294,7 +294,7 @@ test("renewHere() renews a known lease immediately with FastLeaseKeepAlive", asy
 
 test("timeToLive() is served locally or forwarded to the leader", async () => {
   const { leases, state, requests } = member();
-  requests.answers.set(URL, { timeToLive: () => lease });
+  requests.responses.set(URL, { timeToLive: () => lease });
   assert.equal(await leases.timeToLive({ id: ID, keys: false }, WANTED), lease);
   state.isLeader = true;
   assert.deepEqual(
@@ -366,11 +366,11 @@ test("timeToLive() stops listing keys when the caller cancels or the member lose
 test("timeToLive() retries if the keys in a peer's response cannot be decoded", async () => {
   const { leases, requests, time } = member();
   const responses = [KEYS.subarray(0, 3), KEYS];
-  requests.answers.set(URL, {
+  requests.responses.set(URL, {
     timeToLive: () => new PeerLease({ ...lease, packedKeys: responses.shift()! }),
   });
   const requested = leases.timeToLive({ id: ID, keys: true }, WANTED);
   await time.advanceSettled(50);
   assert.deepEqual((await requested).packedKeys, KEYS);
-  assert.equal(requests.asked.length, 2);
+  assert.equal(requests.requested.length, 2);
 });

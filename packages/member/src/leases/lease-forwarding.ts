@@ -66,11 +66,11 @@ export interface LeaseQuestion {
 
 export class LeaseForwarding implements Leases {
   readonly #ports: LeaseForwardingPorts;
-  readonly #way: LeaderForwarding;
+  readonly #forwarding: LeaderForwarding;
 
   constructor(ports: LeaseForwardingPorts) {
     this.#ports = ports;
-    this.#way = new LeaderForwarding(ports);
+    this.#forwarding = new LeaderForwarding(ports);
   }
 
   /**
@@ -81,7 +81,7 @@ export class LeaseForwarding implements Leases {
    * - Canceled, if the client has disconnected.
    */
   renew(id: bigint, isWanted: () => boolean): Promise<number> {
-    return this.#way.ask({
+    return this.#forwarding.forward({
       isWanted,
       here: () => this.renewHere(id),
       there: (urls, limits) => this.#ports.requests.renewLease(urls, id, limits),
@@ -93,7 +93,7 @@ export class LeaseForwarding implements Leases {
    * this member loses leadership during the call.
    */
   timeToLive(question: LeaseQuestion, isWanted: () => boolean): Promise<PeerLease> {
-    return this.#way.ask({
+    return this.#forwarding.forward({
       isWanted,
       here: async () => {
         try {
@@ -133,7 +133,7 @@ export class LeaseForwarding implements Leases {
     let isConfirmed = false;
     for (;;) {
       if (!isLeader()) throw new RequestError("NotPrimaryLessor");
-      if (!isFast || !lessor().exists(id)) await this.#way.catchUp();
+      if (!isFast || !lessor().exists(id)) await this.#forwarding.catchUp();
       const leases = lessor();
       const hasCheckpoint = leases.hasCheckpoint(id);
       const outcome = leases.renew(id, clock.monotonicMs());
@@ -150,7 +150,7 @@ export class LeaseForwarding implements Leases {
         continue;
       }
       await new Promise<void>((resolve) => leases.whenSettled(id, resolve));
-      if (this.#way.isStopped) throw new RequestError("Stopped");
+      if (this.#forwarding.isStopped) throw new RequestError("Stopped");
     }
   }
 
@@ -165,7 +165,7 @@ export class LeaseForwarding implements Leases {
     const { lessor, isLeader } = this.#ports;
     for (;;) {
       if (!isLeader()) throw new RequestError("NotPrimaryLessor");
-      await this.#way.catchUp();
+      await this.#forwarding.catchUp();
       if (!lessor().exists(id)) await this.#confirmLeading();
       const lease = this.#lookUp(id);
       if (lease === null) throw new RequestError("LeaseNotFound");
@@ -193,7 +193,7 @@ export class LeaseForwarding implements Leases {
     try {
       return await this.#ports.runSliced(this.#listKeys(id, isWanted));
     } catch (error) {
-      if (!isCode(error, "Stopped") || this.#way.isStopped) throw error;
+      if (!isCode(error, "Stopped") || this.#forwarding.isStopped) throw error;
       // A member that receives a snapshot is no longer the leader.
       throw new RequestError("NotPrimaryLessor");
     }
@@ -221,11 +221,11 @@ export class LeaseForwarding implements Leases {
 
   /** Retries in-flight requests on the new leader. */
   leaderChanged(): void {
-    this.#way.leaderChanged();
+    this.#forwarding.leaderChanged();
   }
 
   /** Fails waiting callers with Stopped. */
   stop(): void {
-    this.#way.stop();
+    this.#forwarding.stop();
   }
 }

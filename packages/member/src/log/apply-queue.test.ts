@@ -15,8 +15,8 @@ function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: n
   const log: string[] = [];
   const time = new FakeTime();
   let begun = { index: 0, stepsLeft: 0 };
-  const step = (isOver: () => boolean): ApplyOutcome | null => {
-    while (--begun.stepsLeft > 0) if (isOver()) return null;
+  const step = (shouldYield: () => boolean): ApplyOutcome | null => {
+    while (--begun.stepsLeft > 0) if (shouldYield()) return null;
     return {
       ...EMPTY_OUTCOME,
       requestId: BigInt(begun.index),
@@ -25,9 +25,9 @@ function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: n
   };
   const queue = new ApplyQueue({
     store: {
-      startApply: ({ index }, _context, isOver) => {
+      startApply: ({ index }, _context, shouldYield) => {
         begun = { index, stepsLeft: options.stepsOf?.get(index) ?? 1 };
-        return step(isOver);
+        return step(shouldYield);
       },
       resumeApply: step,
       setConfState: ({ voters }) => void log.push(`voters ${voters}`),

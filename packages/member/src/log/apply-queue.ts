@@ -149,8 +149,8 @@ export class ApplyQueue {
         continue;
       }
       const entry = entries[this.#position]!;
-      const isOver = this.#slice.isOverBefore(entry.Data?.length ?? 0);
-      if (isOver || !this.#applyEntry(entry, nowMs)) break;
+      const shouldYield = this.#slice.shouldYieldBefore(entry.Data?.length ?? 0);
+      if (shouldYield || !this.#applyEntry(entry, nowMs)) break;
     }
     watchHub.release();
     this.#events.batchApplied(clock.monotonicMs() - nowMs);
@@ -165,11 +165,11 @@ export class ApplyQueue {
     assert(entry.Index === this.#appliedIndex + 1, "committed entries are not consecutive");
     if (!this.#isEntryBegun) entryTimes?.applying(entry.Index, clock.monotonicMs());
     const outcome = this.#isEntryBegun
-      ? store.resumeApply(this.#slice.isOver)
+      ? store.resumeApply(this.#slice.shouldYield)
       : store.startApply(
           { index: entry.Index, term: entry.Term, type: entry.Type, data: entry.Data },
           { nowMs },
-          this.#slice.isOver,
+          this.#slice.shouldYield,
         );
     this.#isEntryBegun = outcome === null;
     if (outcome === null) return false;

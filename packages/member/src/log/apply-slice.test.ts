@@ -16,7 +16,7 @@ function countOfTurn(entryBytes: number, isEndless = false): { applied: number; 
   const slice = new ApplySlice({ monotonicMs, wallMs: () => now });
   slice.begin(isEndless ? Number.POSITIVE_INFINITY : 4);
   let applied = 0;
-  for (; applied < 100 && !slice.isOverBefore(entryBytes); applied++) now++;
+  for (; applied < 100 && !slice.shouldYieldBefore(entryBytes); applied++) now++;
   return { applied, looks };
 }
 

@@ -28,10 +28,10 @@ export class ApplySlice {
   }
 
   /** Whether the next entry has to wait for another slice. */
-  isOverBefore(entryBytes: number): boolean {
+  shouldYieldBefore(entryBytes: number): boolean {
     if (this.#bytes >= BYTES_PER_CLOCK_READ) {
       this.#bytes = 0;
-      if (this.isOver()) return true;
+      if (this.shouldYield()) return true;
     }
     this.#bytes += ENTRY_BYTES + entryBytes;
     return false;
@@ -41,5 +41,5 @@ export class ApplySlice {
    * Reads the clock and returns whether the slice has expired. Called between the steps of a large
    * entry.
    */
-  readonly isOver = (): boolean => this.#clock.monotonicMs() >= this.#deadlineMs;
+  readonly shouldYield = (): boolean => this.#clock.monotonicMs() >= this.#deadlineMs;
 }

@@ -37,7 +37,7 @@ import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-qu
 import type { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
-import { refusalOf, refusedIds } from "./rejected-proposals.ts";
+import { rejectedIds, rejectionOf } from "./rejected-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
 import { SyncPlace } from "./sync-placement.ts";
 
@@ -47,7 +47,7 @@ export interface EffectLoopEvents extends ApplyEvents {
   /** Sends messages to other members, in order. */
   send(messages: readonly raftpb.Message[]): void;
   /** The leader rejected these forwarded requests because of overload. They had no effect. */
-  refused(requestIds: readonly bigint[]): void;
+  rejected(requestIds: readonly bigint[]): void;
   /**
    * Whether a membership change from a follower is still valid after earlier changes have been
    * applied.
@@ -127,7 +127,7 @@ export class EffectLoop {
     this.#queue = new RaftInbox({
       ...options,
       mayChange: (change) => this.#events.mayChange(change),
-      refuse: (proposal) => this.refuse(proposal),
+      reject: (proposal) => this.reject(proposal),
     });
     this.#applying = new ApplyQueue({ ...options, run: (turn) => this.run(turn) });
     this.#readIndexes = options.readIndexes;
@@ -246,18 +246,18 @@ export class EffectLoop {
       for (const message of messages) {
         this.#queue.contact.heard(message.from);
         if (message.type === MessageType.MsgProp && this.#queue.hold(message)) continue;
-        const refused = refusedIds(message);
-        if (refused.length > 0) this.#events.refused(refused);
-        else if (this.#node.step(message) === "dropped") this.refuse(message);
+        const rejected = rejectedIds(message);
+        if (rejected.length > 0) this.#events.rejected(rejected);
+        else if (this.#node.step(message) === "dropped") this.reject(message);
       }
     });
     if (this.#queue.isReady) this.schedule();
   }
 
   /** Notifies a follower that this leader dropped its forwarded proposal because of overload. */
-  refuse(proposal: raftpb.Message): void {
+  reject(proposal: raftpb.Message): void {
     if (this.#hasStopped || this.#node.role !== "leader" || this.#node.isRemovedLeader) return;
-    const rejection = refusalOf(proposal, this.#node);
+    const rejection = rejectionOf(proposal, this.#node);
     if (rejection !== null) this.#events.send([rejection]);
   }
 

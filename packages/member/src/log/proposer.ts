@@ -91,7 +91,7 @@ export class Proposer implements Proposing {
     { isUrgent = false }: { readonly isUrgent?: boolean } = {},
   ): boolean {
     const { ids, loop } = this.#options;
-    const rejection = this.#refusal();
+    const rejection = this.#rejection();
     if (rejection !== null && !(isUrgent && rejection.code === "TooManyRequests")) return false;
     return loop.proposeAsLeader(
       encoders.map((encode) => this.#automatic(encode)({ prefix: ids.prefix, low: ids.nextLow() })),
@@ -99,7 +99,7 @@ export class Proposer implements Proposing {
   }
 
   /** Fails requests that the leader rejected because of overload. */
-  refused(requestIds: readonly bigint[]): void {
+  rejected(requestIds: readonly bigint[]): void {
     const { proposals, metrics } = this.#options;
     for (const id of requestIds) {
       const waiter = proposals.take(id);
@@ -130,7 +130,7 @@ export class Proposer implements Proposing {
     maxBytes = this.#options.maxRequestBytes,
   ): void {
     const { proposals, loop, metrics } = this.#options;
-    const rejection = this.#refusal();
+    const rejection = this.#rejection();
     if (rejection !== null) {
       metrics.proposalsFailed.increment();
       waiter.failed(rejection);
@@ -144,7 +144,7 @@ export class Proposer implements Proposing {
     loop.propose(idLow, data);
   }
 
-  #refusal(): RequestError | null {
+  #rejection(): RequestError | null {
     const { loop, backend, limits } = this.#options;
     if (loop.hasStopped) return new RequestError("Stopped");
     // Unflushed batches would accumulate in memory if the disk is too slow.

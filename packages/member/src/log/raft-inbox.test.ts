@@ -10,7 +10,7 @@ function make() {
   const node = {
     canReachLead: true,
     leadTransferee: 0n,
-    isRefusing: false,
+    isRejecting: false,
     isRemovedLeader: false,
     hasPendingChange: false,
     lead: 3n,
@@ -24,7 +24,7 @@ function make() {
     proposals,
     clock,
     mayChange: ({ nodeId }) => nodeId !== 6n,
-    refuse: ({ from }) => void taken.push(`refused ${from}`),
+    reject: ({ from }) => void taken.push(`rejected ${from}`),
     node: {
       role: "leader",
       get canReachLead() {
@@ -46,13 +46,13 @@ function make() {
         return node.leadSilenceTicks;
       },
       propose: (datas: readonly Uint8Array[]) => {
-        if (node.isRefusing) return "dropped";
+        if (node.isRejecting) return "dropped";
         taken.push(`entries ${datas.map((data) => data[0]).join(" ")}`);
         return null;
       },
       proposeConfChange: ({ nodeId }: raftpb.ConfChange) => void taken.push(`change ${nodeId}`),
       step: ({ from }: raftpb.Message) => {
-        if (node.isRefusing) return "dropped";
+        if (node.isRejecting) return "dropped";
         taken.push(`forwarded by ${from}`);
         return null;
       },
@@ -169,9 +169,9 @@ test("a follower is notified when raft has no capacity for its held proposal", (
   const { node, queue, taken } = make();
   node.leadTransferee = 2n;
   queue.hold(forwarded);
-  Object.assign(node, { leadTransferee: 0n, isRefusing: true });
+  Object.assign(node, { leadTransferee: 0n, isRejecting: true });
   queue.propose();
-  assert.deepEqual(taken, ["refused 2"]);
+  assert.deepEqual(taken, ["rejected 2"]);
 });
 
 test("each forwarded proposal is dropped if no leader is elected in time", () => {
@@ -192,7 +192,7 @@ test("each forwarded proposal is dropped if no leader is elected in time", () =>
 
 test("proposals that raft rejects fail immediately, and held forwarded proposals are bounded", () => {
   const { node, queue, outcomes, add } = make();
-  node.isRefusing = true;
+  node.isRejecting = true;
   add(1);
   queue.propose();
   node.isRemovedLeader = true;

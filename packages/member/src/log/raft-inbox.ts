@@ -39,7 +39,7 @@ export interface RaftInboxOptions {
    */
   readonly mayChange: (change: raftpb.ConfChange) => boolean;
   /** Called when this leader drops a forwarded proposal because of overload. */
-  readonly refuse: (proposal: raftpb.Message) => void;
+  readonly reject: (proposal: raftpb.Message) => void;
 }
 
 export class RaftInbox {
@@ -154,9 +154,9 @@ export class RaftInbox {
 
   /** Passes a queued proposal to raft, which appends it or forwards it to the leader. */
   #pass(message: raftpb.Message): void {
-    const { mayChange, refuse } = this.#options;
+    const { mayChange, reject } = this.#options;
     if (this.#node.role === "leader" && !changesIn(message).every(mayChange)) return;
-    if (this.#node.step(message) === "dropped") refuse(message);
+    if (this.#node.step(message) === "dropped") reject(message);
   }
 
   #isEarlyChange(message: raftpb.Message): boolean {

@@ -7,28 +7,30 @@ import { READ_INDEX_RETRY_MS, ReadIndexes } from "./read-indexes.ts";
 function setUp(): {
   reads: ReadIndexes;
   node: RawNode;
-  asked: Uint8Array[];
+  requested: Uint8Array[];
   log: string[];
   reader: (name: string) => (error: Error | null) => void;
 } {
-  const asked: Uint8Array[] = [];
+  const requested: Uint8Array[] = [];
   const log: string[] = [];
   let next = 0;
   const reads = new ReadIndexes({ nextContext: () => new Uint8Array([next++]), timeoutMs: 7000 });
   // The only method that ReadIndexes calls.
-  const node = { readIndex: (context: Uint8Array) => asked.push(context) } as unknown as RawNode;
+  const node = {
+    readIndex: (context: Uint8Array) => requested.push(context),
+  } as unknown as RawNode;
   const reader = (name: string) => (error: Error | null) =>
     log.push(`${name} ${error === null ? "ok" : (error as { code?: string }).code}`);
-  return { reads, node, asked, log, reader };
+  return { reads, node, requested, log, reader };
 }
 
 test("readers in one event-loop iteration share a round and wait for its index to be applied", () => {
-  const { reads, node, asked, log, reader } = setUp();
+  const { reads, node, requested, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.add(reader("b"), 0);
   reads.startRound(node, 0);
-  assert.equal(asked.length, 1);
-  reads.confirmed({ index: 5, context: asked[0]! });
+  assert.equal(requested.length, 1);
+  reads.confirmed({ index: 5, context: requested[0]! });
   reads.release(4);
   assert.deepEqual(log, []);
   reads.release(5);
@@ -37,29 +39,29 @@ test("readers in one event-loop iteration share a round and wait for its index t
 });
 
 test("a reader that arrives during a round waits for the next one", () => {
-  const { reads, node, asked, log, reader } = setUp();
+  const { reads, node, requested, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
   reads.add(reader("late"), 1);
   reads.startRound(node, 1);
-  assert.equal(asked.length, 1);
-  reads.confirmed({ index: 3, context: asked[0]! });
+  assert.equal(requested.length, 1);
+  reads.confirmed({ index: 3, context: requested[0]! });
   reads.release(3);
   assert.deepEqual(log, ["a ok"]);
   assert.equal(reads.wantsRound, true);
   reads.startRound(node, 2);
-  assert.equal(asked.length, 2);
+  assert.equal(requested.length, 2);
 });
 
 test("a round without a response is retried, and a response to any attempt is accepted", () => {
-  const { reads, node, asked, log, reader } = setUp();
+  const { reads, node, requested, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
   reads.tick(node, READ_INDEX_RETRY_MS - 1);
-  assert.equal(asked.length, 1);
+  assert.equal(requested.length, 1);
   reads.tick(node, READ_INDEX_RETRY_MS);
-  assert.equal(asked.length, 2);
-  reads.confirmed({ index: 1, context: asked[0]! });
+  assert.equal(requested.length, 2);
+  reads.confirmed({ index: 1, context: requested[0]! });
   reads.release(1);
   assert.deepEqual(log, ["a ok"]);
 });
@@ -74,7 +76,7 @@ test("an unknown context is ignored", () => {
 });
 
 test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown error", () => {
-  const { reads, node, asked, log, reader } = setUp();
+  const { reads, node, requested, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
   reads.leaderChanged();
@@ -84,7 +86,7 @@ test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown err
   // At shutdown, one reader is in each state: confirmed, in a round, and waiting for a round.
   reads.add(reader("c"), 7001);
   reads.startRound(node, 7001);
-  reads.confirmed({ index: 5, context: asked.at(-1)! });
+  reads.confirmed({ index: 5, context: requested.at(-1)! });
   reads.add(reader("d"), 7001);
   reads.startRound(node, 7001);
   reads.add(reader("e"), 7001);

@@ -25,7 +25,7 @@ interface Round {
   readonly readers: Waiting[];
   /** The contexts of all attempts for this round. */
   readonly contexts: Set<string>;
-  askedMs: number;
+  requestedMs: number;
 }
 
 interface Confirmed {
@@ -65,9 +65,9 @@ export class ReadIndexes {
   /** Requests a read index for the waiting readers, unless a round is in flight. */
   startRound(node: RawNode, nowMs: number): void {
     if (this.#round !== null || this.#gathering.length === 0) return;
-    this.#round = { readers: this.#gathering, contexts: new Set(), askedMs: nowMs };
+    this.#round = { readers: this.#gathering, contexts: new Set(), requestedMs: nowMs };
     this.#gathering = [];
-    this.#ask(this.#round, node, nowMs);
+    this.#requestIndex(this.#round, node, nowMs);
   }
 
   /** Retries a round that got no response, and fails readers that timed out. */
@@ -78,8 +78,8 @@ export class ReadIndexes {
       if (round.readers.every(({ sinceMs }) => sinceMs < oldest)) {
         this.#round = null;
         failAll(round.readers, new RequestError("Timeout"));
-      } else if (nowMs - round.askedMs >= READ_INDEX_RETRY_MS) {
-        this.#ask(round, node, nowMs);
+      } else if (nowMs - round.requestedMs >= READ_INDEX_RETRY_MS) {
+        this.#requestIndex(round, node, nowMs);
       }
     }
     const late = this.#gathering.filter(({ sinceMs }) => sinceMs < oldest);
@@ -122,12 +122,12 @@ export class ReadIndexes {
     failAll(readers, error);
   }
 
-  #ask(round: Round, node: RawNode, nowMs: number): void {
+  #requestIndex(round: Round, node: RawNode, nowMs: number): void {
     const context = this.#nextContext();
     const key = keyOf(context);
     assert(!round.contexts.has(key), "a read index context was reused");
     round.contexts.add(key);
-    round.askedMs = nowMs;
+    round.requestedMs = nowMs;
     node.readIndex(context);
   }
 }

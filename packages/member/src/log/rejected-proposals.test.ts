@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { encodeKeyspaceRequest, RequestField, wrapRequest } from "@kvorum/store";
-import { refusalOf, refusedIds } from "./rejected-proposals.ts";
+import { rejectedIds, rejectionOf } from "./rejected-proposals.ts";
 import { RequestIds, requestIdOf } from "./request-ids.ts";
 
 const leader = { id: 1n, term: 7 };
@@ -20,7 +20,7 @@ test("a rejection lists only the request IDs that the follower is waiting for", 
     Data: wrapRequest(RequestField.PUT, Uint8Array.of(10, 1, 65), ids, low, null),
   });
   const Type = raftpb.EntryType.EntryConfChange;
-  const rejection = refusalOf(
+  const rejection = rejectionOf(
     proposal(
       put(first),
       { Type, Data: Uint8Array.of(8, 1) },
@@ -33,14 +33,14 @@ test("a rejection lists only the request IDs that the follower is waiting for", 
   assert.deepEqual([type, to, from, term, reject], [MessageType.MsgAppResp, 2n, 1n, 7, true]);
   const received = raftpb.decodeMessage(raftpb.encodeMessage(rejection));
   assert.deepEqual(
-    refusedIds(received).map((id) => Number(id & 0xffff_ffff_ffffn)),
+    rejectedIds(received).map((id) => Number(id & 0xffff_ffff_ffffn)),
     [first, second],
   );
-  assert.equal(refusalOf(proposal({ Type, Data: Uint8Array.of(8, 1) }), leader), null);
+  assert.equal(rejectionOf(proposal({ Type, Data: Uint8Array.of(8, 1) }), leader), null);
   const id = requestIdOf({ prefix: ids.prefix, low: first });
   const Data = encodeKeyspaceRequest(id, { method: "PUT", path: "/1/a" });
   assert.deepEqual(
-    refusedIds(refusalOf(proposal({ Data }), leader)!),
+    rejectedIds(rejectionOf(proposal({ Data }), leader)!),
     [id],
     "v2 requests are listed too",
   );
@@ -55,6 +55,6 @@ test("append responses are not mistaken for proposal rejections", () => {
     { ...response, context: new Uint8Array(8) },
     { ...response, type: MessageType.MsgHeartbeatResp, reject: true, context: new Uint8Array(8) },
   ]) {
-    assert.deepEqual(refusedIds(message), []);
+    assert.deepEqual(rejectedIds(message), []);
   }
 });

@@ -17,7 +17,7 @@ const ID_BYTES = 8;
 const NO_IDS: readonly bigint[] = [];
 
 /** Builds the leader's rejection of `proposal`. Returns null if no entry has a request ID. */
-export function refusalOf(
+export function rejectionOf(
   proposal: raftpb.Message,
   leader: { readonly id: bigint; readonly term: number },
 ): raftpb.Message | null {
@@ -52,7 +52,7 @@ export function refusalOf(
  * Returns the IDs of the requests that the leader rejected, which had no effect. Returns an empty
  * array if the message is not such a rejection.
  */
-export function refusedIds({ type, reject, context }: raftpb.Message): readonly bigint[] {
+export function rejectedIds({ type, reject, context }: raftpb.Message): readonly bigint[] {
   if (type !== MessageType.MsgAppResp || !reject || context === null) return NO_IDS;
   const view = new DataView(context.buffer, context.byteOffset, context.byteLength);
   const count = Math.floor(context.length / ID_BYTES);

@@ -98,7 +98,7 @@ export class AppendStatistics {
     for (const message of messages) {
       if (message.type === MessageType.MsgApp) {
         this.received.add(sizeOf(message), this.#clock.monotonicMs());
-      } else if (message.type === MessageType.MsgAppResp) this.#answered(message.from);
+      } else if (message.type === MessageType.MsgAppResp) this.#onResponse(message.from);
     }
   }
 
@@ -129,7 +129,7 @@ export class AppendStatistics {
     };
   }
 
-  #answered(id: bigint): void {
+  #onResponse(id: bigint): void {
     const follower = this.#follower(id);
     if (follower.sentMs === null) return;
     const tookMs = this.#clock.monotonicMs() - follower.sentMs;

@@ -15,12 +15,12 @@ const message = (type: number, ...types: number[]): raftpb.Message =>
 test("while the disk backlog is at its limit, only messages that add no write load are admitted", () => {
   const backend = { pendingBytes: limits.pendingBackendBytes };
   const { log, lines } = recordLog();
-  const refused: raftpb.Message[] = [];
+  const rejected: raftpb.Message[] = [];
   const backlog = new StoreBacklog({
     backend,
     limits,
     logger: log,
-    refused: (proposal) => void refused.push(proposal),
+    rejected: (proposal) => void rejected.push(proposal),
   });
   const passing = [
     message(MessageType.MsgHeartbeat),
@@ -36,7 +36,7 @@ test("while the disk backlog is at its limit, only messages that add no write lo
   assert.deepEqual(backlog.admit(all), all);
   backend.pendingBytes++;
   assert.deepEqual(backlog.admit(all), passing);
-  assert.deepEqual(refused, [all[2]]);
+  assert.deepEqual(rejected, [all[2]]);
   assert.deepEqual(backlog.admit(all), passing);
   assert.equal(lines.length, 1);
   backend.pendingBytes = 0;
@@ -52,7 +52,7 @@ test("a stopping member accepts no more entries, and forwards proposals unless i
       backend: { pendingBytes: 0 },
       limits,
       logger: recordLog().log,
-      refused: () => assert.fail("a member that stops answers nobody"),
+      rejected: () => assert.fail("a stopping member must not send rejections"),
     });
     backlog.end({ isLeader });
     const passing = isLeader ? [heartbeat] : [request, heartbeat];

@@ -19,12 +19,12 @@ export interface StoreBacklogOptions {
   readonly logger: Pick<Logger, "warn">;
   readonly limits: Pick<FlowLimits, "pendingBackendBytes">;
   /** Called with a proposal that was dropped because of the limit. */
-  readonly refused: (proposal: raftpb.Message) => void;
+  readonly rejected: (proposal: raftpb.Message) => void;
 }
 
 export class StoreBacklog {
   readonly #options: StoreBacklogOptions;
-  #isOver = false;
+  #isOverLimit = false;
   /** During shutdown, selects the messages that are still accepted. */
   #passesAtEnd: ((message: raftpb.Message) => boolean) | null = null;
 
@@ -35,19 +35,19 @@ export class StoreBacklog {
   /** Returns the messages that may be passed to raft now. */
   admit(messages: readonly raftpb.Message[]): readonly raftpb.Message[] {
     if (this.#passesAtEnd !== null) return messages.filter(this.#passesAtEnd);
-    const { backend, limits, logger, refused } = this.#options;
+    const { backend, limits, logger, rejected } = this.#options;
     const { pendingBytes } = backend;
-    const wasOver = this.#isOver;
-    this.#isOver = pendingBytes > limits.pendingBackendBytes;
-    if (!this.#isOver) return messages;
-    if (!wasOver) {
+    const wasOverLimit = this.#isOverLimit;
+    this.#isOverLimit = pendingBytes > limits.pendingBackendBytes;
+    if (!this.#isOverLimit) return messages;
+    if (!wasOverLimit) {
       logger.warn("dropping entries from peers until pending backend batches are flushed", {
         "pending-bytes": pendingBytes,
       });
     }
     return messages.filter((message) => {
       if (!bringsLoad(message)) return true;
-      if (message.type === MessageType.MsgProp) refused(message);
+      if (message.type === MessageType.MsgProp) rejected(message);
       return false;
     });
   }

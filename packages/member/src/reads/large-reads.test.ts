@@ -49,14 +49,14 @@ for (const [name, open] of Object.entries(kinds)) {
       }).body;
       const call = new Call(100_000);
       const ended = fixture.read(call, request);
-      let isOver = false;
+      let isDone = false;
       ended.then(
         () => {
-          isOver = true;
+          isDone = true;
         },
         () => {},
       );
-      while (!isOver) {
+      while (!isDone) {
         call.drain(400_000);
         await nextIteration();
       }
@@ -124,7 +124,7 @@ test("a canceled read releases its memory at any stage", async () => {
   await fill(fixture, 2000, 2000);
   for (let turns = 0; turns < 12; turns++) {
     const call = new Call(1000);
-    fixture.read(call).catch(() => assert.fail("nobody hears of a canceled call"));
+    fixture.read(call).catch(() => assert.fail("a canceled call must get no response"));
     for (let i = 0; i < turns; i++) await nextIteration();
     call.cancel();
     assert.equal(fixture.budget.usedBytes, 0, `after ${turns} turns`);
@@ -340,7 +340,7 @@ test("a transaction sends nothing if it loses its permission, its revision is co
   const success = [{ requestRange: ALL_KEYS }, { requestRange: ALL_KEYS }];
   const stopped = startTxn(fixture, { success }, new Call());
   fixture.reads.failAll(new RequestError("Stopped"));
-  const refused = startTxn(fixture, { success }, new Call(), () => {
+  const rejected = startTxn(fixture, { success }, new Call(), () => {
     throw new RequestError("AuthOldRevision");
   });
   const old = startTxn(
@@ -348,7 +348,7 @@ test("a transaction sends nothing if it loses its permission, its revision is co
     { success: [{ requestRange: { ...ALL_KEYS, revision: 5 } }] },
     new Call(),
   );
-  const all = [stopped, refused, old];
+  const all = [stopped, rejected, old];
   while (all.some(({ ends }) => ends.length === 0)) await nextIteration();
   const codes = all.flatMap(({ ends }) => ends.map((error) => (error as RequestError).code));
   assert.deepEqual(codes, ["Stopped", "AuthOldRevision", "Compacted"]);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SnapshotRefused } from "@kvorum/peer";
+import { SnapshotRejected } from "@kvorum/peer";
 import { Histogram } from "@kvorum/telemetry";
 import { exportDatabase } from "../disk/database-export.ts";
 import { FileJobs } from "../disk/file-jobs.ts";
@@ -147,13 +147,13 @@ test("open() accepts one snapshot at a time, and abort() allows the next", () =>
   const site = snapshotSite();
   const { incoming } = receiver(site, true);
   const sink = incoming.open(snapshotMessage(9), null);
-  assert.throws(() => incoming.open(snapshotMessage(9), null), SnapshotRefused);
+  assert.throws(() => incoming.open(snapshotMessage(9), null), SnapshotRejected);
   sink.write(new Uint8Array(100));
   sink.abort();
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
   incoming.open(snapshotMessage(9), null).abort();
   assert.throws(
     () => incoming.open({ ...snapshotMessage(9), snapshot: null }, null),
-    SnapshotRefused,
+    SnapshotRejected,
   );
 });

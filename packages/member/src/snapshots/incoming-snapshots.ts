@@ -7,7 +7,7 @@
 
 import { join } from "node:path";
 import { type Clock, formatSize } from "@kvorum/base";
-import { SnapshotRefused, type SnapshotSink } from "@kvorum/peer";
+import { SnapshotRejected, type SnapshotSink } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import {
   type BackendEngine,
@@ -57,20 +57,20 @@ export class IncomingSnapshots {
   /**
    * Starts receiving a snapshot.
    * @param format - the database format; null for a bbolt file.
-   * @throws SnapshotRefused
+   * @throws SnapshotRejected
    */
   open(message: raftpb.Message, format: string | null): SnapshotSink {
     const metadata = message.snapshot?.metadata;
     if (metadata == null || metadata.index === 0 || metadata.confState === null) {
-      throw new SnapshotRefused("the message contains no snapshot");
+      throw new SnapshotRejected("the message contains no snapshot");
     }
-    if (this.#hasStopped) throw new SnapshotRefused("server stopped");
+    if (this.#hasStopped) throw new SnapshotRejected("server stopped");
     const { disk, engine, loop } = this.#options;
     if (this.#arriving !== null || loop.isReplacingStore) {
-      throw new SnapshotRefused("another snapshot is being received");
+      throw new SnapshotRejected("another snapshot is being received");
     }
     if (format !== null && format !== engine.copies?.format) {
-      throw new SnapshotRefused(`unsupported database format ${format}`);
+      throw new SnapshotRejected(`unsupported database format ${format}`);
     }
     const { index } = metadata;
     const arriving: Arriving = {
@@ -178,9 +178,9 @@ export class IncomingSnapshots {
       built = arriving.isCopy
         ? await engine.copies!.take({ path, directory, signal })
         : await engine.build({ path, directory, signal });
-      if (this.#hasStopped) throw new SnapshotRefused("server stopped");
+      if (this.#hasStopped) throw new SnapshotRejected("server stopped");
       if (built.appliedIndex > index) {
-        throw new SnapshotRefused(
+        throw new SnapshotRejected(
           `the database is at index ${built.appliedIndex}, but its message is at ${index}`,
         );
       }
@@ -199,7 +199,7 @@ export class IncomingSnapshots {
 
 /**
  * Decodes the v2 tree, from which releases before 3.6 read their membership.
- * @throws SnapshotRefused
+ * @throws SnapshotRejected
  */
 function treeOf(snapshot: raftpb.Snapshot): SnapshotTree | null {
   if (snapshot.data === null || snapshot.data.length === 0) return null;
@@ -207,7 +207,7 @@ function treeOf(snapshot: raftpb.Snapshot): SnapshotTree | null {
   try {
     tree = decodeSnapshotTree(snapshot.data);
   } catch (error) {
-    throw new SnapshotRefused(error instanceof Error ? error.message : String(error));
+    throw new SnapshotRejected(error instanceof Error ? error.message : String(error));
   }
   return tree.members.length === 0 ? null : tree;
 }

@@ -25,56 +25,56 @@ export interface FakeResponses {
 
 export class FakePeerRequests implements PeerRequests {
   /** Responses, keyed by URL. */
-  readonly answers = new Map<string, FakeResponses>();
+  readonly responses = new Map<string, FakeResponses>();
   /** The requests made, in order, as `operation url`. Includes the timeout when relevant. */
-  readonly asked: string[] = [];
+  readonly requested: string[] = [];
   readonly timeoutsMs: number[] = [];
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
-    return this.#ask("members", urls, limits, (responses) => responses.members?.());
+    return this.#query("members", urls, limits, (responses) => responses.members?.());
   }
   versions(urls: readonly string[], limits: RequestLimits): Promise<PeerVersions> {
-    return this.#ask("versions", urls, limits, (responses) => responses.versions?.());
+    return this.#query("versions", urls, limits, (responses) => responses.versions?.());
   }
   isDowngradeEnabled(urls: readonly string[], limits: RequestLimits): Promise<boolean> {
-    return this.#ask("downgrade", urls, limits, (responses) => responses.isDowngradeEnabled?.());
+    return this.#query("downgrade", urls, limits, (responses) => responses.isDowngradeEnabled?.());
   }
   promote(urls: readonly string[], id: bigint, limits: RequestLimits) {
-    return this.#ask("promote", urls, limits, (responses) => responses.promote?.(id));
+    return this.#query("promote", urls, limits, (responses) => responses.promote?.(id));
   }
   hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
-    return this.#ask(`hashKv(${revision})`, urls, limits, (responses) =>
+    return this.#query(`hashKv(${revision})`, urls, limits, (responses) =>
       responses.hashKv?.(revision),
     );
   }
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
-    return this.#ask("renewLease", urls, limits, (responses) => responses.renewLease?.(id));
+    return this.#query("renewLease", urls, limits, (responses) => responses.renewLease?.(id));
   }
   timeToLive(
     urls: readonly string[],
     request: { id: bigint; keys: boolean },
     limits: RequestLimits,
   ): Promise<PeerLease> {
-    return this.#ask("timeToLive", urls, limits, (responses) => responses.timeToLive?.(request));
+    return this.#query("timeToLive", urls, limits, (responses) => responses.timeToLive?.(request));
   }
   status(urls: readonly string[], limits: RequestLimits): Promise<object> {
-    return this.#ask<object>("status", urls, limits, () => undefined);
+    return this.#query<object>("status", urls, limits, () => undefined);
   }
   close(): void {}
 
-  async #ask<T>(
+  async #query<T>(
     operation: string,
     urls: readonly string[],
     { timeoutMs }: RequestLimits,
     respond: (responses: FakeResponses) => T | Promise<T> | undefined,
   ): Promise<T> {
     for (const url of urls) {
-      this.asked.push(`${operation} ${url}`);
+      this.requested.push(`${operation} ${url}`);
       this.timeoutsMs.push(timeoutMs);
-      const value = respond(this.answers.get(url) ?? {});
+      const value = respond(this.responses.get(url) ?? {});
       if (value !== undefined) return value;
     }
-    throw new PeerRequestError(`nobody answers at ${urls.join(",")}`);
+    throw new PeerRequestError(`no response from ${urls.join(",")}`);
   }
 }
 

@@ -139,7 +139,7 @@ export function createLoopFixture() {
     mayChange: () => true,
     batchApplied: () => {},
     leaderChanged: () => {},
-    refused: () => {},
+    rejected: () => {},
     snapshotTaken: () => {},
     replacingStore: () => {},
     storeReplaced: () => {},

@@ -15,12 +15,12 @@ export interface BodyReceiver {
 export function readBoundedBody(stream: Readable, maxBytes: number, receiver: BodyReceiver): void {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
-  let isOver = false;
+  let isDone = false;
   stream.on("data", (chunk: Buffer) => {
-    if (isOver) return;
+    if (isDone) return;
     sizeBytes += chunk.length;
     if (sizeBytes > maxBytes) {
-      isOver = true;
+      isDone = true;
       chunks.length = 0;
       stream.pause();
       receiver.tooLong();
@@ -29,13 +29,13 @@ export function readBoundedBody(stream: Readable, maxBytes: number, receiver: Bo
     chunks.push(chunk);
   });
   stream.on("end", () => {
-    if (isOver) return;
-    isOver = true;
+    if (isDone) return;
+    isDone = true;
     receiver.complete(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks));
   });
   const broken = (error: Error): void => {
-    if (isOver) return;
-    isOver = true;
+    if (isDone) return;
+    isDone = true;
     receiver.broken(error);
   };
   stream.on("error", broken);

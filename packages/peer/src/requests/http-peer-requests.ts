@@ -63,7 +63,7 @@ export class HttpPeerRequests implements PeerRequests {
   }
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
-    return this.#ask(urls, get("/members"), limits, NO_VERDICTS, ({ headers, body }) => {
+    return this.#request(urls, get("/members"), limits, NO_VERDICTS, ({ headers, body }) => {
       const clusterId = parseHexId(headers["x-etcd-cluster-id"]);
       const members = decodeMemberList(bytesToUtf8(body));
       return clusterId === null || members === null ? null : { clusterId, members };
@@ -71,11 +71,11 @@ export class HttpPeerRequests implements PeerRequests {
   }
 
   versions(urls: readonly string[], limits: RequestLimits): Promise<PeerVersions> {
-    return this.#ask(urls, get("/version"), limits, NO_VERDICTS, readVersions);
+    return this.#request(urls, get("/version"), limits, NO_VERDICTS, readVersions);
   }
 
   isDowngradeEnabled(urls: readonly string[], limits: RequestLimits): Promise<boolean> {
-    return this.#ask(urls, get("/downgrade/enabled"), limits, NO_VERDICTS, ({ body }) => {
+    return this.#request(urls, get("/downgrade/enabled"), limits, NO_VERDICTS, ({ body }) => {
       const text = bytesToUtf8(body).trim();
       return text === "true" ? true : text === "false" ? false : null;
     });
@@ -95,7 +95,7 @@ export class HttpPeerRequests implements PeerRequests {
       isIdempotent: false,
     };
     try {
-      return await this.#ask(urls, request, limits, promoteVerdicts, ({ body }) =>
+      return await this.#request(urls, request, limits, promoteVerdicts, ({ body }) =>
         decodeMemberList(bytesToUtf8(body)),
       );
     } catch (error) {
@@ -114,13 +114,13 @@ export class HttpPeerRequests implements PeerRequests {
       body: utf8ToBytes(revision === 0 ? "{}" : `{"revision":${revision}}`),
       isIdempotent: true,
     };
-    return this.#ask(urls, request, limits, hashVerdicts, ({ body }) => readHash(body));
+    return this.#request(urls, request, limits, hashVerdicts, ({ body }) => readHash(body));
   }
 
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
     const body = etcdserverpb.encodeLeaseKeepAliveRequest({ ID: id });
     const request = post("/leases", body);
-    return this.#ask(urls, request, limits, renewVerdicts, (reply) => {
+    return this.#request(urls, request, limits, renewVerdicts, (reply) => {
       const response = etcdserverpb.decodeLeaseKeepAliveResponse(reply.body);
       return response.ID === id ? response.TTL : null;
     });
@@ -134,7 +134,7 @@ export class HttpPeerRequests implements PeerRequests {
     const body = leasepb.encodeLeaseInternalRequest({
       LeaseTimeToLiveRequest: { ID: request.id, keys: request.keys },
     });
-    return this.#ask(
+    return this.#request(
       urls,
       post("/leases/internal", body),
       limits,
@@ -152,7 +152,7 @@ export class HttpPeerRequests implements PeerRequests {
       headers: this.#clusterHeader(),
       maxBodyBytes: MAX_STATUS_BYTES,
     };
-    return this.#ask(urls, request, limits, NO_VERDICTS, ({ body }) => readObject(body));
+    return this.#request(urls, request, limits, NO_VERDICTS, ({ body }) => readObject(body));
   }
 
   close(): void {
@@ -169,7 +169,7 @@ export class HttpPeerRequests implements PeerRequests {
   /**
    * @param read - parses the response; returns null for an invalid body and may throw DecodeError.
    */
-  async #ask<T>(
+  async #request<T>(
     urls: readonly string[],
     request: PeerRequest,
     { timeoutMs }: RequestLimits,

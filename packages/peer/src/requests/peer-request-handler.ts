@@ -116,7 +116,7 @@ export class PeerRequestHandler {
     if (request.headers["x-etcd-cluster-id"] === this.#clusterIdText) {
       respond(response, 200, "application/json", JSON.stringify(status()));
     } else {
-      refuse(response, 412, "cluster ID mismatch");
+      reject(response, 412, "cluster ID mismatch");
     }
   }
 
@@ -125,7 +125,7 @@ export class PeerRequestHandler {
     this.#nameCluster(response);
     this.#settle(exchange, this.#options.services.isDowngradeEnabled(), {
       respond: (isEnabled) => respond(response, 200, "text/plain", String(isEnabled)),
-      refuse: (error) => refuse(response, 500, `failed linearized read: ${error.message}`),
+      reject: (error) => reject(response, 500, `failed linearized read: ${error.message}`),
     });
   }
 
@@ -134,16 +134,16 @@ export class PeerRequestHandler {
     this.#nameCluster(response);
     const id = parseUint64(idText);
     if (id === null) {
-      refuse(response, 404, `member ${idText} not found in cluster`);
+      reject(response, 404, `member ${idText} not found in cluster`);
       return;
     }
     const token = request.headers.authorization ?? "";
     this.#settle(exchange, this.#options.services.promote(id, token), {
       respond: (members) => respond(response, 200, "application/json", encodeMemberList(members)),
-      refuse: (error) => {
+      reject: (error) => {
         const verdict = verdictOf(promoteVerdicts, error);
-        if (verdict !== undefined) refuse(response, verdict.status, verdict.text);
-        else refuseInternally(response);
+        if (verdict !== undefined) reject(response, verdict.status, verdict.text);
+        else rejectInternally(response);
       },
     });
   }
@@ -153,13 +153,13 @@ export class PeerRequestHandler {
     this.#nameCluster(response);
     const requested = request.headers["x-etcd-cluster-id"];
     if (requested !== undefined && requested !== this.#clusterIdText) {
-      refuse(response, 412, "cluster ID mismatch");
+      reject(response, 412, "cluster ID mismatch");
       return;
     }
     this.#withBody(exchange, MAX_HASH_REQUEST_BYTES, (body) => {
       const revision = readRevision(body);
       if (revision === null) {
-        refuse(response, 400, "error unmarshalling request");
+        reject(response, 400, "error unmarshalling request");
         return;
       }
       const caller = new AbortController();
@@ -174,7 +174,7 @@ export class PeerRequestHandler {
           if (hash.hashRevision !== 0) fields.push(`"hash_revision":${hash.hashRevision}`);
           respond(response, 200, "application/json", `{${fields.join(",")}}`);
         },
-        refuse: (error) => refuseBy(hashVerdicts, response, error, 400),
+        reject: (error) => rejectBy(hashVerdicts, response, error, 400),
       });
     });
   }
@@ -184,7 +184,7 @@ export class PeerRequestHandler {
     this.#withBody(exchange, MAX_LEASE_REQUEST_BYTES, (body) => {
       const id = decoded(() => etcdserverpb.decodeLeaseKeepAliveRequest(body).ID);
       if (id === null) {
-        refuse(response, 400, "error unmarshalling request");
+        reject(response, 400, "error unmarshalling request");
         return;
       }
       this.#settle(exchange, this.#options.services.renewLease(id), {
@@ -195,7 +195,7 @@ export class PeerRequestHandler {
             "application/protobuf",
             etcdserverpb.encodeLeaseKeepAliveResponse({ ID: id, TTL: ttl }),
           ),
-        refuse: (error) => refuseBy(renewVerdicts, response, error, 400),
+        reject: (error) => rejectBy(renewVerdicts, response, error, 400),
       });
     });
   }
@@ -207,7 +207,7 @@ export class PeerRequestHandler {
         () => leasepb.decodeLeaseInternalRequest(body).LeaseTimeToLiveRequest,
       );
       if (requested === null) {
-        refuse(response, 400, "error unmarshalling request");
+        reject(response, 400, "error unmarshalling request");
         return;
       }
       const { ID: id, keys } = requested;
@@ -221,7 +221,7 @@ export class PeerRequestHandler {
           response.write(head);
           response.end(lease.packedKeys);
         },
-        refuse: (error) => refuseBy(timeToLiveVerdicts, response, error, 500),
+        reject: (error) => rejectBy(timeToLiveVerdicts, response, error, 500),
       });
     });
   }
@@ -241,7 +241,7 @@ export class PeerRequestHandler {
         // The rest of the body is never read, so the connection cannot be reused.
         response.setHeader("Connection", "close");
         response.once("finish", () => request.destroy());
-        refuse(response, 413, "http: request body too large");
+        reject(response, 413, "http: request body too large");
       },
       broken: () => {
         // The peer has disconnected, so there is no response to send.
@@ -253,15 +253,15 @@ export class PeerRequestHandler {
   #settle<T>(
     { request, response }: Exchange,
     outcome: Promise<T>,
-    ways: { respond: (value: T) => void; refuse: (error: RequestError) => void },
+    ways: { respond: (value: T) => void; reject: (error: RequestError) => void },
   ): void {
     outcome
       .then(ways.respond, (error: unknown) => {
-        if (error instanceof RequestError) ways.refuse(error);
+        if (error instanceof RequestError) ways.reject(error);
         else throw error;
       })
       .catch((error: unknown) => {
-        if (!response.headersSent) refuseInternally(response);
+        if (!response.headersSent) rejectInternally(response);
         this.#options.onFailure(request.url ?? "", error);
       });
   }
@@ -271,14 +271,14 @@ export class PeerRequestHandler {
 function allows({ request, response }: Exchange, method: "GET" | "POST"): boolean {
   if (request.method === method) return true;
   response.setHeader("Allow", method);
-  refuse(response, 405, "Method Not Allowed");
+  reject(response, 405, "Method Not Allowed");
   return false;
 }
 
 /** Like `allows` for POST, but omits the Allow header, because the lease paths do not send it. */
 function allowsPost({ request, response }: Exchange): boolean {
   if (request.method === "POST") return true;
-  refuse(response, 405, "Method Not Allowed");
+  reject(response, 405, "Method Not Allowed");
   return false;
 }
 
@@ -294,23 +294,23 @@ function respond(
 }
 
 /** Sends a plain-text error in the format of Go's http.Error. */
-function refuse(response: ServerResponse, status: number, text: string): void {
+function reject(response: ServerResponse, status: number, text: string): void {
   response.setHeader("X-Content-Type-Options", "nosniff");
   respond(response, status, "text/plain; charset=utf-8", `${text}\n`);
 }
 
-function refuseInternally(response: ServerResponse): void {
+function rejectInternally(response: ServerResponse): void {
   respond(response, 500, "application/json", '{"message":"Internal Server Error"}');
 }
 
-function refuseBy(
+function rejectBy(
   table: VerdictTable,
   response: ServerResponse,
   error: RequestError,
   otherStatus: number,
 ): void {
   const verdict = verdictOf(table, error);
-  refuse(response, verdict?.status ?? otherStatus, verdict?.text ?? error.message);
+  reject(response, verdict?.status ?? otherStatus, verdict?.text ?? error.message);
 }
 
 /** Runs `decode`, and returns null if the bytes are not a valid message. */

@@ -216,8 +216,12 @@ test("hashKv() sends a GET with a body and identifies errors by their messages",
   const raw = await get("{}");
   assert.equal(raw.text, '{"header":{"revision":7},"hash":581434951,"compact_revision":-1}');
   for (const body of ["", "x", "[]", "5", '{"revision":"5"}', '{"revision":1.5}']) {
-    const refused = await get(body);
-    assert.deepEqual([refused.status, refused.text], [400, "error unmarshalling request\n"], body);
+    const rejected = await get(body);
+    assert.deepEqual(
+      [rejected.status, rejected.text],
+      [400, "error unmarshalling request\n"],
+      body,
+    );
   }
   for (const code of ["Compacted", "FutureRev"] as const) {
     respond = () => Promise.reject(new RequestError(code));
@@ -294,8 +298,11 @@ test("renewLease() and timeToLive() use etcd's wire format", async (t) => {
 
 test("lease requests map each error to an HTTP response and back", async (t) => {
   let code: ErrorCode = "LeaseNotFound";
-  const refuse = () => Promise.reject(new RequestError(code));
-  const { requests, urls, loopback } = await start(t, { renewLease: refuse, timeToLive: refuse });
+  const failWith = () => Promise.reject(new RequestError(code));
+  const { requests, urls, loopback } = await start(t, {
+    renewLease: failWith,
+    timeToLive: failWith,
+  });
   const table = [
     ["LeaseNotFound", 404, 404, "lease not found\n"],
     [

@@ -71,13 +71,13 @@ test("HttpPeerRequests re-reads TLS options for each connection and does not off
   assert.deepEqual([askedCount, protocols], [1, [false]]);
 
   // Each call opens a new connection, because no keep-alive connection remains.
-  const refused = async (changed: TlsSettings): Promise<void> => {
+  const rejected = async (changed: TlsSettings): Promise<void> => {
     server.closeAllConnections();
     options = changed;
     await assert.rejects(requests.promote([loopback.url], 1n, LIMITS), PeerRequestError);
   };
-  await refused({ ca: cert });
-  await refused({ cert, key });
+  await rejected({ ca: cert });
+  await rejected({ cert, key });
   assert.equal(askedCount, 3);
 });
 

@@ -27,7 +27,7 @@ test("StreamDialer requests both streams with all headers", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, streamsWith(null), a);
   a.transport.addPeer(B, [peer.url]);
-  await a.until("both have been asked for", () => peer.requests.length === 2);
+  await a.until("both streams are requested", () => peer.requests.length === 2);
   assert.deepEqual(peer.requests.map(({ line }) => line).sort(), [MESSAGE_STREAM, APPEND_STREAM]);
   for (const { headers } of peer.requests) {
     assert.deepEqual(Object.fromEntries(headers), {
@@ -53,7 +53,7 @@ test("StreamDialer retries a rejected stream after 100 ms, and never sooner", as
   );
   a.transport.addPeer(B, [peer.url]);
   for (let attempts = 1; attempts <= 4; attempts++) {
-    await a.until("both were asked for", () => peer.requests.length === 2 * attempts);
+    await a.until("both streams are requested", () => peer.requests.length === 2 * attempts);
     await a.until("both know", () => time.waitingCount >= 4);
     for (let i = 0; i < 20; i++) await turn();
     time.advance(99);
@@ -94,7 +94,7 @@ test("StreamDialer times out after five seconds without a response", async (t) =
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(t, streamsWith(null), a);
   a.transport.addPeer(B, [peer.url]);
-  await a.until("both were asked for", () => peer.requests.length === 2);
+  await a.until("both streams are requested", () => peer.requests.length === 2);
   time.advance(3_900);
   await turn();
   assert.equal(peer.count(MESSAGE_STREAM), 1);
@@ -102,7 +102,7 @@ test("StreamDialer times out after five seconds without a response", async (t) =
   await turn();
   await turn();
   time.advance(0);
-  await a.until("both are asked for again", () => peer.count(MESSAGE_STREAM) === 2);
+  await a.until("both streams are requested again", () => peer.count(MESSAGE_STREAM) === 2);
 });
 
 test("both streams fail over from an unresponsive URL to the next one", async (t) => {
@@ -111,12 +111,12 @@ test("both streams fail over from an unresponsive URL to the next one", async (t
   const silent = await ScriptedPeer.listen(t, streamsWith(null), a);
   const next = await ScriptedPeer.listen(t, streamsWith(null), a);
   a.transport.addPeer(B, [silent.url, next.url]);
-  await a.until("the first was asked for both", () => silent.requests.length === 2);
+  await a.until("the first URL receives both requests", () => silent.requests.length === 2);
   time.advance(5_000);
   await turn();
   await turn();
   time.advance(0);
-  await a.until("the next is asked for both", () => next.requests.length === 2);
+  await a.until("the next URL receives both requests", () => next.requests.length === 2);
   assert.equal(silent.count(MESSAGE_STREAM) + silent.count(APPEND_STREAM), 2);
 });
 
@@ -163,7 +163,7 @@ test("Prober probes over two connections every four seconds and reports round-tr
   const probe = async (): Promise<void> => {
     const count = peer.count(PROBE) + 2;
     time.advance(4_000);
-    await a.until("both have asked", () => peer.count(PROBE) === count);
+    await a.until("both probes have arrived", () => peer.count(PROBE) === count);
     for (let i = 0; i < 20; i++) await turn();
   };
   await probe();
@@ -210,7 +210,7 @@ test("Prober does not report a peer as unhealthy before the first probe times ou
   const peer = await ScriptedPeer.listen(t, () => null, a);
   a.transport.addPeer(B, [peer.url]);
   time.advance(4_000);
-  await a.until("both have asked", () => peer.count(PROBE) === 2);
+  await a.until("both probes have arrived", () => peer.count(PROBE) === 2);
   time.advance(1_000);
   assert.equal(a.logger.count("prober"), 0);
   time.advance(5_000);

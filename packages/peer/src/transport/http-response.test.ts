@@ -16,7 +16,7 @@ class Recorder implements ResponseSink {
   readonly events: string[] = [];
   #body = "";
 
-  answerHead(head: ResponseHead): void {
+  responseHead(head: ResponseHead): void {
     this.events.push(`head ${head.status}${head.keepsAlive ? " kept" : ""}`);
   }
 

@@ -21,7 +21,7 @@ export interface ResponseHead {
 }
 
 export interface ResponseSink {
-  answerHead(head: ResponseHead): void;
+  responseHead(head: ResponseHead): void;
   /** Receives body bytes as a view of the socket's chunk. */
   responseBody(bytes: Uint8Array): void;
   responseEnd(): void;
@@ -173,7 +173,7 @@ export class ResponseReader {
       this.#missingBytes = Number(length);
     } else this.#awaited = "until close";
     const isEmpty = this.#awaited === "fixed" && this.#missingBytes === 0;
-    this.#sink.answerHead({ status, headers, keepsAlive });
+    this.#sink.responseHead({ status, headers, keepsAlive });
     if (isEmpty && !this.#isStopped) this.#end();
   }
 

@@ -55,7 +55,7 @@ test("HttpTransport sends each message through its stream, in order, both ways",
   a.transport.send(sent);
   b.transport.send([raftMessage({ type: MsgAppResp, from: B, to: A, term: 1, index: 7 })]);
   await b.until("all have come", () => b.receiver.messages.length === sent.length);
-  await a.until("the answer has come", () => a.receiver.messages.length === 1);
+  await a.until("the response has arrived", () => a.receiver.messages.length === 1);
   const terms = b.receiver.messages.filter((one) => one.type === MsgVote).map((one) => one.term);
   assert.deepEqual(
     terms,
@@ -91,7 +91,7 @@ test("HttpTransport sends messages by POST while there is no stream", async (t) 
   assert.equal(Buffer.from(post!.entries[0]!.Data!).toString(), "x");
   // The receiver has learned the sender's URL and can now respond.
   b.transport.send([vote(B, A, 5)]);
-  await a.until("the answer has come", () => a.receiver.messages.length === 1);
+  await a.until("the response has arrived", () => a.receiver.messages.length === 1);
   assert.equal(b.logger.count("added new remote peer"), 1);
 });
 
@@ -267,7 +267,7 @@ test("HttpTransport keeps dialling until the peer knows this member", async (t) 
   const a = await member(t, { id: A });
   const b = await member(t, { id: B });
   b.transport.addPeer(A, [a.url]);
-  await b.until("it was refused twice", () => b.logger.count("does not know this member") >= 1);
+  await b.until("it was rejected twice", () => b.logger.count("does not know this member") >= 1);
   assert.ok(a.logger.count("added new remote peer") === 1, "the sender's URLs are remembered");
   a.transport.addPeer(B, [b.url]);
   await streaming(a, b);
@@ -295,7 +295,7 @@ test("HttpTransport stops dialling permanently when a peer responds with 410", a
   // Messages to the removed member are no longer sent, and messages from it are rejected.
   a.transport.send([vote(A, B, 1)]);
   b.transport.send([vote(B, A, 2)]);
-  await b.until("the POST is refused", () => b.receiver.removals === 3);
+  await b.until("the POST is rejected", () => b.receiver.removals === 3);
   assert.deepEqual(a.receiver.messages, []);
   assert.deepEqual(b.receiver.messages, []);
 });

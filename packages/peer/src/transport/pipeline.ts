@@ -135,7 +135,7 @@ export class Pipeline {
       this.#status?.activate();
       this.#context.observer.sentBytes(this.#peerId, post.body.length);
     } else {
-      const reason = failure?.reason ?? refusalOf(this.#context, this.#peerId, response!);
+      const reason = failure?.reason ?? rejectionOf(this.#context, this.#peerId, response!);
       this.#status?.deactivate("write", reason);
       this.#context.lost(this.#peerId, 1);
       if (response?.status === 403) this.#context.removedFromCluster();
@@ -145,7 +145,7 @@ export class Pipeline {
 }
 
 /** Describes a non-204 response to a POST, and logs errors that need an operator's attention. */
-export function refusalOf(
+export function rejectionOf(
   context: TransportContext,
   peerId: bigint,
   response: PeerResponse,

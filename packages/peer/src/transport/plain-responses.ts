@@ -23,7 +23,7 @@ export function plainText(response: ServerResponse, status: number, text: string
  * discard the response, so the body is drained for a few seconds before the connection is
  * destroyed.
  */
-export function refuseBody(
+export function rejectBody(
   request: IncomingMessage,
   response: ServerResponse,
   options: { readonly status: number; readonly text: string; readonly timers: Timers },

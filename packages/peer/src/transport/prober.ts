@@ -95,7 +95,7 @@ export class Prober {
     const head = `GET /raft/probing HTTP/1.1\r\n${requestHeaders}`;
     connection.send({ head, body: null }, limits.stalledMs, (response, failure) => {
       if (this.#isStopped) return;
-      if (response !== null) this.#answered(response, clock.monotonicMs() - startedMs);
+      if (response !== null) this.#onResponse(response, clock.monotonicMs() - startedMs);
       else if (failure!.wasStale && !isRepeated) this.#probe(true);
       else {
         this.#failure = failure!.reason;
@@ -104,7 +104,7 @@ export class Prober {
     });
   }
 
-  #answered(response: PeerResponse, roundTripMs: number): void {
+  #onResponse(response: PeerResponse, roundTripMs: number): void {
     const remoteMs = response.status === 200 ? remoteTime(response.text) : null;
     if (remoteMs === null) {
       this.#failure = `status ${response.status} ${response.text.trim().slice(0, 200)}`;

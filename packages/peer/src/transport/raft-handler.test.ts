@@ -10,7 +10,7 @@ import { type TestContext, test } from "node:test";
 import { FakeTime, realTimers } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import { raftMessage, TestMember } from "../testing/test-member.ts";
-import { SnapshotRefused } from "../transport-port.ts";
+import { SnapshotRejected } from "../transport-port.ts";
 
 const { MsgHup, MsgProp, MsgSnap, MsgVote } = raftpb.MessageType;
 const LOCAL = 0xe1d6363c32e62c9fn;
@@ -42,7 +42,11 @@ async function start(t: TestContext, options = {}): Promise<TestMember> {
   return member;
 }
 
-function ask(member: TestMember, path: string, request: Request = {}): Promise<HandlerResponse> {
+function sendRequest(
+  member: TestMember,
+  path: string,
+  request: Request = {},
+): Promise<HandlerResponse> {
   return new Promise((resolve, reject) => {
     const sent = httpRequest(
       {
@@ -87,7 +91,7 @@ test("the raft paths reject incompatible versions and other clusters first", asy
   for (const path of ["/raft", "/raft/snapshot", STREAM, "/raft/stream/nonsense"]) {
     const request: Request = path.includes("stream") ? {} : { body: Buffer.from("x") };
     for (const [headers, text] of cases) {
-      const response = await ask(member, path, { ...request, headers });
+      const response = await sendRequest(member, path, { ...request, headers });
       assert.deepEqual([response.status, response.text], [412, `${text}\n`]);
       assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
       assert.equal(response.headers["content-type"], "text/plain; charset=utf-8");
@@ -105,7 +109,7 @@ test("the raft paths accept members of any release that shares a cluster version
     { "X-Server-Version": "3.8.0-alpha.1", "X-Min-Cluster-Version": "3.7.9" },
     { "X-Server-Version": "4.1.0", "X-Min-Cluster-Version": "3.6.0" },
   ]) {
-    const response = await ask(member, "/raft", { ...post({ type: MsgVote }), headers });
+    const response = await sendRequest(member, "/raft", { ...post({ type: MsgVote }), headers });
     assert.equal(response.status, 204);
   }
 });
@@ -117,7 +121,7 @@ test("the raft paths reject other methods with 405 and an Allow header", async (
     ["/raft/snapshot", "PUT", "POST"],
     [STREAM, "POST", "GET"],
   ] as const) {
-    const response = await ask(member, path, { method });
+    const response = await sendRequest(member, path, { method });
     assert.deepEqual([response.status, response.text], [405, "Method Not Allowed\n"]);
     assert.equal(response.headers["allow"], allowed);
   }
@@ -126,7 +130,7 @@ test("the raft paths reject other methods with 405 and an Allow header", async (
 test("the handler ignores other paths", async (t) => {
   const member = await start(t);
   for (const path of ["/", "/members", "/raft/", "/raft/other", "/raftx"]) {
-    assert.equal((await ask(member, path)).status, 404);
+    assert.equal((await sendRequest(member, path)).status, 404);
   }
   assert.equal(member.unhandled, 5);
 });
@@ -150,7 +154,7 @@ test("a stream is rejected with the status and message that Go members expect", 
       [STREAM, { "X-Raft-To": "1" }, 412, "to field mismatch"],
     ];
   for (const [path, headers, status, text] of cases) {
-    const response = await ask(member, path, { headers });
+    const response = await sendRequest(member, path, { headers });
     assert.deepEqual([path, response.status, response.text], [path, status, `${text}\n`]);
     assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
     assert.equal(response.headers["x-server-version"], "3.7.1");
@@ -161,16 +165,19 @@ test("the URLs of an unknown sender are remembered, unless it was removed", asyn
   const member = await start(t);
   member.receiver.removed.add(0x66n);
   const headers = { "X-PeerURLs": "http://127.0.0.1:1,http://127.0.0.1:2" };
-  await ask(member, "/raft/stream/msgapp/67", { headers });
-  await ask(member, "/raft", {
+  await sendRequest(member, "/raft/stream/msgapp/67", { headers });
+  await sendRequest(member, "/raft", {
     ...post({ type: MsgVote }),
     headers: { ...headers, "X-Server-From": "68" },
   });
-  await ask(member, "/raft", {
+  await sendRequest(member, "/raft", {
     ...post({ type: MsgVote }),
     headers: { ...headers, "X-Server-From": "66" },
   });
-  await ask(member, "/raft", { ...post({ type: MsgVote }), headers: { "X-Server-From": "69" } });
+  await sendRequest(member, "/raft", {
+    ...post({ type: MsgVote }),
+    headers: { "X-Server-From": "69" },
+  });
   assert.equal(member.logger.count("added new remote peer"), 2);
 });
 
@@ -189,7 +196,7 @@ test("a stream's response headers are sent immediately and match those of Go mem
 
 test("POST /raft passes the message to raft and responds with an empty 204", async (t) => {
   const member = await start(t);
-  const response = await ask(member, "/raft", post({ type: MsgVote, term: 7 }));
+  const response = await sendRequest(member, "/raft", post({ type: MsgVote, term: 7 }));
   assert.deepEqual([response.status, response.text], [204, ""]);
   assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
   assert.deepEqual(member.receiver.messages, [
@@ -200,7 +207,7 @@ test("POST /raft passes the message to raft and responds with an empty 204", asy
 test("POST /raft accepts a large message that arrives in chunks", async (t) => {
   const member = await start(t);
   const entries = [{ Term: 0, Index: 0, Type: 0, Data: Buffer.alloc(1_300_000, 5) }];
-  const response = await ask(member, "/raft", post({ type: MsgProp, entries }));
+  const response = await sendRequest(member, "/raft", post({ type: MsgProp, entries }));
   assert.equal(response.status, 204);
   assert.equal(member.receiver.messages[0]!.entries[0]!.Data!.length, 1_300_000);
 });
@@ -218,7 +225,7 @@ test("POST /raft rejects invalid messages without stopping the sender", async (t
     [post({ type: MsgVote, from: 0x66n }), 403, "cannot process message from removed member\n"],
   ];
   for (const [request, status, text] of cases) {
-    const response = await ask(member, "/raft", request);
+    const response = await sendRequest(member, "/raft", request);
     assert.deepEqual([response.status, response.text], [status, text]);
   }
   assert.deepEqual(member.receiver.messages, []);
@@ -227,7 +234,7 @@ test("POST /raft rejects invalid messages without stopping the sender", async (t
 
 test("POST /raft limits the number of failing senders labelled in metrics", async (t) => {
   const member = await start(t);
-  for (let i = 0; i < 70; i++) await ask(member, "/raft", { body: Buffer.from("garbage") });
+  for (let i = 0; i < 70; i++) await sendRequest(member, "/raft", { body: Buffer.from("garbage") });
   assert.equal(member.observer.total("receive failures host"), 64);
   assert.equal(member.observer.total("receive failures other"), 6);
 });
@@ -236,7 +243,9 @@ test("GET /raft/probing returns the current time", async (t) => {
   const clock = new FakeTime({ isSoonReal: true });
   clock.wallStartMs = Date.UTC(2026, 10, 20, 9, 25, 11, 267);
   const member = await start(t, { clock });
-  const response = await ask(member, "/raft/probing", { headers: { "X-Etcd-Cluster-ID": "1" } });
+  const response = await sendRequest(member, "/raft/probing", {
+    headers: { "X-Etcd-Cluster-ID": "1" },
+  });
   assert.deepEqual(
     [response.status, response.text],
     [200, '{"OK":true,"Now":"2026-11-20T09:25:11.267Z"}\n'],
@@ -268,7 +277,9 @@ test("POST /raft/snapshot delivers the message and database, and responds once t
     await new Promise((resolve) => setTimeout(resolve, 10));
     isSafe = true;
   };
-  const response = await ask(member, "/raft/snapshot", { body: snapshotBody({}, database) });
+  const response = await sendRequest(member, "/raft/snapshot", {
+    body: snapshotBody({}, database),
+  });
   assert.deepEqual([response.status, response.text, isSafe], [204, "", true]);
   assert.equal(member.receiver.snapshots[0]!.snapshot!.metadata!.index, 9);
   assert.ok(member.receiver.sinks[0]!.bytes.equals(database));
@@ -301,7 +312,7 @@ test("POST /raft/snapshot rejects a body that is not a valid snapshot for this m
     ],
   ];
   for (const [body, status, text] of cases) {
-    const response = await ask(member, "/raft/snapshot", { body });
+    const response = await sendRequest(member, "/raft/snapshot", { body });
     assert.deepEqual([response.status, response.text], [status, `${text}\n`]);
   }
   assert.deepEqual(member.receiver.sinks, []);
@@ -316,16 +327,16 @@ test("POST /raft/snapshot reports why a snapshot was not accepted", async (t) =>
   const member = await start(t);
   const body = snapshotBody({}, Buffer.alloc(100));
   member.receiver.onSnapshot = () => {
-    throw new SnapshotRefused("another one is on its way");
+    throw new SnapshotRejected("another one is on its way");
   };
-  const early = await ask(member, "/raft/snapshot", { body });
+  const early = await sendRequest(member, "/raft/snapshot", { body });
   assert.equal(early.text, "failed to save KV snapshot (another one is on its way)\n");
   member.receiver.onSnapshot = () => {};
   member.receiver.onFinish = () => Promise.reject(new Error("no space left on device"));
-  const disk = await ask(member, "/raft/snapshot", { body });
+  const disk = await sendRequest(member, "/raft/snapshot", { body });
   assert.equal(disk.text, "failed to save KV snapshot (no space left on device)\n");
-  member.receiver.onFinish = () => Promise.reject(new SnapshotRefused("stopped"));
-  const late = await ask(member, "/raft/snapshot", { body });
+  member.receiver.onFinish = () => Promise.reject(new SnapshotRejected("stopped"));
+  const late = await sendRequest(member, "/raft/snapshot", { body });
   assert.equal(late.text, "failed to process raft message (stopped)\n");
   assert.deepEqual([early.status, disk.status, late.status], [500, 500, 500]);
 });
@@ -380,7 +391,7 @@ test("the raft paths reject all requests once the transport has stopped", async 
     ["/raft/snapshot", { body: snapshotBody({}, Buffer.alloc(1)) }],
     [STREAM, {}],
   ] as const) {
-    assert.equal((await ask(member, path, request)).status, 503);
+    assert.equal((await sendRequest(member, path, request)).status, 503);
   }
   assert.deepEqual(member.receiver.messages, []);
   assert.deepEqual(member.receiver.sinks, []);

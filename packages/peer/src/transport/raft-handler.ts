@@ -18,7 +18,7 @@ import {
 } from "./identity.ts";
 import { isLocalType, readMessage } from "./message-codec.ts";
 import type { Peer } from "./peer.ts";
-import { emptyResponse, plainText, refuseBody } from "./plain-responses.ts";
+import { emptyResponse, plainText, rejectBody } from "./plain-responses.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import type { StreamKind } from "./stream-kind.ts";
 import type { TransportContext } from "./transport-context.ts";
@@ -103,7 +103,7 @@ export class RaftHandler {
         : "failed version compatibility check",
       fields,
     );
-    refuseBody(request, response, { status: 412, text: verdict, timers: this.#context.timers });
+    rejectBody(request, response, { status: 412, text: verdict, timers: this.#context.timers });
     return false;
   }
 
@@ -189,26 +189,26 @@ export class RaftHandler {
     const { limits, timers } = this.#context;
     const parts: Buffer[] = [];
     let bytes = 0;
-    let isOver = false;
+    let isDone = false;
     const timer = timers.after(limits.postTimeoutMs, () => request.socket.destroy());
     request.on("close", () => timer.cancel());
     request.on("error", () => {
-      if (!isOver) this.#failed(request);
-      isOver = true;
+      if (!isDone) this.#failed(request);
+      isDone = true;
     });
     request.on("data", (chunk: Buffer) => {
-      if (isOver) return;
+      if (isDone) return;
       bytes += chunk.length;
       parts.push(chunk);
       if (bytes <= limits.messageBytes) return;
-      isOver = true;
+      isDone = true;
       parts.length = 0;
       this.#failed(request);
-      refuseBody(request, response, { status: 400, text: "error reading raft message", timers });
+      rejectBody(request, response, { status: 400, text: "error reading raft message", timers });
     });
     request.on("end", () => {
-      if (isOver) return;
-      isOver = true;
+      if (isDone) return;
+      isDone = true;
       this.#receive(parts.length === 1 ? parts[0]! : Buffer.concat(parts), request, response);
     });
   }

@@ -94,7 +94,7 @@ export class RequestConnection implements ConnectionOwner {
     if (this.#request !== null) this.#write();
   }
 
-  answerHead(head: ResponseHead): void {
+  responseHead(head: ResponseHead): void {
     this.#head = head;
   }
 
@@ -110,14 +110,14 @@ export class RequestConnection implements ConnectionOwner {
 
   chunkRead(): void {
     this.#hasBytes = true;
-    if (this.#hasResponse) this.#answered();
+    if (this.#hasResponse) this.#onResponse();
     // Unsolicited bytes.
     else if (this.#outcome === null) this.#connection.close();
   }
 
   closed(reason: string): void {
     if (this.#hasResponse) {
-      this.#answered();
+      this.#onResponse();
       return;
     }
     const outcome = this.#take();
@@ -135,7 +135,7 @@ export class RequestConnection implements ConnectionOwner {
     socket.uncork();
   }
 
-  #answered(): void {
+  #onResponse(): void {
     const { status, keepsAlive } = this.#head!;
     this.#hasResponse = false;
     if (!keepsAlive) this.#connection.close();

@@ -9,12 +9,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { TimerHandle } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
-import { SnapshotRefused, type SnapshotSink } from "../transport-port.ts";
+import { SnapshotRejected, type SnapshotSink } from "../transport-port.ts";
 import { reasonOf } from "./client-connection.ts";
 import { FrameCursor, uint64Of } from "./frame-cursor.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { readMessage } from "./message-codec.ts";
-import { emptyResponse, refuseBody } from "./plain-responses.ts";
+import { emptyResponse, rejectBody } from "./plain-responses.ts";
 import type { TransportContext } from "./transport-context.ts";
 
 /** etcd's sender label for a snapshot whose message cannot be decoded. */
@@ -45,7 +45,7 @@ export class SnapshotReceiver {
   #message: raftpb.Message | null = null;
   #sink: SnapshotSink | null = null;
   /** Whether input is now ignored because the body is complete, rejected or truncated. */
-  #isOver = false;
+  #isDone = false;
 
   constructor(context: TransportContext, options: SnapshotReceiverOptions) {
     const { request, response } = options;
@@ -64,7 +64,7 @@ export class SnapshotReceiver {
 
   #watch(delayMs: number): TimerHandle {
     return this.#context.timers.after(delayMs, () => {
-      if (this.#isOver) return;
+      if (this.#isDone) return;
       const { clock, limits } = this.#context;
       const leftMs = this.#lastReadMs + limits.snapshotStalledMs - clock.monotonicMs();
       if (leftMs > 0) this.#timer = this.#watch(leftMs);
@@ -76,7 +76,7 @@ export class SnapshotReceiver {
   }
 
   #received(chunk: Buffer): void {
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     this.#lastReadMs = this.#context.clock.monotonicMs();
     this.#receivedBytes += chunk.length;
     this.#cursor.feed(chunk);
@@ -86,7 +86,7 @@ export class SnapshotReceiver {
     try {
       this.#sink!.write(rest);
     } catch (error) {
-      this.#refuse(500, `failed to save KV snapshot (${reasonOf(error)})`);
+      this.#reject(500, `failed to save KV snapshot (${reasonOf(error)})`);
     }
   }
 
@@ -102,7 +102,7 @@ export class SnapshotReceiver {
         this.#messageBytes = Number.POSITIVE_INFINITY;
       }
       if (this.#messageBytes > limit) {
-        this.#refuse(400, "failed to decode raft message (rafthttp: error limit exceeded)");
+        this.#reject(400, "failed to decode raft message (rafthttp: error limit exceeded)");
         return false;
       }
     }
@@ -116,7 +116,7 @@ export class SnapshotReceiver {
     try {
       message = readMessage(bytes);
     } catch (error) {
-      this.#refuse(400, `failed to decode raft message (${reasonOf(error)})`);
+      this.#reject(400, `failed to decode raft message (${reasonOf(error)})`);
       return false;
     }
     if (message.type !== raftpb.MessageType.MsgSnap) {
@@ -124,20 +124,20 @@ export class SnapshotReceiver {
         "message-type": message.type,
         "remote-peer-id": idText(message.from),
       });
-      this.#refuse(400, "wrong raft message type");
+      this.#reject(400, "wrong raft message type");
       return false;
     }
     if (message.snapshot === null) {
-      this.#refuse(400, "failed to decode raft message (a snapshot without an index)");
+      this.#reject(400, "failed to decode raft message (a snapshot without an index)");
       return false;
     }
     if (receiver.isRemoved(message.from)) {
-      this.#refuse(403, "cannot process message from removed member");
+      this.#reject(403, "cannot process message from removed member");
       return false;
     }
     if (message.to !== identity.localId) {
       const reason = `the message is for member ${idText(message.to)}`;
-      this.#refuse(500, `failed to process raft message (${reason})`);
+      this.#reject(500, `failed to process raft message (${reason})`);
       return false;
     }
     this.#message = message;
@@ -148,21 +148,21 @@ export class SnapshotReceiver {
       const format = this.#request.headers[SNAPSHOT_HEADER.toLowerCase()];
       this.#sink = receiver.openSnapshot(message, typeof format === "string" ? format : null);
     } catch (error) {
-      this.#refuse(500, `failed to save KV snapshot (${reasonOf(error)})`);
+      this.#reject(500, `failed to save KV snapshot (${reasonOf(error)})`);
       return false;
     }
     return true;
   }
 
   #complete(): void {
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     const sink = this.#sink;
     if (sink === null) {
       const what = this.#receivedBytes === 0 ? "EOF" : "unexpected EOF";
-      this.#refuse(400, `failed to decode raft message (${what})`);
+      this.#reject(400, `failed to decode raft message (${what})`);
       return;
     }
-    this.#isOver = true;
+    this.#isDone = true;
     this.#timer.cancel();
     this.#sink = null;
     sink.finish().then(
@@ -174,9 +174,9 @@ export class SnapshotReceiver {
       (error: unknown) => {
         const reason = reasonOf(error);
         const action =
-          error instanceof SnapshotRefused ? "process raft message" : "save KV snapshot";
+          error instanceof SnapshotRejected ? "process raft message" : "save KV snapshot";
         this.#failed(reason);
-        refuseBody(this.#request, this.#response, {
+        rejectBody(this.#request, this.#response, {
           status: 500,
           text: `failed to ${action} (${reason})`,
           timers: this.#context.timers,
@@ -185,17 +185,17 @@ export class SnapshotReceiver {
     );
   }
 
-  #refuse(status: number, text: string): void {
-    this.#isOver = true;
+  #reject(status: number, text: string): void {
+    this.#isDone = true;
     this.#timer.cancel();
     this.#abort();
     this.#failed(text);
-    refuseBody(this.#request, this.#response, { status, text, timers: this.#context.timers });
+    rejectBody(this.#request, this.#response, { status, text, timers: this.#context.timers });
   }
 
   #brokenOff(reason: string): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isDone) return;
+    this.#isDone = true;
     this.#timer.cancel();
     this.#abort();
     this.#failed(reason);

@@ -15,7 +15,7 @@ import type { ResponseHead } from "./http-response.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { writeMessageFrame } from "./message-frames.ts";
 import { OutputBuffer } from "./output-buffer.ts";
-import { refusalOf } from "./pipeline.ts";
+import { rejectionOf } from "./pipeline.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
@@ -85,13 +85,13 @@ export class SnapshotSender implements ConnectionOwner {
     this.#onDrain();
   }
 
-  answerHead(head: ResponseHead): void {
+  responseHead(head: ResponseHead): void {
     this.#head = head;
     // A response that arrives before the whole database is sent is a rejection. Stop sending, and
     // wait a few seconds for the response body.
     this.#timer?.cancel();
     this.#timer = this.#context.timers.after(this.#context.limits.stalledMs, () =>
-      this.#answered(),
+      this.#onResponse(),
     );
   }
 
@@ -106,11 +106,11 @@ export class SnapshotSender implements ConnectionOwner {
   }
 
   chunkRead(): void {
-    if (this.#hasResponse) this.#answered();
+    if (this.#hasResponse) this.#onResponse();
   }
 
   closed(reason: string): void {
-    if (this.#head !== null) this.#answered();
+    if (this.#head !== null) this.#onResponse();
     else this.#fail(reason);
   }
 
@@ -171,11 +171,11 @@ export class SnapshotSender implements ConnectionOwner {
 
   // ---- Completion.
 
-  #answered(): void {
+  #onResponse(): void {
     if (this.#isEnded) return;
     const response = { status: this.#head!.status, text: this.#text };
     if (response.status !== 204) {
-      const reason = refusalOf(this.#context, this.#options.peerId, response);
+      const reason = rejectionOf(this.#context, this.#options.peerId, response);
       if (response.status === 403) this.#context.removedFromCluster();
       this.#fail(reason);
       return;

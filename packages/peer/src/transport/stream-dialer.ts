@@ -28,7 +28,7 @@ import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 
 /** Identical rejections recur every 100 ms, so only one line is logged per this many rejections. */
-const REFUSALS_PER_LINE = 100;
+const REJECTIONS_PER_LINE = 100;
 
 /** The first attempts after losing a stream use `redialPaceMs` divided by this factor. */
 const QUICK_REDIAL_FACTOR = 10;
@@ -59,9 +59,9 @@ export class StreamDialer implements ConnectionOwner {
   #quickRedialsLeft = 0;
   #timer: TimerHandle | null = null;
   /** The status and body of a response that did not open a stream. */
-  #refusal: { readonly status: number; text: string } | null = null;
-  #lastRefusal = "";
-  #refusalsCount = 0;
+  #rejection: { readonly status: number; text: string } | null = null;
+  #lastRejection = "";
+  #rejectionsCount = 0;
   #isStopped = false;
 
   constructor(context: TransportContext, options: StreamDialerOptions) {
@@ -103,14 +103,14 @@ export class StreamDialer implements ConnectionOwner {
     this.#watch(connection, this.#context.limits.stalledMs);
   }
 
-  answerHead(head: ResponseHead): void {
+  responseHead(head: ResponseHead): void {
     if (head.status !== 200) {
-      this.#refusal = { status: head.status, text: "" };
+      this.#rejection = { status: head.status, text: "" };
       return;
     }
     const version = head.headers.get("x-server-version");
     if (!speaksStreams(version)) {
-      this.#refusal = { status: 200, text: `server version ${version ?? "unknown"}` };
+      this.#rejection = { status: 200, text: `server version ${version ?? "unknown"}` };
       return;
     }
     const { localId } = this.#context.identity;
@@ -119,8 +119,8 @@ export class StreamDialer implements ConnectionOwner {
       this.#kind === "message"
         ? new MessageDecoder(maxBytes)
         : new AppendDecoder({ from: this.#peerId, to: localId, maxBytes });
-    this.#refusalsCount = 0;
-    this.#lastRefusal = "";
+    this.#rejectionsCount = 0;
+    this.#lastRejection = "";
     this.#context.logger.info(
       "established TCP streaming connection with remote peer",
       this.#fields(),
@@ -135,7 +135,7 @@ export class StreamDialer implements ConnectionOwner {
       decoder.decode(bytes, this.#messages);
       return;
     }
-    const rejection = this.#refusal;
+    const rejection = this.#rejection;
     if (rejection !== null && rejection.text.length < this.#context.limits.responseBytes) {
       rejection.text += Buffer.from(bytes).toString("latin1");
     }
@@ -148,14 +148,14 @@ export class StreamDialer implements ConnectionOwner {
   chunkRead(): void {
     const received = this.#receivedBytes;
     if (received > 0) this.#deliver(received);
-    if (this.#refusal !== null) this.#refused(this.#refusal);
+    if (this.#rejection !== null) this.#rejected(this.#rejection);
   }
 
   closed(reason: string): void {
     const connection = this.#connection;
     this.#connection = null;
-    if (this.#refusal !== null) {
-      this.#refused(this.#refusal);
+    if (this.#rejection !== null) {
+      this.#rejected(this.#rejection);
       return;
     }
     this.#timer?.cancel();
@@ -281,14 +281,14 @@ export class StreamDialer implements ConnectionOwner {
    * Handles a response that did not open a stream. A 412 is identified by its body, which may
    * arrive in several chunks.
    */
-  #refused(rejection: { status: number; text: string }): void {
+  #rejected(rejection: { status: number; text: string }): void {
     const connection = this.#connection;
     if (rejection.status === 412 && connection !== null && !rejection.text.includes("\n")) {
       if (!connection.isIdle) return;
     }
     connection?.close();
     this.#connection = null;
-    this.#refusal = null;
+    this.#rejection = null;
     this.#timer?.cancel();
     this.#leaveUrl();
     const { logger } = this.#context;
@@ -301,15 +301,15 @@ export class StreamDialer implements ConnectionOwner {
       return;
     }
     this.#status.deactivate("dial", `status ${rejection.status} ${text}`);
-    this.#logRefusal(rejection.status, text);
+    this.#logRejection(rejection.status, text);
     this.#redial();
   }
 
-  #logRefusal(status: number, text: string): void {
+  #logRejection(status: number, text: string): void {
     const rejection = `${status} ${text}`;
-    if (rejection !== this.#lastRefusal) this.#refusalsCount = 0;
-    this.#lastRefusal = rejection;
-    if (this.#refusalsCount++ % REFUSALS_PER_LINE !== 0) return;
+    if (rejection !== this.#lastRejection) this.#rejectionsCount = 0;
+    this.#lastRejection = rejection;
+    if (this.#rejectionsCount++ % REJECTIONS_PER_LINE !== 0) return;
     const { logger, identity } = this.#context;
     const fields = { ...this.#fields(), status, error: text };
     if (status === 412 && text === INCOMPATIBLE_VERSION) {

@@ -193,7 +193,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   const proxies = [1, 0.95, 1.05].map((speed) => startProxy(cluster, speed));
   let lostWrites = 0;
   let valuesCount = 0;
-  let isOver = false;
+  let shouldStop = false;
 
   /**
    * Checks that all values read were current at a single revision between the request and the
@@ -226,7 +226,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   };
 
   const work = async (proxy: Proxy): Promise<void> => {
-    while (!isOver) {
+    while (!shouldStop) {
       await pause(time, random.below(200));
       const key = KEYS[random.below(KEYS.length)]!;
       const other = KEYS[random.below(KEYS.length)]!;
@@ -290,7 +290,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
     }
   };
   const trouble = async (): Promise<void> => {
-    while (!isOver) {
+    while (!shouldStop) {
       await pause(time, random.below(30_000));
       const { link } = proxies[random.below(proxies.length)]!;
       if (random.below(2) === 0) link.lostPercent = random.below(10);
@@ -306,7 +306,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
     trouble(),
   ]);
   time.after(RUN_MS, () => {
-    isOver = true;
+    shouldStop = true;
   });
   await run(time, all);
   await run(time, Promise.all(proxies.map(({ leasing }) => leasing.close())));

@@ -32,7 +32,7 @@ export class OwnerSession {
   #isClosed = false;
   #timer: TimerHandle | null = null;
   #wake: (() => void) | null = null;
-  #told = "";
+  #lastLoggedError = "";
 
   constructor(options: OwnerSessionOptions) {
     this.#options = options;
@@ -127,7 +127,7 @@ export class OwnerSession {
     const { clock } = this.#options;
     const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
     return (ttlSeconds) => {
-      this.#told = "";
+      this.#lastLoggedError = "";
       const lifeMs = ttlSeconds * 1000 * TRUSTED_PART;
       this.#untilMonotonicMs = monotonicMs + lifeMs;
       this.#untilWallMs = wallMs + lifeMs;
@@ -136,8 +136,8 @@ export class OwnerSession {
 
   /** Logs an error once, no matter how many retries fail with it. */
   #tell(message: string, { message: error }: ClientError): void {
-    if (this.#told !== error) this.#options.log.warn(message, { error });
-    this.#told = error;
+    if (this.#lastLoggedError !== error) this.#options.log.warn(message, { error });
+    this.#lastLoggedError = error;
   }
 
   #end(): void {

@@ -96,7 +96,7 @@ export class ClusterInvariants {
       message.type === MessageType.MsgAppResp || message.type === MessageType.MsgVoteResp;
     if (!isPromise || message.from !== member.core.id) return;
     if (term < message.term) {
-      this.#fail("G8", `${message.from} answers in term ${message.term}, term ${term} is durable`);
+      this.#fail("G8", `${message.from} responds in term ${message.term}, term ${term} is durable`);
     }
     if (message.reject) return;
     if (message.type === MessageType.MsgVoteResp) {
@@ -129,7 +129,7 @@ export class ClusterInvariants {
   }
 
   /** Checks G9 for a completed read. */
-  readAnswered(state: ReadState, context: string): void {
+  readConfirmed(state: ReadState, context: string): void {
     const needed = this.#reads.get(context) ?? 0;
     if (state.index < needed) {
       this.#fail("G9", `a read gave ${state.index}, ${needed} was committed before`);

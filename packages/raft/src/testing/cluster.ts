@@ -35,7 +35,7 @@ import {
 } from "../messages.ts";
 import { RawNode } from "../raw-node.ts";
 import { holdVoteRequests, isVoteRequest, type Ready } from "../ready.ts";
-import type { StepRefusal } from "../step.ts";
+import type { StepRejection } from "../step.ts";
 import { toConfState } from "../tracker/configuration.ts";
 import { ClusterInvariants } from "./cluster-invariants.ts";
 import { DurableStateChecker, LocalInvariants } from "./local-invariants.ts";
@@ -193,7 +193,7 @@ export class Cluster {
     this.#invariants.checkAll(this.members);
   }
 
-  propose(member: SimulatedMember, texts: readonly string[]): StepRefusal | null {
+  propose(member: SimulatedMember, texts: readonly string[]): StepRejection | null {
     return this.input(member, (node) => node.propose(texts.map(latin1ToBytes)));
   }
 
@@ -215,7 +215,7 @@ export class Cluster {
     this.check(member);
     for (const state of ready.readStates) {
       this.counts.reads++;
-      this.#invariants.readAnswered(state, bytesToLatin1(state.context));
+      this.#invariants.readConfirmed(state, bytesToLatin1(state.context));
     }
     if (crashPoint === "before-anything") {
       this.crash(member);

@@ -32,7 +32,7 @@ import {
 } from "../messages.ts";
 import { RawNode } from "../raw-node.ts";
 import { roleNames } from "../roles.ts";
-import { refusalTexts, type StepRefusal } from "../step.ts";
+import { rejectionTexts, type StepRejection } from "../step.ts";
 import { ClusterInvariants } from "./cluster-invariants.ts";
 import { DurableStateChecker, LocalInvariants } from "./local-invariants.ts";
 import { parseOperations } from "./operations.ts";
@@ -364,9 +364,9 @@ export class InteractionScript {
 
   /** Applies an input to a node, then checks the invariants. */
   #input(node: ScriptNode, give: (raw: RawNode) => unknown): string | null {
-    const rejection = give(node.node) as StepRefusal | null | undefined;
+    const rejection = give(node.node) as StepRejection | null | undefined;
     this.#check(node);
-    return rejection ? refusalTexts[rejection] : null;
+    return rejection ? rejectionTexts[rejection] : null;
   }
 
   #check(node: ScriptNode): void {
@@ -502,7 +502,7 @@ export class InteractionScript {
     node.invariants.checkReady(ready);
     this.#check(node);
     for (const state of ready.readStates) {
-      this.#cluster.readAnswered(state, bytesToLatin1(state.context));
+      this.#cluster.readConfirmed(state, bytesToLatin1(state.context));
     }
     this.#write(`${withoutLastNewline(renderReady(ready))}\n`);
     const isAsync = node.config.asyncStorageWrites ?? false;

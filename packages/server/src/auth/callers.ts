@@ -16,7 +16,7 @@ import { MAX_NAMED_CALLERS } from "./limits.ts";
 import type { TokenAuthority } from "./signed-tokens.ts";
 
 const BEARER = "Bearer ";
-const NOBODY: Caller = { username: "", authRevision: 0 };
+const NO_CALLER: Caller = { username: "", authRevision: 0 };
 
 /**
  * The identity of a local call: either the member itself, which has every permission, or a user who
@@ -121,7 +121,7 @@ export class Callers {
       if (caller === null) throw new RequestError("InvalidAuthToken");
       return caller;
     }
-    return this.#certified(call) ?? NOBODY;
+    return this.#certified(call) ?? NO_CALLER;
   }
 
   /**
@@ -168,7 +168,7 @@ export class Callers {
    */
   ofPassedToken(text: string): Caller | null {
     if (!this.#auth.isEnabled) return null;
-    if (text === "") return NOBODY;
+    if (text === "") return NO_CALLER;
     const token = withoutBearer(text);
     const caller = this.#byLogToken(token) ?? this.#tokens?.callerOf(token);
     if (caller === undefined) throw new RequestError("InvalidAuthToken");

@@ -11,7 +11,7 @@ import { etcdserverpb, type RequestError } from "@kvorum/proto";
 import { AuthField, type Store } from "@kvorum/store";
 import { type Callers, tokenOf } from "./callers.ts";
 
-interface Asked {
+interface ProposingMember {
   readonly callers: Callers;
   propose(
     field: number,
@@ -32,7 +32,7 @@ interface Responder {
  * @param newPrefix - generates an unguessable token prefix.
  */
 export function promotionCredentials(
-  member: Asked,
+  member: ProposingMember,
   call: CallContext,
   newPrefix: () => string,
 ): () => Promise<string> {

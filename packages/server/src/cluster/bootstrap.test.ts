@@ -82,7 +82,10 @@ test("unfinishedBootstrap() returns null instead of throwing if the settings do 
 test("decideBootstrap() queries each unresponsive peer once, with a one-second timeout", async () => {
   const { requests, decide, lines } = createFixture();
   assert.deepEqual(await decide(initial), newBootstrap(initial));
-  assert.deepEqual(requests.asked, ["members http://127.0.0.1:2", "members http://127.0.0.1:3"]);
+  assert.deepEqual(requests.requested, [
+    "members http://127.0.0.1:2",
+    "members http://127.0.0.1:3",
+  ]);
   assert.deepEqual(requests.timeoutsMs, [1000, 1000]);
   assert.deepEqual(lines, []);
 });
@@ -90,14 +93,14 @@ test("decideBootstrap() queries each unresponsive peer once, with a one-second t
 test("decideBootstrap() sends no requests for a single-member cluster", async () => {
   const { requests, decide } = createFixture();
   await decide(settings({ own: "http://127.0.0.1:1", initialCluster: "a=http://127.0.0.1:1" }));
-  assert.deepEqual(requests.asked, []);
+  assert.deepEqual(requests.requested, []);
 });
 
 test("decideBootstrap() rejects a member that has already been bootstrapped", async () => {
   const { requests, decide, lines } = createFixture();
   const { memberId: ID, clusterId } = newBootstrap(initial);
   let clientURLs = ["http://127.0.0.1:9"];
-  requests.answers.set("http://127.0.0.1:3", {
+  requests.responses.set("http://127.0.0.1:3", {
     members: () => ({ clusterId, members: [fakeMember({ ID, clientURLs })] }),
   });
   assert.equal(await decide(initial), null);
@@ -116,8 +119,8 @@ test("decideBootstrap() rejects a bootstrapped member even if the first peer is 
   const respond = (clientURLs: string[]) => ({
     members: () => ({ clusterId, members: [fakeMember({ ID, clientURLs })] }),
   });
-  requests.answers.set("http://127.0.0.1:2", respond([]));
-  requests.answers.set("http://127.0.0.1:3", respond(["http://127.0.0.1:9"]));
+  requests.responses.set("http://127.0.0.1:2", respond([]));
+  requests.responses.set("http://127.0.0.1:3", respond(["http://127.0.0.1:9"]));
   assert.equal(await decide(initial), null);
 });
 
@@ -166,7 +169,7 @@ test("decideBootstrap() rejects settings that conflict with the initial cluster"
       `error: bootstrap failed: ${rejection}`,
       `fatal: failed to bootstrap the member: ${rejection}`,
     ]);
-    assert.deepEqual(requests.asked, []);
+    assert.deepEqual(requests.requested, []);
   }
   const { decide, lines } = createFixture();
   assert.equal(await decide({ ...initial, initialCluster: "a=http://h" }), null);
@@ -187,7 +190,7 @@ test("decideBootstrap() names the URL whose host does not resolve", async () => 
   const initialCluster = "a=http://one:1,b=http://two:2";
   const requested = createFixture();
   assert.equal(
-    await refusalOf(requested, settings({ own: "http://uno:1", initialCluster })),
+    await rejectionOf(requested, settings({ own: "http://uno:1", initialCluster })),
     "--initial-cluster has a=http://one:1 but missing from --initial-advertise-peer-urls=" +
       'http://uno:1 (failed to resolve "http://uno:1" (no such host))',
   );
@@ -215,7 +218,7 @@ function answerAs(
   versions: PeerVersions,
 ): void {
   for (const port of [2, 3]) {
-    requests.answers.set(`http://127.0.0.1:${port}`, {
+    requests.responses.set(`http://127.0.0.1:${port}`, {
       members: () => membership,
       versions: () => versions,
       isDowngradeEnabled: () => false,
@@ -223,7 +226,7 @@ function answerAs(
   }
 }
 
-async function refusalOf(requested: Fixture, config: BootstrapConfig = joiner): Promise<string> {
+async function rejectionOf(requested: Fixture, config: BootstrapConfig = joiner): Promise<string> {
   assert.equal(await requested.decide(config), null);
   const bootstrap = requested.lines.find((line) => line.startsWith("error: bootstrap failed: "));
   const rejection = bootstrap?.slice("error: bootstrap failed: ".length);
@@ -245,7 +248,7 @@ test("decideBootstrap() adopts the IDs of the cluster that the member joins", as
       { id: 30n, name: "c", peerUrls: ["http://127.0.0.1:3"] },
     ],
   });
-  assert.deepEqual(requests.asked, [
+  assert.deepEqual(requests.requested, [
     "members http://127.0.0.1:2",
     "members http://127.0.0.1:2",
     "members http://127.0.0.1:3",
@@ -265,17 +268,17 @@ test("decideBootstrap() rejects a join if any peer reports that the member has a
     peerURLs: ["http://127.0.0.1:1"],
     clientURLs: ["http://127.0.0.1:9"],
   });
-  requested.requests.answers.set("http://127.0.0.1:3", {
-    ...requested.requests.answers.get("http://127.0.0.1:3"),
+  requested.requests.responses.set("http://127.0.0.1:3", {
+    ...requested.requests.responses.get("http://127.0.0.1:3"),
     members: () => ({ clusterId: CLUSTER_ID, members: [started] }),
   });
-  assert.equal(await refusalOf(requested), "member a has already been bootstrapped");
+  assert.equal(await rejectionOf(requested), "member a has already been bootstrapped");
 });
 
 test("decideBootstrap() matches members by resolved address and ignores advertised URLs when joining", async () => {
   const { requests, decide } = createFixture({ two: "127.0.0.1" });
   runningCluster(requests);
-  requests.answers.set("http://two:2", requests.answers.get("http://127.0.0.1:2")!);
+  requests.responses.set("http://two:2", requests.responses.get("http://127.0.0.1:2")!);
   const initialCluster = "a=http://127.0.0.1:1,b=http://two:2,c=http://127.0.0.1:3";
   const bootstrap = await decide({
     ...joiner,
@@ -298,9 +301,9 @@ test("decideBootstrap() joins even if other members' names no longer resolve", a
 test("decideBootstrap() queries the next member if one does not respond during a join", async () => {
   const requested = createFixture();
   runningCluster(requested.requests);
-  requested.requests.answers.delete("http://127.0.0.1:2");
+  requested.requests.responses.delete("http://127.0.0.1:2");
   assert.equal((await requested.decide(joiner))?.memberId, 10n);
-  assert.deepEqual(requested.requests.asked.slice(0, 2), [
+  assert.deepEqual(requested.requests.requested.slice(0, 2), [
     "members http://127.0.0.1:2",
     "members http://127.0.0.1:3",
   ]);
@@ -310,14 +313,14 @@ test("decideBootstrap() queries the next member if one does not respond during a
 
 test("decideBootstrap() rejects a join if no peer responds or the member list is empty", async () => {
   assert.equal(
-    await refusalOf(createFixture()),
+    await rejectionOf(createFixture()),
     "cannot fetch cluster info from peer urls: " +
       "could not retrieve cluster information from the given URLs",
   );
   const empty = createFixture();
   runningCluster(empty.requests, { members: [] });
   assert.equal(
-    await refusalOf(empty),
+    await rejectionOf(empty),
     "cannot fetch cluster info from peer urls: " +
       "failed to get raft cluster member(s) from the given URLs",
   );
@@ -336,7 +339,7 @@ test("decideBootstrap() rejects a join if the member lists do not match", async 
     ],
   });
   assert.equal(
-    await refusalOf(fewer),
+    await rejectionOf(fewer),
     "error validating peerURLs {ClusterID:cdf818194e3a8c32 Members:[&{ID:ff " +
       "RaftAttributes:{PeerURLs:[http://127.0.0.1:2] IsLearner:false} Attributes:{Name:b " +
       "ClientURLs:[http://127.0.0.1:8 http://127.0.0.1:9]}}] RemovedMemberIDs:[]}: " +
@@ -351,7 +354,7 @@ test("decideBootstrap() rejects a join if the member lists do not match", async 
     ],
   });
   assert.match(
-    await refusalOf(other),
+    await rejectionOf(other),
     /: PeerURLs: no match found for existing member \(a, \[http:\/\/127\.0\.0\.1:7\]\), last resolver error \(resolved urls: "http:\/\/127\.0\.0\.1:7" != "http:\/\/127\.0\.0\.1:3"\)$/,
   );
 });
@@ -376,8 +379,8 @@ test("decideBootstrap() joins only a cluster with a compatible version", async (
     runningCluster(requested.requests);
     for (const port of [2, 3]) {
       const url = `http://127.0.0.1:${port}`;
-      requested.requests.answers.set(url, {
-        ...requested.requests.answers.get(url)!,
+      requested.requests.responses.set(url, {
+        ...requested.requests.responses.get(url)!,
         versions: () => ({ server: "3.7.1", cluster, storage: null }),
         isDowngradeEnabled: () => isDowngrade,
       });
@@ -385,17 +388,17 @@ test("decideBootstrap() joins only a cluster with a compatible version", async (
     const what = `cluster version ${cluster}, downgrade ${isDowngrade}`;
     if (fits) assert.equal((await requested.decide(joiner))?.kind, "join", what);
     else
-      assert.equal(await refusalOf(requested), "incompatible with current running cluster", what);
+      assert.equal(await rejectionOf(requested), "incompatible with current running cluster", what);
   }
 });
 
 test("decideBootstrap() rejects a join if no member reports its version", async () => {
   const requested = createFixture();
   runningCluster(requested.requests);
-  const { members } = requested.requests.answers.get("http://127.0.0.1:2")!;
+  const { members } = requested.requests.responses.get("http://127.0.0.1:2")!;
   for (const port of [2, 3])
-    requested.requests.answers.set(`http://127.0.0.1:${port}`, { members: members! });
-  assert.equal(await refusalOf(requested), "incompatible with current running cluster");
+    requested.requests.responses.set(`http://127.0.0.1:${port}`, { members: members! });
+  assert.equal(await rejectionOf(requested), "incompatible with current running cluster");
 });
 
 test("decideBootstrap() rejects a cluster with more learners than allowed", async () => {
@@ -407,7 +410,7 @@ test("decideBootstrap() rejects a cluster with more learners than allowed", asyn
       fakeMember({ ID: 30n, peerURLs: ["http://127.0.0.1:3"] }),
     ],
   });
-  assert.equal(await refusalOf(requested), "membership: too many learner members in cluster");
+  assert.equal(await rejectionOf(requested), "membership: too many learner members in cluster");
   assert.equal((await requested.decide({ ...joiner, maxLearners: 2 }))?.memberId, 10n);
 });
 
@@ -420,7 +423,7 @@ test("an in-memory member bootstraps only alone, with new IDs at each start", as
   assert.notEqual(first!.memberId, second!.memberId);
   assert.notEqual(first!.clusterId, second!.clusterId);
   assert.match(
-    await refusalOf(createFixture(), { ...initial, inMemory: true }),
+    await rejectionOf(createFixture(), { ...initial, inMemory: true }),
     /together with others/,
   );
 });
@@ -435,7 +438,7 @@ test("an in-memory member joins only as a new learner that all voters confirm", 
       fakeMember({ ID: 30n, peerURLs: ["http://127.0.0.1:3"] }),
     ];
     for (const url of ["http://127.0.0.1:2", "http://127.0.0.1:3"]) {
-      result.requests.answers.set(url, {
+      result.requests.responses.set(url, {
         members: () => ({ clusterId: CLUSTER_ID, members }),
         versions: () => ({ server: "3.7.1", cluster: "3.7.0", storage: null }),
       });
@@ -443,10 +446,10 @@ test("an in-memory member joins only as a new learner that all voters confirm", 
     return result;
   };
   assert.equal((await clusterWith({ isLearner: true }).decide(config))?.memberId, 10n);
-  assert.match(await refusalOf(clusterWith({}), config), /cannot join as a voter/);
+  assert.match(await rejectionOf(clusterWith({}), config), /cannot join as a voter/);
   const restarted = clusterWith({ isLearner: true, clientURLs: ["http://127.0.0.1:9"] });
-  assert.match(await refusalOf(restarted, config), /already been bootstrapped/);
+  assert.match(await rejectionOf(restarted, config), /already been bootstrapped/);
   const partitioned = clusterWith({ isLearner: true });
-  partitioned.requests.answers.delete("http://127.0.0.1:3");
-  assert.match(await refusalOf(partitioned, config), /all voters are reachable, and 1e is not/);
+  partitioned.requests.responses.delete("http://127.0.0.1:3");
+  assert.match(await rejectionOf(partitioned, config), /all voters are reachable, and 1e is not/);
 });

@@ -32,9 +32,9 @@ test("retryingResolver() fails after a 30 s timeout that all names share", async
   const { log } = recordLog();
   const lookup = (): Promise<string> => Promise.reject(UNKNOWN);
   const resolve = retryingResolver(lookup, { clock: time, pause: pauseOf(time), log });
-  const refused = assert.rejects(resolve("infra0"), UNKNOWN);
+  const rejected = assert.rejects(resolve("infra0"), UNKNOWN);
   await time.advanceSettled(30_000);
-  await refused;
+  await rejected;
   assert.equal(time.waitingCount, 0);
   await assert.rejects(resolve("infra1"), UNKNOWN);
 });

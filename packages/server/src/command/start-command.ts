@@ -74,13 +74,13 @@ export function decideStart(context: CommandContext): StartDecision {
   if (!isArchitectureAllowed(context, early)) return exit(1);
   const parsed = collect(context, early);
   if ("action" in parsed) return parsed;
-  const { refusal: rejection, refusedKey } = parsed;
+  const { rejection, rejectedKey } = parsed;
   const shownArguments = context.argv.map(withoutSecret);
   if (rejection !== null) {
     early.info("Running: ", { args: shownArguments });
     early.warn("failed to verify flags", {
       error: rejection,
-      ...(refusedKey === undefined ? {} : { key: refusedKey }),
+      ...(rejectedKey === undefined ? {} : { key: rejectedKey }),
     });
     return exit(1);
   }
@@ -112,12 +112,12 @@ interface Collected {
   /** Whether the settings come solely from the configuration file. */
   readonly fromFile: boolean;
   /** If set, startup fails with this message. */
-  readonly refusal: string | null;
+  readonly rejection: string | null;
   /**
    * The configuration file key whose value was rejected. Set only if the error message does not
    * name the key.
    */
-  readonly refusedKey?: string | undefined;
+  readonly rejectedKey?: string | undefined;
 }
 
 /** Parses the arguments, then either the configuration file or the environment variables. */
@@ -145,7 +145,7 @@ function collect(context: CommandContext, early: Logger): Collected | StartDecis
     return {
       draft,
       fromFile: false,
-      refusal: `${quoteText(parsed.words[0]!)} is not a valid flag`,
+      rejection: `${quoteText(parsed.words[0]!)} is not a valid flag`,
     };
   }
   if (draft.settings.version) {
@@ -169,10 +169,10 @@ function collectFile(
     fromFile = readConfigFile(path, context.readFile, draft.extensionFlags);
     emit(early, fromFile.settle());
   } catch (error) {
-    if (error instanceof ValueError) return { draft, fromFile: true, refusal: error.message };
+    if (error instanceof ValueError) return { draft, fromFile: true, rejection: error.message };
     if (!(error instanceof ConfigFileError)) throw error;
     if (!error.plain) {
-      return { draft, fromFile: true, refusal: error.message, refusedKey: error.key };
+      return { draft, fromFile: true, rejection: error.message, rejectedKey: error.key };
     }
     context.writeStderr(`${error.message}\n`);
     return exit(1);
@@ -188,7 +188,7 @@ function collectFile(
     settings.discovery !== "";
   if (discovers && !fromFile.isSet("initial-cluster")) fromFile.adjust("initial-cluster", "");
   letSurplusBeProxy(fromFile);
-  return { draft: fromFile, fromFile: true, refusal: null };
+  return { draft: fromFile, fromFile: true, rejection: null };
 }
 
 function collectVariables(
@@ -199,12 +199,12 @@ function collectVariables(
   const { notices, error } = applyEnvironment(draft, context.environment);
   emit(early, notices);
   if (notices.some((notice) => notice.level === "fatal")) return exit(1);
-  if (error !== null) return { draft, fromFile: false, refusal: error };
+  if (error !== null) return { draft, fromFile: false, rejection: error };
   try {
     emit(early, draft.settle());
   } catch (cause) {
     if (!(cause instanceof ValueError)) throw cause;
-    return { draft, fromFile: false, refusal: cause.message };
+    return { draft, fromFile: false, rejection: cause.message };
   }
   const { settings } = draft;
   const discovers =
@@ -218,7 +218,7 @@ function collectVariables(
     settings["discovery-fallback"] === "proxy" && settings.discovery === ""
       ? 'v2 proxy is deprecated, and --discovery-fallback can\'t be configured as "proxy"'
       : null;
-  return { draft, fromFile: false, refusal: rejection };
+  return { draft, fromFile: false, rejection };
 }
 
 /** Defaults --discovery-fallback to "proxy", as in the releases that had --discovery. */
@@ -254,7 +254,7 @@ function judge(
     context.writeStderr(`${logSettings.badLevel}\n`);
     return exit(2);
   }
-  if (logSettings.refusal !== null) return reject(early, logSettings.refusal);
+  if (logSettings.rejection !== null) return reject(early, logSettings.rejection);
   let log: Logger;
   try {
     log = openLog(context, logSettings.settings);
@@ -295,7 +295,7 @@ function judge(
   checkSettings(checked, warn);
   if (started !== null) {
     emit(log, started.before);
-    log.fatal("invalid configuration", { error: started.refusal });
+    log.fatal("invalid configuration", { error: started.rejection });
     return exit(1);
   }
   const extensionError = validateExtensions(context.extensions ?? [], config);
@@ -311,7 +311,7 @@ function openLog(
   context: CommandContext,
   settings: Extract<
     ReturnType<typeof readLogSettings>,
-    { badLevel: null; refusal: null }
+    { badLevel: null; rejection: null }
   >["settings"],
 ): Logger {
   const { clock, timers, logFileMode: fileMode } = context;

@@ -8,7 +8,7 @@
  */
 
 import { quoteText } from "@kvorum/base";
-import { gateRefusal, resolveGates } from "./feature-gates.ts";
+import { gateRejection, resolveGates } from "./feature-gates.ts";
 import { DEFAULT_NAME, type Settings } from "./flags.ts";
 import { formatDurationMs } from "./go-values.ts";
 import { bindRejection, emptyHostRejection, joinUrls, splitHostPort } from "./server-url.ts";
@@ -160,7 +160,7 @@ function checkFeatures(settings: Settings, warn: WarningSink): string | null {
       {},
     );
   }
-  const rejection = gateRefusal(gates);
+  const rejection = gateRejection(gates);
   if (rejection !== null) return rejection;
   const hashCheck = settings["compact-hash-check-time"];
   return hashCheck <= 0

@@ -83,7 +83,7 @@ export function resolveGates(switches: GateSwitches): FeatureGates {
 }
 
 /** Returns the reason why the combination of gates is invalid, or null. */
-export function gateRefusal(gates: FeatureGates): string | null {
+export function gateRejection(gates: FeatureGates): string | null {
   return gates.LeaseCheckpointPersist && !gates.LeaseCheckpoint
     ? "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint"
     : null;

@@ -5,7 +5,7 @@ import { parseArguments } from "./command-line.ts";
 import { adjustAdvertised, defaultRouteHost } from "./default-host.ts";
 import type { SettingsDraft } from "./draft.ts";
 import { applyEnvironment } from "./environment.ts";
-import { featureGates, gateRefusal, parseGateSwitches, resolveGates } from "./feature-gates.ts";
+import { featureGates, gateRejection, parseGateSwitches, resolveGates } from "./feature-gates.ts";
 import type { FlagKind } from "./flag-kinds.ts";
 import { environmentName, flagNames, isFlagName, serverFlags } from "./flags.ts";
 import { olderFlags } from "./older-flags.ts";
@@ -168,7 +168,7 @@ test("feature gates support stage-wide switches, individual overrides and depend
     assert.equal(all[name as keyof typeof all], expected, name);
   }
   assert.equal(
-    gateRefusal(all),
+    gateRejection(all),
     "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint",
   );
   assert.throws(() => parseGateSwitches("foo"), { message: "missing bool value for foo" });

@@ -8,7 +8,7 @@ import { parseServerUrl, type ServerUrl } from "./server-url.ts";
 
 export {
   type BootstrapIdentity,
-  bootstrapRefusal,
+  bootstrapRejection,
   compareText,
   type ResolveHost,
   urlsDifference,

@@ -16,16 +16,16 @@ export interface LogSettings {
 }
 
 export type LogSettingsResult =
-  | { readonly settings: LogSettings; readonly refusal: null; readonly badLevel: null }
+  | { readonly settings: LogSettings; readonly rejection: null; readonly badLevel: null }
   /**
    * Invalid settings. `rejection` is logged in the `failed to verify flags` line, and the exit code
    * is 1.
    */
-  | { readonly settings: null; readonly refusal: string; readonly badLevel: null }
+  | { readonly settings: null; readonly rejection: string; readonly badLevel: null }
   /**
    * An invalid log level, on which etcd panics. The message goes to stderr and the exit code is 2.
    */
-  | { readonly settings: null; readonly refusal: null; readonly badLevel: string };
+  | { readonly settings: null; readonly rejection: null; readonly badLevel: string };
 
 export function readLogSettings(settings: Settings): LogSettingsResult {
   const outputs = settings["log-outputs"].length === 0 ? ["default"] : settings["log-outputs"];
@@ -55,15 +55,15 @@ export function readLogSettings(settings: Settings): LogSettingsResult {
   if (level === null) {
     return {
       settings: null,
-      refusal: null,
+      rejection: null,
       badLevel: `unrecognized level: ${quoteText(settings["log-level"])}`,
     };
   }
-  return { settings: { level, format, outputs, rotation }, refusal: null, badLevel: null };
+  return { settings: { level, format, outputs, rotation }, rejection: null, badLevel: null };
 }
 
 function rejected(rejection: string): LogSettingsResult {
-  return { settings: null, refusal: rejection, badLevel: null };
+  return { settings: null, rejection, badLevel: null };
 }
 
 /** Returns the rotation settings, or an error message. */

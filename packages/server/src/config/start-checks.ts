@@ -9,7 +9,7 @@ import type { Logger } from "@kvorum/telemetry";
 import { isCipherSuite } from "./cipher-suites.ts";
 import type { Notice } from "./draft.ts";
 import { parseDurationMs } from "./go-values.ts";
-import { bootstrapRefusal, parseInitialCluster, type ResolveHost } from "./initial-cluster.ts";
+import { bootstrapRejection, parseInitialCluster, type ResolveHost } from "./initial-cluster.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { isSecureUrl, type ServerUrl } from "./server-url.ts";
 
@@ -105,7 +105,7 @@ export function parseCompactionRetention(
 
 /** An error that aborts startup before anything is opened. */
 export interface StartRejection {
-  readonly refusal: string;
+  readonly rejection: string;
   /** The messages that etcd logs before the fatal error. */
   readonly before: readonly Notice[];
 }
@@ -116,7 +116,7 @@ export interface StartRejection {
  */
 export function startRejection(config: ServerConfig): StartRejection | null {
   const rejection = listenersRejection(config) ?? retentionRejection(config);
-  return rejection === null ? tokenRejection(config.authToken) : { refusal: rejection, before: [] };
+  return rejection === null ? tokenRejection(config.authToken) : { rejection, before: [] };
 }
 
 function retentionRejection(config: ServerConfig): string | null {
@@ -164,7 +164,7 @@ function noProvider(rejection: string, ...before: readonly Notice[]): StartRejec
     message: "failed to create token provider",
     fields: { error: rejection },
   };
-  return { refusal: rejection, before: [...before, last] };
+  return { rejection, before: [...before, last] };
 }
 
 /**
@@ -191,7 +191,7 @@ export async function checkFreshStart(
     return false;
   }
   const { name, initialClusterState: state, initialAdvertisePeerUrls: peerUrls } = config;
-  const rejection = await bootstrapRefusal({ name, state, peerUrls, cluster }, resolveHost);
+  const rejection = await bootstrapRejection({ name, state, peerUrls, cluster }, resolveHost);
   if (rejection === null) return true;
   logBootstrapRejection(log, rejection);
   return false;

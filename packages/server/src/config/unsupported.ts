@@ -6,7 +6,7 @@
 
 import type { Settings } from "./flags.ts";
 
-interface Asked {
+interface Requested {
   readonly settings: Settings;
   /** The raw values of the legacy flags that were set, by name. */
   readonly older: ReadonlyMap<string, string>;
@@ -15,7 +15,7 @@ interface Asked {
 interface Unsupported {
   /** The part of the error message before "is not supported". */
   readonly subject: string;
-  readonly isAskedFor: (requested: Asked) => boolean;
+  readonly isRequested: (requested: Requested) => boolean;
 }
 
 const entries: readonly Unsupported[] = [
@@ -29,13 +29,13 @@ const entries: readonly Unsupported[] = [
 function older(
   flag: string,
   subject: string,
-  asks: (text: string) => boolean = (text) => text !== "",
+  isInUse: (text: string) => boolean = (text) => text !== "",
 ): Unsupported {
   return {
     subject,
-    isAskedFor: (requested) => {
+    isRequested: (requested) => {
       const text = requested.older.get(flag);
-      return text !== undefined && asks(text);
+      return text !== undefined && isInUse(text);
     },
   };
 }
@@ -46,6 +46,6 @@ export function unsupportedRejection(
   olderTexts: ReadonlyMap<string, string>,
 ): string | null {
   const requested = { settings, older: olderTexts };
-  const found = entries.find((entry) => entry.isAskedFor(requested));
+  const found = entries.find((entry) => entry.isRequested(requested));
   return found === undefined ? null : `${found.subject} is not supported by this build`;
 }

@@ -313,7 +313,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
       if (this.#isBidi) this.#readStream();
       else this.#readRequest();
     } catch (error) {
-      this.#refuse(error);
+      this.#reject(error);
     } finally {
       this.#isDelivering = false;
     }
@@ -386,7 +386,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 
   /** Handles a request that cannot be decoded. */
-  #refuse(error: unknown): void {
+  #reject(error: unknown): void {
     if (error instanceof MessageTooLargeError) {
       this.#breakOff(GrpcStatus.ResourceExhausted, error.message);
     } else if (error instanceof JsonTooLargeError) {

@@ -54,18 +54,18 @@ export class Gateway {
   handle(exchange: HttpExchange, path: string): void {
     const method = gatewayMethods.get(path);
     if (method === undefined) {
-      refuse(exchange, GrpcStatus.NotFound, "Not Found");
+      reject(exchange, GrpcStatus.NotFound, "Not Found");
       return;
     }
     if (exchange.method !== "POST" || overridesMethod(exchange)) {
-      refuse(exchange, GrpcStatus.Unimplemented, "Method Not Allowed");
+      reject(exchange, GrpcStatus.Unimplemented, "Method Not Allowed");
       return;
     }
     const { routes, clock, timers } = this.#options;
     const route = routes.find(method.path);
     if (route === undefined) {
       const failure = routes.unknownPathFailure(method.path);
-      refuse(exchange, failure.status, failure.message);
+      reject(exchange, failure.status, failure.message);
       return;
     }
     let metadata: ReadonlyMap<string, string>;
@@ -73,13 +73,13 @@ export class Gateway {
       metadata = callMetadata(exchange);
     } catch (error) {
       if (!(error instanceof MetadataError)) throw error;
-      refuse(exchange, GrpcStatus.InvalidArgument, error.message);
+      reject(exchange, GrpcStatus.InvalidArgument, error.message);
       return;
     }
     const timeoutText = exchange.header("grpc-timeout");
     const timeout = timeoutText === undefined ? null : parseGrpcTimeout(timeoutText);
     if (typeof timeout === "string") {
-      refuse(exchange, GrpcStatus.InvalidArgument, `invalid grpc-timeout: ${timeoutText}`);
+      reject(exchange, GrpcStatus.InvalidArgument, `invalid grpc-timeout: ${timeoutText}`);
       return;
     }
     const call = new GatewayCall({
@@ -112,7 +112,7 @@ function overridesMethod(exchange: HttpExchange): boolean {
   );
 }
 
-function refuse(exchange: HttpExchange, status: number, message: string): void {
+function reject(exchange: HttpExchange, status: number, message: string): void {
   exchange.setHeader("Content-Type", "application/json");
   exchange.respond(httpStatusOf(status), errorBody(status, message));
 }

@@ -23,7 +23,7 @@ interface GoldenLine {
 
 /** The result that the handler returns for the current line: response bodies or an error. */
 interface Scripted {
-  readonly answers: readonly Uint8Array[];
+  readonly responses: readonly Uint8Array[];
   readonly error: { readonly code: number; readonly message: string } | null;
 }
 
@@ -35,13 +35,13 @@ function runUnary(request: Uint8Array, call: UnaryCall): void {
   seenRequests.push(request.slice());
   assert.ok(scripted !== null, "a handler ran that etcd would not have called");
   if (scripted.error !== null) call.fail(scripted.error.code, scripted.error.message);
-  else call.respond(scripted.answers[0]!);
+  else call.respond(scripted.responses[0]!);
 }
 
 function runStream(call: StreamCall): void {
   call.onMessage((message) => {
     seenRequests.push(message.slice());
-    for (const one of scripted!.answers) call.send(one);
+    for (const one of scripted!.responses) call.send(one);
   });
   call.onHalfClose(() => call.end());
 }
@@ -135,16 +135,16 @@ function script(
   if (method === undefined) return null;
   if (isStream) {
     const lines = body.split("\n").filter((one) => one !== "");
-    const answers = lines.map((one) => {
+    const responses = lines.map((one) => {
       const { result } = JSON.parse(one) as { result: unknown };
       return jsonToProto(method.response, Buffer.from(JSON.stringify(result)));
     });
-    return { answers, error: null };
+    return { responses, error: null };
   }
   const parsed = JSON.parse(body) as { code?: number; message?: string };
   if (parsed.code !== undefined && parsed.message !== undefined) {
     if (isGatewayError(parsed.message)) return null;
-    return { answers: [], error: { code: parsed.code, message: parsed.message } };
+    return { responses: [], error: { code: parsed.code, message: parsed.message } };
   }
-  return { answers: [jsonToProto(method.response, Buffer.from(body))], error: null };
+  return { responses: [jsonToProto(method.response, Buffer.from(body))], error: null };
 }

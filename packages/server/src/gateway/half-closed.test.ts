@@ -14,16 +14,16 @@ test("a half-closed client gets the response to a write, but is removed from a l
     const left = new Promise<string>((resolve) => {
       harness.routes.unary("/v3lockpb.Lock/Lock", (_request, call) => call.onCancel(resolve));
     });
-    const ask = (path: string) => {
+    const sendRequest = (path: string) => {
       const client = harness.open(
         `POST ${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}`,
       );
       client.socket.end();
       return client;
     };
-    const writer = ask("/v3/kv/put");
+    const writer = sendRequest("/v3/kv/put");
     const call = await put;
-    ask("/v3/lock/lock");
+    sendRequest("/v3/lock/lock");
     assert.equal(await left, "closed");
     call.respond(new Uint8Array(0));
     await writer.closed;

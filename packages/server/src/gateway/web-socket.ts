@@ -76,7 +76,7 @@ class WebSocketExchange implements HttpExchange {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #maxQueuedBytes: number;
-  #isOver = false;
+  #isDone = false;
   #isGone = false;
   #onDrain: (() => void) | null = null;
   #isFull = false;
@@ -96,8 +96,8 @@ class WebSocketExchange implements HttpExchange {
     });
     webSocket.on("close", () => {
       this.#isGone = true;
-      if (!this.#isOver) this.#onGone?.();
-      this.#isOver = true;
+      if (!this.#isDone) this.#onGone?.();
+      this.#isDone = true;
     });
   }
 
@@ -127,7 +127,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   write(data: string | Uint8Array): boolean {
-    if (this.#isOver) return true;
+    if (this.#isDone) return true;
     const text = typeof data === "string" ? data : Buffer.from(data).toString("utf8");
     const lines = text.split("\n");
     lines.forEach((line, i) => {
@@ -149,9 +149,9 @@ class WebSocketExchange implements HttpExchange {
   }
 
   end(): void {
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     if (this.#isInsideLine) this.#send("", true);
-    this.#isOver = true;
+    this.#isDone = true;
     this.#webSocket.close(1000);
   }
 

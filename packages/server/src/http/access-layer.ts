@@ -14,7 +14,7 @@ export interface AccessRules {
   /** Allowed origins, as browsers send them. `*` or an empty list allows all. */
   readonly corsOrigins: readonly string[];
   /** True if both --client-cert-auth and the gateway are enabled. */
-  readonly refusesGatewayCertificates: boolean;
+  readonly rejectsGatewayCertificates: boolean;
   readonly isAuthEnabled: () => boolean;
 }
 
@@ -29,7 +29,7 @@ export interface Applicant {
   readonly tlsCommonName: string | null;
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly status: number;
   readonly text: string;
 }
@@ -44,23 +44,23 @@ export function currentPath(sentPath: string): string {
 /**
  * Returns why a request is rejected, or null if it is allowed. `path` must come from `currentPath`.
  */
-export function accessRefusal(
+export function accessDenial(
   applicant: Applicant,
   path: string,
   rules: AccessRules,
-): Refusal | null {
+): Rejection | null {
   if (!applicant.isSecure) {
     const host = hostOf(applicant.host);
     return isHostAllowed(host, rules.hostWhitelist)
       ? null
       : { status: 421, text: unrecognizedHost(host) };
   }
-  const isRefused =
-    rules.refusesGatewayCertificates &&
+  const isRejected =
+    rules.rejectsGatewayCertificates &&
     path.startsWith(GATEWAY_PREFIX) &&
     applicant.tlsCommonName !== null &&
     rules.isAuthEnabled();
-  return isRefused ? { status: 400, text: COMMON_NAME_IGNORED } : null;
+  return isRejected ? { status: 400, text: COMMON_NAME_IGNORED } : null;
 }
 
 const COMMON_NAME_IGNORED =
@@ -77,7 +77,7 @@ export function admit(
 ): boolean {
   const { isSecure, tlsCommonName } = exchange;
   const host = exchange.header("host") ?? "";
-  const rejection = accessRefusal({ isSecure, host, tlsCommonName }, path, rules);
+  const rejection = accessDenial({ isSecure, host, tlsCommonName }, path, rules);
   if (rejection?.status === 421 && reject !== undefined) reject(exchange, "host");
   else if (rejection !== null) plainError(exchange, rejection.status, rejection.text);
   return rejection === null;

@@ -37,16 +37,16 @@ test("a rejected request's data is freed while its client is still connected", a
   for (let bytes = MAX_BODY_BYTES; bytes <= MAX_BODIES_BYTES; bytes += MAX_BODY_BYTES) {
     new Client(bodies).reader.onChunk(shared);
   }
-  const refused = new Client(bodies);
+  const rejected = new Client(bodies);
   const sent = (): WeakRef<Uint8Array> => {
     const chunk = new Uint8Array(MAX_BODY_BYTES);
-    refused.reader.onChunk(chunk);
+    rejected.reader.onChunk(chunk);
     return new WeakRef(chunk);
   };
   const chunk = sent();
-  assert.equal(refused.status, 503);
+  assert.equal(rejected.status, 503);
   await new Promise((resolve) => setImmediate(resolve));
   collectGarbage();
   assert.equal(chunk.deref(), undefined);
-  refused.reader.onEnd();
+  rejected.reader.onEnd();
 });

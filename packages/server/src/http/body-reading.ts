@@ -29,7 +29,7 @@ export class BodyReading {
   ): void {
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
-    let isOver = false;
+    let isDone = false;
     const watchStall = () => this.#timers.after(BODY_STALL_MS, () => exchange.destroy());
     let stall = watchStall();
     /**
@@ -37,8 +37,8 @@ export class BodyReading {
      * null if the read has already finished.
      */
     const finish = (): Uint8Array[] | null => {
-      if (isOver) return null;
-      isOver = true;
+      if (isDone) return null;
+      isDone = true;
       stall.cancel();
       this.#incomplete.book(incomplete, 0);
       return chunks.splice(0);
@@ -52,7 +52,7 @@ export class BodyReading {
     exchange.onGone(finish);
     exchange.readBody({
       onChunk: (chunk) => {
-        if (isOver) return;
+        if (isDone) return;
         stall.cancel();
         stall = watchStall();
         chunks.push(chunk);

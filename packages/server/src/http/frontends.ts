@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import {
   type AccessRules,
-  accessRefusal,
+  accessDenial,
   admit,
   currentPath,
   setCorsHeaders,
@@ -79,7 +79,7 @@ export function clientUpgrade(
       host: request.headers.host ?? "",
       tlsCommonName: peerCommonName(request),
     };
-    if (accessRefusal(applicant, path, access) !== null) return false;
+    if (accessDenial(applicant, path, access) !== null) return false;
     webSockets.accept(request, socket, head, (exchange) => gateway(exchange, path, target.query));
     return true;
   };

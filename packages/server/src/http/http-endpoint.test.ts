@@ -29,18 +29,21 @@ async function start(t: TestContext, upgrade: UpgradeHandler | null = null) {
 
 test("responses during shutdown send Connection: close and close the connection", async (t) => {
   const { endpoint, next, open } = await start(t);
-  const ask = async (): Promise<{ exchange: HttpExchange; answer: Promise<string> }> => {
+  const sendRequest = async (): Promise<{
+    exchange: HttpExchange;
+    responseText: Promise<string>;
+  }> => {
     const requested = next();
     const socket = open();
     socket.write(REQUEST);
-    return { exchange: await requested, answer: text(socket) };
+    return { exchange: await requested, responseText: text(socket) };
   };
-  const early = await ask();
+  const early = await sendRequest();
   endpoint.endConnections();
-  const late = await ask();
-  for (const { exchange, answer } of [early, late]) {
+  const late = await sendRequest();
+  for (const { exchange, responseText } of [early, late]) {
     exchange.respond(200, "hello");
-    assert.match(await answer, /\r\nConnection: close\r\n.*hello$/is);
+    assert.match(await responseText, /\r\nConnection: close\r\n.*hello$/is);
   }
   await endpoint.close(0, () => assert.fail("nobody is left"));
 });
@@ -70,27 +73,27 @@ test("pipelined requests get their responses before the connection closes", asyn
 
 test("a half-closed client gets a response only if respondsAfterHalfClose is set", async (t) => {
   const { next, open } = await start(t);
-  const ask = async (respondsAfterHalfClose: boolean) => {
+  const sendRequest = async (respondsAfterHalfClose: boolean) => {
     const requested = next();
     const socket = open();
-    const answer = text(socket);
+    const responseText = text(socket);
     socket.end(REQUEST);
     const exchange = await requested;
     exchange.respondsAfterHalfClose = respondsAfterHalfClose;
-    return { exchange, answer };
+    return { exchange, responseText };
   };
-  const soon = await ask(true);
-  const endless = await ask(false);
+  const soon = await sendRequest(true);
+  const endless = await sendRequest(false);
   const gone = new Promise<void>((resolve) => endless.exchange.onGone(resolve));
-  assert.equal(await endless.answer, "");
+  assert.equal(await endless.responseText, "");
   await gone;
   soon.exchange.respond(200, "hello");
-  assert.match(await soon.answer, /hello$/);
-  const late = await ask(true);
+  assert.match(await soon.responseText, /hello$/);
+  const late = await sendRequest(true);
   // A handler resets the flag like this when it finds that the request is a watch.
   await setImmediate();
   late.exchange.respondsAfterHalfClose = false;
-  assert.equal(await late.answer, "");
+  assert.equal(await late.responseText, "");
 });
 
 test("a closing endpoint waits for pending responses, but not for stalled clients", async (t) => {
@@ -101,14 +104,14 @@ test("a closing endpoint waits for pending responses, but not for stalled client
   const put = async (body: string) => {
     const requested = next();
     const socket = open();
-    const answer = text(socket).catch(() => "");
+    const responseText = text(socket).catch(() => "");
     socket.write(`PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n${body}`);
     const exchange = await requested;
     const chunks = new EventEmitter();
     const seen = once(chunks, "chunk");
     exchange.readBody({ onChunk: () => chunks.emit("chunk"), onEnd: () => chunks.emit("end") });
     await seen;
-    return { exchange, socket, answer, chunks };
+    return { exchange, socket, responseText, chunks };
   };
   const waiting = await put("all of it");
   const stalled = await put("all");
@@ -123,14 +126,14 @@ test("a closing endpoint waits for pending responses, but not for stalled client
   busy.socket.write(" of");
   await more;
   look();
-  assert.equal(await stalled.answer, "");
+  assert.equal(await stalled.responseText, "");
   busy.socket.write(" it");
   await ended;
   look();
   look();
-  for (const { exchange, answer } of [waiting, busy]) {
+  for (const { exchange, responseText } of [waiting, busy]) {
     exchange.respond(200, "done");
-    assert.match(await answer, /done$/);
+    assert.match(await responseText, /done$/);
   }
   await closed;
 });
@@ -146,22 +149,22 @@ test("a closing endpoint waits for WebSockets with a pending request", async (t)
     const client = open();
     client.write("GET / HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n");
     await once(client, "readable");
-    return { client, answer: text(client), socket: sockets.at(-1)! };
+    return { client, responseText: text(client), socket: sockets.at(-1)! };
   };
   const silent = await connectWebSocket();
-  const asking = await connectWebSocket();
-  asking.client.write("?");
-  await once(asking.socket, "data");
+  const webSocket = await connectWebSocket();
+  webSocket.client.write("?");
+  await once(webSocket.socket, "data");
   let look = (): void => {};
   const closed = endpoint.close(60_000, (delayMs, callback) => {
     if (delayMs < 60_000) look = callback;
     return { cancel() {} };
   });
   look();
-  assert.match(await silent.answer, /^HTTP/);
+  assert.match(await silent.responseText, /^HTTP/);
   look();
-  asking.socket.end("answer");
-  assert.match(await asking.answer, /answer$/);
+  webSocket.socket.end("answer");
+  assert.match(await webSocket.responseText, /answer$/);
   await closed;
 });
 

@@ -20,7 +20,7 @@ import {
   MAX_HEADER_BYTES,
   MAX_HEADER_FIELDS,
   MAX_QUEUED_OUTPUT_BYTES,
-  MAX_REFUSED_BYTES,
+  MAX_REJECTED_BYTES,
 } from "./limits.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { plainError } from "./plain-response.ts";
@@ -51,7 +51,7 @@ export class HttpEndpoint {
   readonly #options: HttpEndpointOptions;
   readonly #sockets = new Set<Duplex>();
   /** The last pending response on each socket. */
-  readonly #answers = new WeakMap<Duplex, ServerResponse>();
+  readonly #responses = new WeakMap<Duplex, ServerResponse>();
   /** The exchange of each socket's last pending response. */
   readonly #exchanges = new WeakMap<Duplex, HttpExchange>();
   /**
@@ -79,12 +79,12 @@ export class HttpEndpoint {
     this.server.on("request", (request, response) => {
       if (options.direct?.(request, response) === true) return;
       const exchange = new NodeExchange(request, response, MAX_QUEUED_OUTPUT_BYTES);
-      this.#answers.set(request.socket, response);
+      this.#responses.set(request.socket, response);
       this.#exchanges.set(request.socket, exchange);
-      const isLast = (): boolean => this.#answers.get(request.socket) === response;
+      const isLast = (): boolean => this.#responses.get(request.socket) === response;
       response.once("close", () => {
         if (!isLast()) return;
-        this.#answers.delete(request.socket);
+        this.#responses.delete(request.socket);
         this.#exchanges.delete(request.socket);
       });
       if (this.#isClosing) response.setHeader("Connection", "close");
@@ -99,7 +99,7 @@ export class HttpEndpoint {
         plainError(exchange, 500, "500 Internal Server Error");
       }
     });
-    this.server.on("clientError", (error, socket) => this.#refuse(error, socket as Socket));
+    this.server.on("clientError", (error, socket) => this.#reject(error, socket as Socket));
     this.server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head));
     // Node enforces the header timeout only after the server has emitted "listening".
     this.server.emit("listening");
@@ -117,7 +117,7 @@ export class HttpEndpoint {
   endConnections(): void {
     this.#isClosing = true;
     for (const socket of this.#sockets) {
-      const response = this.#answers.get(socket);
+      const response = this.#responses.get(socket);
       if (response?.headersSent === false) response.setHeader("Connection", "close");
     }
   }
@@ -167,7 +167,7 @@ export class HttpEndpoint {
   #unacknowledgedTraffic(): ReadonlyMap<Duplex, number> {
     const traffic = new Map<Duplex, number>();
     for (const socket of this.#sockets as Set<Socket>) {
-      const response = this.#answers.get(socket);
+      const response = this.#responses.get(socket);
       // A response without a socket is pipelined after the response to a complete request.
       if (response !== undefined && (response.req.complete || response.socket === null)) continue;
       // The first message on a WebSocket is a whole request.
@@ -195,11 +195,11 @@ export class HttpEndpoint {
    * socket immediately. If the client is still sending, that resets the connection and the response
    * can be lost.
    */
-  #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
-    if (socket.writableEnded && socket.bytesRead < MAX_REFUSED_BYTES) return;
+  #reject(error: NodeJS.ErrnoException, socket: Socket): void {
+    if (socket.writableEnded && socket.bytesRead < MAX_REJECTED_BYTES) return;
     // A body can turn out to be malformed while the request is being handled. An error response can
     // be sent only if no other response has started.
-    if (!socket.writable || this.#answers.get(socket)?.headersSent === true) {
+    if (!socket.writable || this.#responses.get(socket)?.headersSent === true) {
       socket.destroy();
       return;
     }

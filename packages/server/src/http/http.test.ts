@@ -4,7 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { after, before, beforeEach, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { FakeProbe, Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
-import { type AccessRules, accessRefusal } from "./access-layer.ts";
+import { type AccessRules, accessDenial } from "./access-layer.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { cleanPath, parseTarget, pathBytesOf } from "./request-path.ts";
 
@@ -181,8 +181,8 @@ test("/metrics accepts any method, supports gzip, and counts scrapes", async () 
   assert.equal(headerOf(packed, "content-encoding"), "gzip");
   const page = gunzipSync(Buffer.from(packed.body, "latin1")).toString();
   assert.match(page, /\npromhttp_metric_handler_requests_total\{code="200"\} 2\n/);
-  const refused = await harness.get("/metrics", { "Accept-Encoding": "gzip;q=0" });
-  assert.equal(headerOf(refused, "content-encoding"), undefined);
+  const rejected = await harness.get("/metrics", { "Accept-Encoding": "gzip;q=0" });
+  assert.equal(headerOf(rejected, "content-encoding"), undefined);
 });
 
 test("/debug/vars is JSON with sorted keys, and pprof and traces are not served", async () => {
@@ -302,9 +302,9 @@ test("the host whitelist rejects other hosts with 421 on plaintext connections",
     assert.equal(await statusOf("good.example:2379"), 200);
     assert.equal(await statusOf("[::1]:2379"), 200);
     assert.equal(await statusOf("evil.example:2379"), 421);
-    const refused = await strict.get("/version", { Host: 'evil"\\:1' });
-    assert.match(refused.body, /^\n.*CVE-2018-5702.*--host-whitelist "evil\\"\\\\"\n/s);
-    assert.equal(headerOf(refused, "access-control-allow-origin"), undefined);
+    const rejected = await strict.get("/version", { Host: 'evil"\\:1' });
+    assert.match(rejected.body, /^\n.*CVE-2018-5702.*--host-whitelist "evil\\"\\\\"\n/s);
+    assert.equal(headerOf(rejected, "access-control-allow-origin"), undefined);
     const metrics = await strict.request(strict.ports.metrics, "GET", "/health", {
       headers: { Host: "evil.example" },
     });
@@ -322,19 +322,19 @@ test("the host whitelist rejects other hosts with 421 on plaintext connections",
   }
 });
 
-test("accessRefusal() skips the host check on TLS, and rejects a common name only on gateway paths", () => {
+test("accessDenial() skips the host check on TLS, and rejects a common name only on gateway paths", () => {
   const rules: AccessRules = {
     hostWhitelist: ["good"],
     corsOrigins: ["*"],
-    refusesGatewayCertificates: true,
+    rejectsGatewayCertificates: true,
     isAuthEnabled: () => true,
   };
   const applicant = { isSecure: true, host: "evil", tlsCommonName: "root" };
-  assert.equal(accessRefusal(applicant, "/v3/kv/range", rules)?.status, 400);
-  assert.equal(accessRefusal(applicant, "/health", rules), null);
-  assert.equal(accessRefusal({ ...applicant, tlsCommonName: null }, "/v3/kv/range", rules), null);
+  assert.equal(accessDenial(applicant, "/v3/kv/range", rules)?.status, 400);
+  assert.equal(accessDenial(applicant, "/health", rules), null);
+  assert.equal(accessDenial({ ...applicant, tlsCommonName: null }, "/v3/kv/range", rules), null);
   const open = { ...rules, isAuthEnabled: () => false };
-  assert.equal(accessRefusal(applicant, "/v3/kv/range", open), null);
+  assert.equal(accessDenial(applicant, "/v3/kv/range", open), null);
 });
 
 test("the longest prefix wins, and only client listeners serve added routes", async () => {

@@ -26,7 +26,7 @@ export const LINGER_MS = 1000;
  * After a request's headers have been rejected, the connection is destroyed as soon as the client
  * has sent this many bytes in total.
  */
-export const MAX_REFUSED_BYTES = 4 * 1024 * 1024;
+export const MAX_REJECTED_BYTES = 4 * 1024 * 1024;
 /** The default size limit for a request body that is fully buffered in memory. */
 export const MAX_BODY_BYTES = 10 << 20;
 /**

@@ -13,7 +13,7 @@ export class NodeExchange implements HttpExchange {
   readonly #response: ServerResponse;
   readonly #maxQueuedBytes: number;
   #respondsAfterHalfClose = false;
-  #isOver = false;
+  #isDone = false;
   #isGone = false;
   /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
@@ -27,7 +27,7 @@ export class NodeExchange implements HttpExchange {
     this.#maxQueuedBytes = maxQueuedBytes;
     const ended = (): void => {
       if (response.writableFinished) return;
-      this.#isOver = true;
+      this.#isDone = true;
       this.#isGone = true;
       for (const watcher of this.#watchers.splice(0)) watcher();
     };
@@ -102,8 +102,8 @@ export class NodeExchange implements HttpExchange {
   }
 
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isDone) return;
+    this.#isDone = true;
     const response = this.#response;
     const bytes = typeof body === "string" ? Buffer.from(body, "utf8") : body;
     if (options?.isChunked === true) response.setHeader("Transfer-Encoding", "chunked");
@@ -116,13 +116,13 @@ export class NodeExchange implements HttpExchange {
   }
 
   begin(status: number): void {
-    if (this.#isOver || this.#response.headersSent) return;
+    if (this.#isDone || this.#response.headersSent) return;
     this.#response.statusCode = status;
     this.#response.flushHeaders();
   }
 
   write(data: string | Uint8Array): boolean {
-    if (this.#isOver) return true;
+    if (this.#isDone) return true;
     // Convert a string to a Buffer first. Otherwise Node would scan it twice: once for its length
     // and once to write it.
     this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
@@ -134,8 +134,8 @@ export class NodeExchange implements HttpExchange {
   }
 
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isDone) return;
+    this.#isDone = true;
     this.#response.end();
   }
 

@@ -90,7 +90,7 @@ test("ClientListener reads a limited number of first requests per iteration, and
   }
 });
 
-for (const [title, goOn, respondedCount] of [
+for (const [title, resume, respondedCount] of [
   ["get a response after their clients half-close", ({ time }) => time.advance(0), 40],
   ["are dropped on shutdown", ({ listener }) => void listener.close(), 16],
 ] as const satisfies readonly (readonly [string, (site: Site) => void, number])[]) {
@@ -105,7 +105,7 @@ for (const [title, goOn, respondedCount] of [
     while (responses.length < 16) await setImmediate();
     for (let turn = 0; turn < 20; turn++) await setImmediate();
     while (responses.length < clients.length) {
-      goOn(site);
+      resume(site);
       await setImmediate();
     }
     await Promise.all(ends);

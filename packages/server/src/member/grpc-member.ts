@@ -141,8 +141,8 @@ export class GrpcMember implements ServedMember {
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
     const nowMs = this.#clock.monotonicMs();
-    const answering = new CallWaiter(this, call, field, nowMs);
-    const waiter = this.#wrapWaiter?.(call, answering, nowMs) ?? answering;
+    const callWaiter = new CallWaiter(this, call, field, nowMs);
+    const waiter = this.#wrapWaiter?.(call, callWaiter, nowMs) ?? callWaiter;
     const checked = this.callers.ofEntry(call, caller);
     this.replica.proposals.propose(field, request, waiter, nowMs, checked);
   }

@@ -563,7 +563,7 @@ const rejections: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the auth error message of a call, or null if the call was authorized. */
-function refusalOf(path: string, need: Need, record: CallRecord): string | null {
+function rejectionOf(path: string, need: Need, record: CallRecord): string | null {
   if (path.endsWith("/Watch") && record.messages.length > 0) {
     const { cancelReason } = etcdserverpb.decodeWatchResponse(record.messages[0]!);
     return [...rejections].find((text) => cancelReason.endsWith(text)) ?? null;
@@ -602,7 +602,7 @@ test("every RPC authorizes every caller as the oracle predicts", async (t) => {
         const isApplied = member.beforeApply === null;
         member.beforeApply = null;
         const expected = expectedRejection(users, identity, need, hasChanged);
-        const actual = refusalOf(path, need, record);
+        const actual = rejectionOf(path, need, record);
         count++;
         counts.set(String(expected), (counts.get(String(expected)) ?? 0) + 1);
         const what = `${who}: ${path} ${title}${hasChanged ? ", auth changed meanwhile" : ""}`;

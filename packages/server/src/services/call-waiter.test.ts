@@ -19,7 +19,7 @@ const APPLIED: ApplyOutcome = {
   fault: null,
   isReplay: false,
 };
-const ANSWER = { revision: 9, body: new Uint8Array(0) };
+const RESPONSE = { revision: 9, body: new Uint8Array(0) };
 
 function make() {
   const told: string[] = [];
@@ -33,7 +33,7 @@ function make() {
       whenCompacted: (revision, done) => void waiting.push({ revision, done }),
     },
     {
-      respondJoined: () => void told.push("answered"),
+      respondJoined: () => void told.push("responded"),
       fail: (_status: number, message: string) => void told.push(message),
     } as unknown as UnaryCall,
     ...([6, 0] as const),
@@ -44,7 +44,7 @@ function make() {
 test("settled() responds to a physical compaction after the deletions finish, even if the revision was already compacted", () => {
   const { message } = new RequestError("Compacted");
   for (const [outcome, expected] of [
-    [{ response: ANSWER }, "answered"],
+    [{ response: RESPONSE }, "responded"],
     [{ error: new RequestError("Compacted") }, message],
   ] as const) {
     const { waiter, told, waiting } = make();
@@ -58,8 +58,8 @@ test("settled() responds to a physical compaction after the deletions finish, ev
 test("settled() responds immediately if there are no deletions to wait for", () => {
   const error = new RequestError("FutureRev");
   for (const [outcome, expected] of [
-    [{ response: ANSWER }, "answered"],
-    [{ response: ANSWER, compaction: { revision: 5, isPhysical: false } }, "answered"],
+    [{ response: RESPONSE }, "responded"],
+    [{ response: RESPONSE, compaction: { revision: 5, isPhysical: false } }, "responded"],
     [{ error, compaction: { revision: 50, isPhysical: true } }, error.message],
   ] as const) {
     const { waiter, told, waiting } = make();

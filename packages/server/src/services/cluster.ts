@@ -59,7 +59,7 @@ export function registerCluster(
       const peerUrls = checkedUrls(request.peerURLs);
       member.callers.admin(call);
       if (member.isReconfigurationStrict) {
-        refuse(checkAddMember(member.reconfigurationView(), { isLearner }));
+        reject(checkAddMember(member.reconfigurationView(), { isLearner }));
       }
       const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
         createHash("sha1").update(bytes).digest(),
@@ -86,7 +86,7 @@ export function registerCluster(
     etcdserverpb.decodeMemberRemoveRequest,
     (request, call) => {
       member.callers.admin(call);
-      refuse(
+      reject(
         member.isReconfigurationStrict
           ? checkRemoveMember(member.reconfigurationView(), request.ID)
           : checkLastVoter(member.store.members.list, request.ID),
@@ -159,7 +159,7 @@ export function registerCluster(
   );
 }
 
-function refuse(error: RequestError | null): void {
+function reject(error: RequestError | null): void {
   if (error !== null) throw error;
 }
 

@@ -9,7 +9,7 @@ import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvor
 import { GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
-import { InnerCalls } from "./local-calls.ts";
+import { LocalCalls } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, unary } from "./unary.ts";
 
@@ -28,12 +28,12 @@ export class ComposedCalls {
   unary<Request>(
     path: string,
     decode: (bytes: Uint8Array) => Request,
-    handle: (request: Request, calls: InnerCalls) => Promise<Uint8Array>,
-    { isPatient = false } = {},
+    handle: (request: Request, calls: LocalCalls) => Promise<Uint8Array>,
+    { waitsForLeader = false } = {},
   ): void {
     const parse = (bytes: Uint8Array): Request => decode(bytes.slice());
     unary(this.#routes, this.#member, path, parse, (request, call) => {
-      const calls = this.callsOf(call, { isPatient });
+      const calls = this.callsOf(call, { waitsForLeader });
       this.settle(
         call,
         handle(request, calls).then((response) => call.respond(response)),
@@ -41,9 +41,9 @@ export class ComposedCalls {
     });
   }
 
-  callsOf(call: CallContext, { isPatient }: { isPatient: boolean }): InnerCalls {
+  callsOf(call: CallContext, { waitsForLeader }: { waitsForLeader: boolean }): LocalCalls {
     const trust = (peer: Peer): void => this.#member.callers.assign(peer, "system");
-    return new InnerCalls(this.#routes, call, { timers: this.#timers, isPatient, trust });
+    return new LocalCalls(this.#routes, call, { timers: this.#timers, waitsForLeader, trust });
   }
 
   /** Fails the call if `work` rejects. */
@@ -68,7 +68,7 @@ function statusOf({ status }: LocalCallError | RequestError): number {
  * That lease is never renewed, and is revoked immediately if the work fails.
  */
 export async function withLease<Result>(
-  calls: InnerCalls,
+  calls: LocalCalls,
   leaseId: bigint,
   work: (leaseId: bigint) => Promise<Result>,
 ): Promise<Result> {

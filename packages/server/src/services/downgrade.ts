@@ -40,7 +40,7 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
     const target = parseTarget(version);
     member.afterReadIndex((error) => {
       const { clusterVersion, downgradeTarget } = member.store.members;
-      const rejection = error ?? refusalOf(target, { clusterVersion, downgradeTarget });
+      const rejection = error ?? rejectionOf(target, { clusterVersion, downgradeTarget });
       if (rejection === null) valid(formatVersion(target));
       else failCall(member, call, rejection);
     });
@@ -99,7 +99,7 @@ function parseTarget(text: string): MinorVersion {
   return target;
 }
 
-function refusalOf(
+function rejectionOf(
   target: MinorVersion,
   state: { readonly clusterVersion: string | null; readonly downgradeTarget: string | null },
 ): RequestError | null {

@@ -5,7 +5,7 @@ import { v3electionpb as pb, RequestError } from "@kvorum/proto";
 import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/recipes";
 import { type ComposedCalls, withLease } from "./composed-calls.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
-import type { InnerCalls } from "./local-calls.ts";
+import type { LocalCalls } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, onceKnownStream, streamGate } from "./unary.ts";
@@ -28,7 +28,7 @@ export function registerElection(
       pb.encodeCampaignResponse(
         await withLease(calls, lease, (leaseId) => campaign(calls, { name, leaseId }, value)),
       ),
-    { isPatient: true },
+    { waitsForLeader: true },
   );
 
   composed.unary(`${service}/Proclaim`, pb.decodeProclaimRequest, async (request, calls) => {
@@ -50,7 +50,7 @@ export function registerElection(
       if (rejection !== null) throw rejection;
       onceKnownStream(member, call, bytes, (known) => {
         const { name } = pb.decodeLeaderRequest(known.slice());
-        const calls = composed.callsOf(call, { isPatient: true });
+        const calls = composed.callsOf(call, { waitsForLeader: true });
         leaderMonitor.guard(call, () => calls.end("canceled"));
         endless.add(call, () => calls.end("canceled"));
         composed.settle(call, sendLeaders(call, calls, name));
@@ -67,7 +67,7 @@ function given(leader: pb.LeaderKey | null): pb.LeaderKey {
 }
 
 /** Streams each leader to the client, respecting backpressure. */
-async function sendLeaders(call: StreamCall, calls: InnerCalls, name: Uint8Array): Promise<void> {
+async function sendLeaders(call: StreamCall, calls: LocalCalls, name: Uint8Array): Promise<void> {
   let wake = (): void => {};
   call.onDrain(() => wake());
   calls.onEnd = () => wake();

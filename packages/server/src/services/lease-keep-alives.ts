@@ -62,7 +62,7 @@ export class LeaseKeepAlives {
       }
       this.#isBusy = false;
       this.#renew(kept);
-      if (!this.#isBusy) this.#goOn();
+      if (!this.#isBusy) this.#resume();
     });
   }
 
@@ -110,10 +110,10 @@ export class LeaseKeepAlives {
   #respondLater(ID: bigint, TTL: number, header: Uint8Array): void {
     this.#isBusy = false;
     this.#respond(ID, TTL, header);
-    this.#goOn();
+    this.#resume();
   }
 
-  #goOn(): void {
+  #resume(): void {
     while (!this.#isBusy && this.#waiting.length > 0 && this.#call.isOpen) {
       this.#take(this.#waiting.shift()!);
     }

@@ -145,9 +145,9 @@ test("listing is denied if a lease has a key that the caller may not read", () =
   while (site.step());
   assert.equal(idsOf(allowed).length, MANY);
   site.put("other", 1n);
-  const refused = site.list();
+  const rejected = site.list();
   while (site.step());
-  assert.equal(refused.errorText, new RequestError("PermissionDenied").message);
+  assert.equal(rejected.errorText, new RequestError("PermissionDenied").message);
 });
 
 test("listing fails if a permission is revoked between slices", () => {

@@ -17,19 +17,19 @@ const KV = "/etcdserverpb.KV";
 /** The metadata that identifies the caller. */
 const IDENTITY = ["token", "authorization", "grpcgateway-accept"] as const;
 
-export interface InnerCallsOptions {
+export interface LocalCallsOptions {
   readonly timers: Timers;
   /** If true, a read that finds no leader waits for the next leader instead of failing. */
-  readonly isPatient: boolean;
+  readonly waitsForLeader: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
 }
 
-export class InnerCalls implements RecipeCalls {
+export class LocalCalls implements RecipeCalls {
   /** The client's call, on whose behalf the inner calls are made. */
   readonly outer: CallContext;
   readonly #routes: GrpcRoutes;
-  readonly #options: InnerCallsOptions;
+  readonly #options: LocalCallsOptions;
   readonly #identity = new Map<string, string>();
   readonly #open = new Set<InnerCall>();
   #ended: RequestError | null = null;
@@ -37,7 +37,7 @@ export class InnerCalls implements RecipeCalls {
   onEnd: () => void = () => {};
 
   /** Registers a cancel callback on the outer call, which supports only one such callback. */
-  constructor(routes: GrpcRoutes, outer: CallContext, options: InnerCallsOptions) {
+  constructor(routes: GrpcRoutes, outer: CallContext, options: LocalCallsOptions) {
     this.#routes = routes;
     this.outer = outer;
     this.#options = options;
@@ -64,7 +64,7 @@ export class InnerCalls implements RecipeCalls {
       try {
         return await this.unary(`${KV}/Range`, bytes, pb.decodeRangeResponse);
       } catch (error) {
-        if (!this.#options.isPatient || !isRetryable(error)) throw error;
+        if (!this.#options.waitsForLeader || !isRetryable(error)) throw error;
       }
       await this.#pause();
     }

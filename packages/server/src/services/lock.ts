@@ -15,7 +15,7 @@ export function registerLock(composed: ComposedCalls): void {
         await withLease(calls, lease, (leaseId) => acquireLock(calls, { name, leaseId })),
       ),
     // A waiter keeps its queue position across leader changes.
-    { isPatient: true },
+    { waitsForLeader: true },
   );
 
   composed.unary(`${service}/Unlock`, pb.decodeUnlockRequest, async ({ key }, calls) => {

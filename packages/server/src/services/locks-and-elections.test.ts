@@ -134,11 +134,11 @@ test("a waiter is removed from the queue even if its token is no longer valid", 
   const login = { name: "root", simpleToken: "abc" };
   const token = `abc.${member.store.appliedIndex}`;
   apply(AuthField.AUTHENTICATE, etcdserverpb.encodeInternalAuthenticateRequest(login));
-  const ask = (lease: bigint): Promise<CallRecord> => {
+  const acquire = (lease: bigint): Promise<CallRecord> => {
     const request = v3lockpb.encodeLockRequest({ name, lease });
     return member.call(LOCK, request, { metadata: { token } });
   };
-  const [waiting, withoutLease] = [await ask(2n), await ask(0n)];
+  const [waiting, withoutLease] = [await acquire(2n), await acquire(0n)];
   assert.deepEqual([waiting.status, withoutLease.status, site.keys().length], [null, null, 3]);
   member.store.auth.tokens.dropAll();
   const request = etcdserverpb.encodeDeleteRangeRequest({ key: utf8ToBytes("jobs/1") });

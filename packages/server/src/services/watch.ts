@@ -19,7 +19,7 @@ import {
   type WatchBatch,
   type Watcher,
   type WatchSink,
-  watchRefusal,
+  watchRejection,
 } from "@kvorum/store";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
@@ -75,10 +75,10 @@ export function registerWatch(
       return;
     }
     gauge.openStreams++;
-    let isOver = false;
+    let isDone = false;
     const end = (): void => {
-      if (isOver) return;
-      isOver = true;
+      if (isDone) return;
+      isDone = true;
       gauge.openStreams--;
       stream.close();
     };
@@ -217,7 +217,7 @@ class WatchStream {
    * Returns the reason for denying the watch, formatted as a Go gRPC status, or null if it is
    * permitted.
    */
-  #permissionRefusal(request: etcdserverpb.WatchCreateRequest): string | null {
+  #permissionDenial(request: etcdserverpb.WatchCreateRequest): string | null {
     const { callers, store } = this.#member;
     try {
       const caller = callers.of(this.#call);
@@ -235,7 +235,7 @@ class WatchStream {
    * Returns the rejection reason if the heap has no capacity for a new watcher, or null otherwise.
    * Only the new watcher is rejected, so the stream's other watchers keep working.
    */
-  #memoryRefusal({ key, rangeEnd }: etcdserverpb.WatchCreateRequest): string | null {
+  #memoryRejection({ key, rangeEnd }: etcdserverpb.WatchCreateRequest): string | null {
     const costBytes = HEAP_COSTS.watcher + key.length + rangeEnd.length;
     if (this.#member.heap.admits("watcher", costBytes)) return null;
     const error = new RequestError("MemoryExhausted");
@@ -251,10 +251,10 @@ class WatchStream {
         ? DUPLICATE_WATCH_ID
         : null;
     const rejection =
-      this.#permissionRefusal(request) ??
-      watchRefusal(request) ??
+      this.#permissionDenial(request) ??
+      watchRejection(request) ??
       cancelReason ??
-      this.#memoryRefusal(request);
+      this.#memoryRejection(request);
     if (rejection !== null) {
       this.respond({
         watchId: NO_WATCH_ID,

@@ -59,7 +59,7 @@ test("fitsAddress() accepts only addresses listed in the certificate", async () 
   assert.equal(fitsAddress(one, "10.0.0.1"), true);
   assert.equal(fitsAddress(one, "fd00::1"), true);
   assert.throws(() => fitsAddress(one, "10.0.0.2"), {
-    name: "IdentityRefused",
+    name: "IdentityRejected",
     message: /^x509: certificate is valid for 10\.0\.0\.1, .*, not 10\.0\.0\.2$/,
   });
 });
@@ -108,7 +108,7 @@ test("checkAddressByName() queries DNS only if the hosts file has no match", asy
   const backward = resolver({ "10.0.0.2": ["node2.example"] }, {}, listed);
   await checkAddressByName(wild, "10.0.0.2", backward, never);
   await assert.rejects(checkAddressByName(named, "10.0.0.3", forward, never), {
-    name: "IdentityRefused",
+    name: "IdentityRejected",
   });
 });
 
@@ -127,8 +127,8 @@ test("checkAllowedNames() matches host names against SANs only", async () => {
     checkAllowedNames(member, { ...noRules, allowedHostnames });
   allow("x.a.example");
   allow("10.0.0.1");
-  for (const refused of ["a.example", "x.y.a.example", "cn.example", "10.0.0.2"]) {
-    assert.throws(() => allow(refused), { name: "IdentityRefused" }, refused);
+  for (const rejected of ["a.example", "x.y.a.example", "cn.example", "10.0.0.2"]) {
+    assert.throws(() => allow(rejected), { name: "IdentityRejected" }, rejected);
   }
 });
 

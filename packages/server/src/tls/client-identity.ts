@@ -17,8 +17,8 @@ import type { RevocationList } from "./revocation-list.ts";
 import type { SerialNumbers } from "./revoked-serials.ts";
 
 /** The client's identity was rejected. The error message is intended for the log. */
-export class IdentityRefused extends Error {
-  override readonly name = "IdentityRefused";
+export class IdentityRejected extends Error {
+  override readonly name = "IdentityRejected";
 }
 
 /**
@@ -45,7 +45,7 @@ export interface IdentityRules {
   readonly revoked: RevocationList | null;
 }
 
-/** @throws IdentityRefused if allowed names are configured and the certificate has none of them */
+/** @throws IdentityRejected if allowed names are configured and the certificate has none of them */
 export function checkAllowedNames(
   leaf: Certificate,
   rules: Pick<IdentityRules, "allowedCommonNames" | "allowedHostnames">,
@@ -55,24 +55,24 @@ export function checkAllowedNames(
     allowedCommonNames.length > 0
       ? allowedCommonNames.includes(leaf.commonName)
       : allowedHostnames.length === 0 || allowedHostnames.some((name) => matchesHost(leaf, name));
-  if (!isAllowed) throw new IdentityRefused("client certificate authentication failed");
+  if (!isAllowed) throw new IdentityRejected("client certificate authentication failed");
 }
 
 /**
  * Returns true if the certificate may be used from the address, or null if name lookups are needed
  * to decide.
- * @throws IdentityRefused if the certificate is rejected regardless of any lookup
+ * @throws IdentityRejected if the certificate is rejected regardless of any lookup
  */
 export function fitsAddress(leaf: Certificate, address: string): true | null {
   const { dnsNames, ipAddresses } = leaf.extensions.alternativeNames;
   if (dnsNames.length + ipAddresses.length === 0 || matchesHost(leaf, address)) return true;
   if (dnsNames.length > 0) return null;
-  throw new IdentityRefused(
+  throw new IdentityRejected(
     `x509: certificate is valid for ${ipAddresses.map(formatIp).join(", ")}, not ${address}`,
   );
 }
 
-/** @throws IdentityRefused unless one of the certificate's DNS names belongs to the address */
+/** @throws IdentityRejected unless one of the certificate's DNS names belongs to the address */
 export async function checkAddressByName(
   leaf: Certificate,
   address: string,
@@ -107,7 +107,7 @@ export async function checkAddressByName(
   }
   const quoted = dnsNames.map(quoteText).join(" ");
   const reason = failures.length === 0 ? "" : ` (${failures.join(", ")})`;
-  throw new IdentityRefused(
+  throw new IdentityRejected(
     `tls: ${quoteText(address)} does not match any of DNSNames [${quoted}]${reason}`,
   );
 }
@@ -116,7 +116,7 @@ function canonicalName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }
 
-/** @throws IdentityRefused if one of the presented certificates is revoked */
+/** @throws IdentityRejected if one of the presented certificates is revoked */
 export function checkRevocation(
   presented: readonly Pick<Certificate, "serialNumber">[],
   revoked: SerialNumbers,
@@ -124,7 +124,7 @@ export function checkRevocation(
   for (const { serialNumber } of presented) {
     if (!revoked.some((part) => part.has(serialNumber))) continue;
     const hex = serialNumber.toString(16);
-    throw new IdentityRefused(
+    throw new IdentityRejected(
       `transport: certificate serial ${hex.length % 2 === 0 ? "" : "0"}${hex} revoked`,
     );
   }

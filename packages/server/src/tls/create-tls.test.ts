@@ -217,7 +217,7 @@ test("createTls() rejects invalid files with etcd's error messages", async (t) =
   for (const [logMessage, message, flags] of cases) {
     await assert.rejects(
       make(join(directory, "data"), secure[0]!, ...advertised, ...flags),
-      { name: "TlsRefused", logMessage, message },
+      { name: "TlsRejected", logMessage, message },
       flags.join(" "),
     );
   }

@@ -45,12 +45,12 @@ export interface MemberTls {
 }
 
 /** The TLS settings cannot be used. */
-export class TlsRefused extends Error {
-  override readonly name = "TlsRefused";
+export class TlsRejected extends Error {
+  override readonly name = "TlsRejected";
   /** The fatal message that etcd logs before it exits. */
   readonly logMessage: "failed to set up TLS" | "listener failed";
 
-  constructor(logMessage: TlsRefused["logMessage"], cause: unknown) {
+  constructor(logMessage: TlsRejected["logMessage"], cause: unknown) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
     this.logMessage = logMessage;
   }
@@ -79,7 +79,7 @@ type TlsConfig = Pick<
   | "tlsMaxVersion"
 >;
 
-/** @throws TlsRefused */
+/** @throws TlsRejected */
 export async function createTls(
   config: TlsConfig,
   logger: Logger,
@@ -124,14 +124,14 @@ export async function createTls(
       urls.some(isSecureUrl) ? (client ?? (await clientSide(urls))) : null;
     return { client, clientFor, peer: peerSide, dialPeer };
   } catch (error) {
-    throw error instanceof TlsRefused ? error : new TlsRefused("failed to set up TLS", error);
+    throw error instanceof TlsRejected ? error : new TlsRejected("failed to set up TLS", error);
   }
 
   async function clientSide(urls: readonly ServerUrl[]): Promise<ServerSide | null> {
     try {
       return await serve("client", await resolveFiles("client", config, logger, ports), urls);
     } catch (error) {
-      throw new TlsRefused("listener failed", error);
+      throw new TlsRejected("listener failed", error);
     }
   }
 }
@@ -232,7 +232,7 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const satisfies
   readonly [name: string]: SecureVersion;
 };
 
-/** @throws TlsRefused if only TLS 1.2 is allowed and none of its cipher suites is available */
+/** @throws TlsRejected if only TLS 1.2 is allowed and none of its cipher suites is available */
 function toProtocol(config: TlsConfig, logger: Logger): TlsProtocol {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites(config.cipherSuites);
   for (const suite of missing) {
@@ -242,7 +242,7 @@ function toProtocol(config: TlsConfig, logger: Logger): TlsProtocol {
   }
   const maxVersion = versions[config.tlsMaxVersion ?? "TLS1.3"];
   if (isTls13Only && maxVersion === "TLSv1.2") {
-    throw new TlsRefused(
+    throw new TlsRejected(
       "failed to set up TLS",
       `no cipher suite for TLS1.2 is available: ${config.cipherSuites.join(",")}`,
     );

@@ -95,8 +95,8 @@ test("connectTls() verifies the signature and the host name", async (t) => {
   const client = await issue();
   assert.equal(await dial(port, { ...client, ca: authority.cert }), "ok");
   assert.equal(await dial(port, { ...client, ca: Buffer.from(authority.cert) }), "ok");
-  const refused = "UNABLE_TO_VERIFY_LEAF_SIGNATURE";
-  assert.equal(await dial(port, { ...client, ca: stranger.cert }), refused);
+  const rejected = "UNABLE_TO_VERIFY_LEAF_SIGNATURE";
+  assert.equal(await dial(port, { ...client, ca: stranger.cert }), rejected);
   const elsewhere = { ...client, ca: authority.cert, serverName: "other.example" };
   assert.equal(await dial(port, elsewhere), "ERR_TLS_CERT_ALTNAME_INVALID");
   const past = await site(t, await issue({ notAfter: new Date(Date.now() - HOUR_MS / 2) }));

@@ -27,7 +27,7 @@ import {
 } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
-import { IdentityRefused, type IdentityRules, type NameResolver } from "./client-identity.ts";
+import { IdentityRejected, type IdentityRules, type NameResolver } from "./client-identity.ts";
 import { ConnectionStarts } from "./connection-starts.ts";
 import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
 import { NO_CERTIFICATE } from "./rejection.ts";
@@ -101,12 +101,12 @@ export class ServerSide {
 
   /**
    * Verifies the client's certificate chain against the current CAs, and returns the chain.
-   * @throws CertificateError, IdentityRefused, TlsInputError
+   * @throws CertificateError, IdentityRejected, TlsInputError
    */
   verifyClient(socket: TLSSocket): Chain {
     return withTlsPrefix(() => {
       const chain = peerChain(socket.getPeerCertificate(true));
-      if (chain === null) throw new IdentityRefused(NO_CERTIFICATE);
+      if (chain === null) throw new IdentityRejected(NO_CERTIFICATE);
       const { trusted } = this.#load();
       verifyChain(chain, { trusted, role: "client", nowMs: this.clock.wallMs() });
       return chain;

@@ -23,7 +23,7 @@ import {
   checkAllowedNames,
   checkRevocation,
   fitsAddress,
-  IdentityRefused,
+  IdentityRejected,
   plainAddress,
 } from "./client-identity.ts";
 import { HANDSHAKE_TIMEOUT_MS, IDENTITY_TIMEOUT_MS, MAX_PENDING_IDENTITIES } from "./limits.ts";
@@ -262,7 +262,7 @@ export class TlsTerminator {
   /**
    * Checks the address and the CRL synchronously. Returns false if a name lookup or a CRL reload is
    * needed first.
-   * @throws IdentityRefused, TlsInputError
+   * @throws IdentityRejected, TlsInputError
    */
   #passesWithoutWaiting(chain: Chain, handshake: Handshake): boolean {
     const { identity } = this.#options.side;
@@ -275,7 +275,7 @@ export class TlsTerminator {
   }
 
   /**
-   * @throws IdentityRefused if the certificate does not match the address, regardless of any lookup
+   * @throws IdentityRejected if the certificate does not match the address, regardless of any lookup
    */
   #fitsWithoutLookup(leaf: Certificate, { remoteAddress }: Handshake): boolean {
     return (
@@ -297,13 +297,13 @@ export class TlsTerminator {
   async #checkLater(chain: Chain, socket: TLSSocket, handshake: Handshake): Promise<void> {
     const { timers } = this.#options.side;
     if (this.#identities.size >= MAX_PENDING_IDENTITIES) {
-      throw new IdentityRefused("too many pending client certificate checks");
+      throw new IdentityRejected("too many pending client certificate checks");
     }
     this.#identities.add(socket);
     let timer: TimerHandle | null = null;
     const late = new Promise<never>((_resolve, reject) => {
       timer = timers.after(IDENTITY_TIMEOUT_MS, () =>
-        reject(new IdentityRefused("context deadline exceeded")),
+        reject(new IdentityRejected("context deadline exceeded")),
       );
     });
     const over = new AbortController();

@@ -135,13 +135,13 @@ export class AccountChanges {
   }
 
   async createRole(role: Role): Promise<void> {
-    refuseRoot(role.role);
+    rejectRoot(role.role);
     const isDone = await this.#create(rolePath(role.role), encodeRole(role));
     if (!isDone) throw new AccountError(409, `Role ${role.role} already exists.`);
   }
 
   async updateRole(name: string, change: RoleChange): Promise<Role> {
-    refuseRoot(name);
+    rejectRoot(name);
     return this.#swap(rolePath(name), () => {
       const old = this.#options.accounts.role(name);
       if (old === null) throw new AccountError(404, `Role ${name} does not exist.`);
@@ -165,7 +165,7 @@ export class AccountChanges {
   }
 
   async deleteRole(name: string): Promise<void> {
-    refuseRoot(name);
+    rejectRoot(name);
     const isDone = await this.#delete(rolePath(name));
     if (!isDone) throw new AccountError(404, `Role ${name} doesn't exist.`);
   }
@@ -256,7 +256,7 @@ export class AccountChanges {
   }
 }
 
-function refuseRoot(name: string): void {
+function rejectRoot(name: string): void {
   if (name === ROOT) throw new AccountError(403, "Cannot modify role root: is root role.");
 }
 

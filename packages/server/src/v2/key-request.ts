@@ -108,28 +108,28 @@ function expirationOf(now: bigint, ttlSeconds: bigint): bigint {
 function indexOf(form: Form, name: string): bigint {
   const text = form.get(name);
   if (text === undefined) return 0n;
-  return numberOf(text) ?? refuse("indexNotANumber", `invalid value for "${name}"`);
+  return numberOf(text) ?? reject("indexNotANumber", `invalid value for "${name}"`);
 }
 
 function ttlOf(form: Form): bigint | null {
   const text = form.get("ttl") ?? "";
   if (text === "") return null;
-  return numberOf(text) ?? refuse("ttlNotANumber", 'invalid value for "ttl"');
+  return numberOf(text) ?? reject("ttlNotANumber", 'invalid value for "ttl"');
 }
 
 function flagOf(form: Form, name: string): boolean {
   const text = form.get(name);
   if (text === undefined) return false;
-  return booleanOf(text) ?? refuse("invalidField", `invalid value for "${name}"`);
+  return booleanOf(text) ?? reject("invalidField", `invalid value for "${name}"`);
 }
 
 function optionalFlagOf(form: Form, name: string): boolean | undefined {
   const text = form.get(name);
   if (text === undefined) return undefined;
-  return booleanOf(text) ?? refuse("invalidField", `invalid value for ${name}`);
+  return booleanOf(text) ?? reject("invalidField", `invalid value for ${name}`);
 }
 
-function refuse(kind: ConstructorParameters<typeof KeyRequestError>[0], reason: string): never {
+function reject(kind: ConstructorParameters<typeof KeyRequestError>[0], reason: string): never {
   throw new KeyRequestError(kind, reason);
 }
 

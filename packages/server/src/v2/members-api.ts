@@ -88,7 +88,7 @@ export class MembersApi {
 
   #add(exchange: HttpExchange, peerUrls: readonly string[]): void {
     const { member } = this.#options;
-    const isRefused =
+    const isRejected =
       member.isReconfigurationStrict &&
       checkAddMember(member.reconfigurationView(), { isLearner: false }) !== null;
     const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
@@ -104,7 +104,7 @@ export class MembersApi {
     const isTaken = member.store.members.list.some((other) =>
       other.peerUrls.some((url) => peerUrls.includes(url)),
     );
-    if (isRefused && !isTaken) responseMessage(exchange, 500, "Internal Server Error");
+    if (isRejected && !isTaken) responseMessage(exchange, 500, "Internal Server Error");
     else
       this.#propose(exchange, change, () => respondJson(exchange, 201, `${memberJson(added)}\n`));
   }

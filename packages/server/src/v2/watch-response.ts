@@ -38,7 +38,7 @@ export class WatchResponse implements KeyspaceWatch {
   #queuedCount = 0;
   #waitingCount = 0;
   #cancel: (() => void) | null = null;
-  #isOver = false;
+  #isDone = false;
 
   constructor(exchange: HttpExchange, options: WatchResponseOptions) {
     this.#exchange = exchange;
@@ -77,7 +77,7 @@ export class WatchResponse implements KeyspaceWatch {
     const { queue, render } = this.#options;
     let rendering: ReturnType<typeof render> | undefined;
     queue.push(() => {
-      rendering ??= this.#isOver ? [] : render(event);
+      rendering ??= this.#isDone ? [] : render(event);
       const step =
         "next" in rendering ? rendering.next() : { done: true as const, value: rendering };
       if (step.done === true) this.#writeNow(step.value);
@@ -89,7 +89,7 @@ export class WatchResponse implements KeyspaceWatch {
   /** Writes an event without yielding, so that the response cannot end in the middle of it. */
   #writeNow(texts: readonly string[]): void {
     this.#queuedCount--;
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     let hasCapacity = true;
     for (const text of texts) hasCapacity = this.#exchange.write(text);
     if (!this.isStream) this.end();
@@ -97,8 +97,8 @@ export class WatchResponse implements KeyspaceWatch {
   }
 
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isDone) return;
+    this.#isDone = true;
     this.#cancel?.();
     this.#exchange.end();
     this.#options.ended();

@@ -30,9 +30,9 @@ export function followEntries<Before>(
     unfinished = { entry, before: options.before() };
     return took(apply(entry, context))!;
   };
-  store.startApply = (entry, context, isOver) => {
+  store.startApply = (entry, context, shouldYield) => {
     unfinished = { entry, before: options.before() };
-    return took(startApply(entry, context, isOver));
+    return took(startApply(entry, context, shouldYield));
   };
-  store.resumeApply = (isOver) => took(resumeApply(isOver));
+  store.resumeApply = (shouldYield) => took(resumeApply(shouldYield));
 }

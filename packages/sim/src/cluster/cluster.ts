@@ -358,7 +358,7 @@ export class SimulatedCluster {
   /**
    * Reports an error that occurred while code outside the member was reading the member's store.
    */
-  reportDamage(member: SimulatedMember, error: unknown): void {
+  reportCorruption(member: SimulatedMember, error: unknown): void {
     if (member.life !== null) this.#failed(member, member.life, error);
   }
 

@@ -27,7 +27,7 @@ test("Member stops even if proposals are waiting for a leader", async () => {
       etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
       { timeoutMs: null },
       {
-        responded: () => outcomes.push("answered"),
+        responded: () => outcomes.push("responded"),
         failed: ({ message }) => outcomes.push(message),
         lost: (reason) => outcomes.push(reason),
       },
@@ -152,7 +152,7 @@ test("Member rejects a database snapshot from the leader that was corrupted befo
     // Crash when the WAL has the snapshot record but the store has not been replaced yet.
     victim.disk.crashAt = (point) => point === "before replace store";
     cut("heal");
-    await scheduler.run(scheduler.nowMs + 10_000, { isOver: () => !victim.isUp });
+    await scheduler.run(scheduler.nowMs + 10_000, { shouldStop: () => !victim.isUp });
     assert.equal(victim.isUp, false);
     const directory = "/data/member/snap";
     const { files } = victim.disk;
@@ -225,7 +225,7 @@ test("Member fails no writes while transferring leadership to a partitioned memb
         request,
         { timeoutMs: null },
         {
-          responded: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} responded`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -241,7 +241,7 @@ test("Member fails no writes while transferring leadership to a partitioned memb
     assert.deepEqual(outcomes, []);
     // Raft aborts the leadership transfer after an election timeout.
     await scheduler.run(scheduler.nowMs + 1500);
-    assert.deepEqual(outcomes, ["KV/Put answered", "KV/Put answered"]);
+    assert.deepEqual(outcomes, ["KV/Put responded", "KV/Put responded"]);
     assert.deepEqual(cluster.violations, []);
   } finally {
     undo();
@@ -262,7 +262,7 @@ async function takeBackVoter(meanSyncMs: number): Promise<void> {
     cluster.start(a!);
     await scheduler.run(5000);
     const call = async (method: string, request: Uint8Array): Promise<Uint8Array | string> => {
-      let outcome: Uint8Array | string = "no answer";
+      let outcome: Uint8Array | string = "no response";
       cluster.connect(a!)!.unary(
         `/etcdserverpb.${method}`,
         request,
@@ -288,7 +288,7 @@ async function takeBackVoter(meanSyncMs: number): Promise<void> {
     assert.ok(added instanceof Uint8Array, String(added));
     const { ID } = etcdserverpb.decodeMemberAddResponse(added).member!;
     const waiting = call("KV/Put", put);
-    assert.equal(await waiting, "no answer");
+    assert.equal(await waiting, "no response");
     const remove = etcdserverpb.encodeMemberRemoveRequest({ ID });
     const removed = await call("Cluster/MemberRemove", remove);
     assert.ok(removed instanceof Uint8Array, String(removed));
@@ -410,7 +410,7 @@ test("Removed leader rejects a write so that the client can retry on another mem
         request,
         { timeoutMs: null },
         {
-          responded: () => outcomes.push(`${member.name} answers`),
+          responded: () => outcomes.push(`${member.name} responds`),
           failed: ({ status, message }) => outcomes.push(`${member.name}: ${status} ${message}`),
           lost: (reason) => outcomes.push(`${member.name}: ${reason}`),
         },
@@ -419,13 +419,13 @@ test("Removed leader rejects a write so that the client can retry on another mem
     const remove = etcdserverpb.encodeMemberRemoveRequest({ ID: leader.id });
     call(leader, "Cluster/MemberRemove", remove);
     await scheduler.run(scheduler.nowMs + 100);
-    assert.deepEqual(outcomes.splice(0), [`${leader.name} answers`]);
+    assert.deepEqual(outcomes.splice(0), [`${leader.name} responds`]);
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
     for (const member of [leader, follower]) call(member, "KV/Put", put);
     await scheduler.run(scheduler.nowMs + 5000);
     assert.deepEqual(outcomes, [
       `${leader.name}: 14 etcdserver: no leader`,
-      `${follower.name} answers`,
+      `${follower.name} responds`,
     ]);
     assert.deepEqual(cluster.violations, []);
   } finally {
@@ -447,7 +447,7 @@ test("Last member rejects its own removal and keeps serving", async () => {
         request,
         { timeoutMs: null },
         {
-          responded: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} responded`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -458,7 +458,7 @@ test("Last member rejects its own removal and keeps serving", async () => {
     await call("KV/Put", etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }));
     assert.deepEqual(outcomes, [
       "etcdserver: re-configuration failed due to not enough started members",
-      "KV/Put answered",
+      "KV/Put responded",
     ]);
     assert.deepEqual(cluster.violations, []);
   } finally {
@@ -645,7 +645,7 @@ for (const end of ["dies", "vanishes"] as const) {
           etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
           { timeoutMs: null },
           {
-            responded: () => outcomes.push("answered"),
+            responded: () => outcomes.push("responded"),
             failed: ({ message }) => outcomes.push(message),
             lost: (reason) => outcomes.push(reason),
           },
@@ -659,7 +659,7 @@ for (const end of ["dies", "vanishes"] as const) {
       for (let i = 0; i < 5; i++) await write();
       assert.deepEqual(outcomes, [], "there is no leader yet");
       await scheduler.run(scheduler.nowMs + 3000);
-      assert.deepEqual(outcomes, Array(5).fill("answered"));
+      assert.deepEqual(outcomes, Array(5).fill("responded"));
       assert.deepEqual(cluster.violations, []);
     } finally {
       undo();
@@ -683,7 +683,7 @@ test("Follower fails a write immediately if the leader rejects it due to backpre
         etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
         { timeoutMs: null },
         {
-          responded: () => outcomes.push("answered"),
+          responded: () => outcomes.push("responded"),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -711,7 +711,7 @@ test("Adding members concurrently does not break quorum", async () => {
         request,
         { timeoutMs: null },
         {
-          responded: () => outcomes.push(`${method} answered`),
+          responded: () => outcomes.push(`${method} responded`),
           failed: ({ message }) => outcomes.push(message),
           lost: (reason) => outcomes.push(reason),
         },
@@ -727,7 +727,7 @@ test("Adding members concurrently does not break quorum", async () => {
     assert.equal(leader.member!.disk.store.members.list.length, 5);
     call(leader, "KV/Put", etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }));
     await scheduler.run(scheduler.nowMs + 1000);
-    assert.equal(outcomes.at(-1), "KV/Put answered");
+    assert.equal(outcomes.at(-1), "KV/Put responded");
     assert.deepEqual(cluster.violations, []);
   } finally {
     undo();

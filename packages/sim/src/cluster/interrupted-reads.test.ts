@@ -60,8 +60,8 @@ class Story {
     return this.#puts.at(-1)!.revision;
   }
 
-  async pass(ms: number, isOver: () => boolean = () => false): Promise<void> {
-    await this.stage.scheduler.run(this.stage.scheduler.nowMs + ms, { isOver });
+  async pass(ms: number, shouldStop: () => boolean = () => false): Promise<void> {
+    await this.stage.scheduler.run(this.stage.scheduler.nowMs + ms, { shouldStop });
   }
 
   async until(isReached: () => boolean): Promise<void> {

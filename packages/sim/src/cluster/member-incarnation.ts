@@ -157,7 +157,7 @@ export class MemberIncarnation implements ServingIncarnation {
             process,
             memberId,
             receiver,
-            heardOf: (id, url) => this.transport!.addRemote(id, [url]),
+            discovered: (id, url) => this.transport!.addRemote(id, [url]),
             services: () => peerServices(this.member!),
             startedMs: network.scheduler.nowMs,
           };

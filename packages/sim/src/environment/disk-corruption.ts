@@ -128,9 +128,9 @@ export class DiskDamage {
   explains(error: unknown): boolean {
     if (!this.isAny && !this.hasShown) return false;
     for (let at = error; at instanceof Error; at = at.cause) {
-      const isDamage = at instanceof CorruptionError && this.#isPlaced(at);
+      const isCorruption = at instanceof CorruptionError && this.#isPlaced(at);
       const isRead = at instanceof StorageError && at.code === "read-failed" && this.hasShown;
-      if (!isDamage && !isRead) continue;
+      if (!isCorruption && !isRead) continue;
       this.hasShown = true;
       return true;
     }

@@ -43,7 +43,7 @@ export interface Station {
   readonly memberId: bigint;
   readonly receiver: PeerReceiver;
   /** Records a sender's URL, so that the member can respond to peers that it does not know yet. */
-  readonly heardOf: (id: bigint, url: string) => void;
+  readonly discovered: (id: bigint, url: string) => void;
   readonly services: () => PeerServices;
   readonly startedMs: number;
 }
@@ -252,7 +252,7 @@ export class Network {
         continue;
       }
       this.counts.delivered++;
-      station.heardOf(message.from, from.url);
+      station.discovered(message.from, from.url);
       messages.push(message);
       this.trace.note(
         this.scheduler.nowMs,

@@ -61,15 +61,15 @@ export class Scheduler {
   }
 
   /**
-   * Runs events until `untilMs`, until the queue is empty, or until `isOver` returns true after an
+   * Runs events until `untilMs`, until the queue is empty, or until `shouldStop` returns true after an
    * event.
    * @param afterEach - called after each event and its microtasks.
    */
   async run(
     untilMs: number,
-    options: { isOver?: () => boolean; afterEach?: () => void } = {},
+    options: { shouldStop?: () => boolean; afterEach?: () => void } = {},
   ): Promise<void> {
-    const { isOver, afterEach } = options;
+    const { shouldStop, afterEach } = options;
     for (;;) {
       const event = this.#heap[0];
       if (event === undefined || event.timeMs > untilMs) {
@@ -88,7 +88,7 @@ export class Scheduler {
       action();
       for (let turn = 0; turn < MICROTASK_TURNS; turn++) await undefined;
       afterEach?.();
-      if (isOver?.() === true) return;
+      if (shouldStop?.() === true) return;
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs);
   }

@@ -460,21 +460,21 @@ export const plantedBugs: readonly PlantedBug[] = [
         Store.prototype,
         "startApply",
         (original) =>
-          function startApply(this: Store, entry, context, isOver) {
+          function startApply(this: Store, entry, context, shouldYield) {
             if (!this.auth.isEnabled || entry.data === null || entry.data.length === 0) {
-              return original.call(this, entry, context, isOver);
+              return original.call(this, entry, context, shouldYield);
             }
             const request = etcdserverpb.decodeInternalRaftRequest(entry.data);
             const { header } = request;
             if (header === null || header.authRevision === 0) {
-              return original.call(this, entry, context, isOver);
+              return original.call(this, entry, context, shouldYield);
             }
             const authRevision = this.auth.revision;
             const data = etcdserverpb.encodeInternalRaftRequest({
               ...request,
               header: { ...header, authRevision },
             });
-            return original.call(this, { ...entry, data }, context, isOver);
+            return original.call(this, { ...entry, data }, context, shouldYield);
           },
       ),
   },

@@ -106,7 +106,7 @@ class Run {
   #usable: ReadonlySet<SimulatedMember> | null = null;
   /** The revision and hash that each reopened store must have, by member name. */
   #expected: Map<string, { readonly revision: number; readonly hash: number }> | null = null;
-  #isOver = false;
+  #isFinished = false;
 
   constructor(plan: Plan, options: RunOptions) {
     this.#plan = plan;
@@ -238,9 +238,9 @@ class Run {
     await this.#simulate(plan.durationMs);
     this.#faults.end();
     this.#releases.pause();
-    if (!this.#isOver) await this.#requireProgress();
-    if (!this.#isOver) await this.#requireAgreement();
-    if (!this.#isOver) await this.#reopenAll();
+    if (!this.#isFinished) await this.#requireProgress();
+    if (!this.#isFinished) await this.#requireAgreement();
+    if (!this.#isFinished) await this.#reopenAll();
     return this.#judge();
   }
 
@@ -288,7 +288,7 @@ class Run {
     const state = { isDone: false };
     this.#probe(random, 0, state);
     await this.#simulate(startedMs + limitMs, () => state.isDone);
-    if (!state.isDone && !this.#isOver) {
+    if (!state.isDone && !this.#isFinished) {
       this.#violate(`P12: no write succeeded within ${limitMs} ms of the last fault`);
     }
   }
@@ -302,7 +302,7 @@ class Run {
   }
 
   #probe(random: SeededRandom, attempt: number, state: { isDone: boolean }): void {
-    if (state.isDone || this.#isOver) return;
+    if (state.isDone || this.#isFinished) return;
     const again = (delayMs: number): void => {
       this.#scheduler.after(delayMs, () => this.#probe(random, attempt + 1, state));
     };
@@ -389,7 +389,7 @@ class Run {
       startedMs + AGREEMENT_MS,
       () => areQuiet() && this.#isAgreed() && isSettled(),
     );
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     if (!isSettled()) {
       this.#violate(`the cluster has no version of all: ${this.#releases.stateText}`);
       return;
@@ -400,11 +400,11 @@ class Run {
     }
     const revision = this.#present()[0]!.member!.store.revision;
     await this.#simulate(this.#scheduler.nowMs + DELIVERY_MS);
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     await this.#until(this.#scheduler.nowMs + AGREEMENT_MS, () => this.#isAgreed());
     this.#deliveredThrough = revision;
     // Replace any member that cannot read its whole store, then compare again.
-    while (!this.#isOver && !this.#compareStores()) {
+    while (!this.#isFinished && !this.#compareStores()) {
       const untilMs = this.#scheduler.nowMs + AGREEMENT_MS;
       await this.#simulate(this.#scheduler.nowMs + 2 * SUPERVISION_MS);
       await this.#until(untilMs, () => this.#replacements.isIdle && this.#isAgreed());
@@ -425,7 +425,7 @@ class Run {
         this.#recorder.hash({ member: one.name, revision: hashRevision, compactRevision, hash });
         expected.set(one.name, { revision: store.revision, hash });
       } catch (error) {
-        this.#cluster.reportDamage(one, error);
+        this.#cluster.reportCorruption(one, error);
         return false;
       }
     }
@@ -443,7 +443,7 @@ class Run {
     for (const member of members) this.#cluster.stop(member);
     const areDown = (): boolean => members.every(({ isUp }) => !isUp);
     await this.#until(startedMs + 20_000, areDown);
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     if (!areDown()) {
       this.#violate(`${members.filter(({ isUp }) => isUp).length} members did not stop`);
       return;
@@ -457,7 +457,7 @@ class Run {
     const isSettled = (): boolean =>
       members.every((member) => reopened.has(member) || member.disk.damage.hasShown);
     await this.#until(this.#scheduler.nowMs + 20_000, isSettled);
-    if (!this.#isOver && !isSettled()) this.#violate("a member did not reopen");
+    if (!this.#isFinished && !isSettled()) this.#violate("a member did not reopen");
   }
 
   /**
@@ -504,14 +504,14 @@ class Run {
   // Machinery --------------------------------------------------------------------------------
 
   async #until(untilMs: number, test: () => boolean): Promise<void> {
-    while (this.#scheduler.nowMs < untilMs && !this.#isOver && !test()) {
+    while (this.#scheduler.nowMs < untilMs && !this.#isFinished && !test()) {
       await this.#simulate(Math.min(untilMs, this.#scheduler.nowMs + 25));
     }
   }
 
   #simulate(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
     return this.#scheduler.run(untilMs, {
-      isOver: () => this.#isOver || isDone(),
+      shouldStop: () => this.#isFinished || isDone(),
       afterEach: () => this.#checkStep(),
     });
   }
@@ -524,7 +524,7 @@ class Run {
     } catch (error) {
       this.#violate(String(error));
     }
-    if (this.#cluster.violations.length > 0 || this.#violations.length > 0) this.#isOver = true;
+    if (this.#cluster.violations.length > 0 || this.#violations.length > 0) this.#isFinished = true;
   }
 
   #opened(member: SimulatedMember): void {
@@ -561,7 +561,7 @@ class Run {
 
   #violate(text: string): void {
     this.#violations.push(text);
-    this.#isOver = true;
+    this.#isFinished = true;
   }
 
   #note(line: string): void {

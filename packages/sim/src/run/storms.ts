@@ -33,7 +33,7 @@ export class Storms {
     if (present.length === 0) return;
     const leader = cluster.leader();
     const victim = leader !== null && random.chance(1, 3) ? leader : random.pick(present);
-    if (kind === "damage") this.#damage(victim, random);
+    if (kind === "damage") this.#corrupt(victim, random);
     else if (kind === "wipe") this.#wipe(victim, random);
     else if (kind === "noSpace") this.#fill(random.chance(1, 6) ? present : [victim], random);
     else if (kind === "memory") this.#starve(victim, random);
@@ -49,7 +49,7 @@ export class Storms {
     }
   }
 
-  #damage(victim: SimulatedMember, random: SeededRandom): void {
+  #corrupt(victim: SimulatedMember, random: SeededRandom): void {
     const { cluster, replacements, note, after } = this.#options;
     if (!replacements.canSpare(victim)) return;
     if (random.chance(1, 5)) {

@@ -200,7 +200,7 @@ export class LmdbBackend implements Backend {
   }
 
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
-    if (this.#lifetime.isOver) this.#lifetime.assertUsable();
+    if (this.#lifetime.isUnusable) this.#lifetime.assertUsable();
     const key = this.#revisionKeys[tombstone ? 1 : 0];
     const keyLength = putRevisionKey(key, main, sub, tombstone);
     const checksum = recordChecksum(bucketSeeds.key, key, keyLength, value);
@@ -342,7 +342,7 @@ export class LmdbBackend implements Backend {
 
   /** Commits pending changes and closes the backend. Resolves when the files are closed. */
   async close(): Promise<void> {
-    if (this.#lifetime.isOver) return;
+    if (this.#lifetime.isUnusable) return;
     await this.#fileWork.finished();
     await this.#commits.close();
     // Do not close the engine after a failure, because closing would wait for a commit that may

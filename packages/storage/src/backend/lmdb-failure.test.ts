@@ -197,21 +197,21 @@ test("LmdbBackend detects a flipped bit in a value on every read path", async ()
   const failures: Error[] = [];
   backend = open(directory, failures);
   assert.ok(backend.getRevision(19, 0));
-  const isDamage = (error: unknown): boolean =>
+  const isCorruption = (error: unknown): boolean =>
     error instanceof CorruptionError &&
     error.file === path &&
     /bucket key, key 0x00000000000000145f0000000000000000/.test(error.message);
-  assert.throws(() => backend.getRevision(20, 0), isDamage);
+  assert.throws(() => backend.getRevision(20, 0), isCorruption);
   let visits = 0;
   assert.throws(
     () => backend.scan("key", { start: new Uint8Array(0), end: null }, () => ++visits > 0),
-    isDamage,
+    isCorruption,
   );
   assert.equal(visits, 18);
   const view = backend.openView();
   assert.throws(
     () => view.scan("key", { start: new Uint8Array(0), end: null }, () => true),
-    isDamage,
+    isCorruption,
   );
   view.close();
   assert.deepEqual(failures, []);

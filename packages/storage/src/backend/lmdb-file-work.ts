@@ -37,7 +37,7 @@ class PagesPin {
     const maxGrowth = pinnedGrowthLimit(start);
     const check = (): void => {
       // After a defragmentation the pinned file no longer grows.
-      if (store.records !== records || store.lifetime.isOver) return;
+      if (store.records !== records || store.lifetime.isUnusable) return;
       const { sizeBytes, sizeInUseBytes } = store;
       if (sizeBytes - start <= maxGrowth || sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE) return;
       this.#hasExpired = true;

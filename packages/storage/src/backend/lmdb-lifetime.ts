@@ -9,7 +9,7 @@ import type { LmdbStoreFiles } from "./lmdb-store-files.ts";
 
 export class LmdbLifetime {
   /** Closed or failed. */
-  isOver = false;
+  isUnusable = false;
   readonly #files: LmdbStoreFiles;
   readonly #onFailure: (error: StorageError) => void;
   #failure: StorageError | null = null;
@@ -27,7 +27,7 @@ export class LmdbLifetime {
 
   /** @throws StorageError `closed` */
   assertUsable(): void {
-    if (!this.isOver) return;
+    if (!this.isUnusable) return;
     throw new StorageError("closed", {
       action: "use the closed or failed store",
       path: this.#files.path,
@@ -36,13 +36,13 @@ export class LmdbLifetime {
   }
 
   close(): void {
-    this.isOver = true;
+    this.isUnusable = true;
   }
 
   fail(error: StorageError): void {
     if (this.#failure !== null) return;
     this.#failure = error;
-    this.isOver = true;
+    this.isUnusable = true;
     this.#files.suspect();
     this.#onFailure(error);
   }

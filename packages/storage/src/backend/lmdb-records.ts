@@ -16,7 +16,7 @@ import {
   isLongKey,
   LONG_KEY_PREFIX_BYTES,
   plainValue,
-  recordDamage,
+  recordCorruption,
   unwrapLongKey,
 } from "./stored-value.ts";
 
@@ -82,7 +82,12 @@ export class LmdbRecords {
         const pair = next.value;
         count++;
         if (previous !== null && compareBytes(previous, pair.key) >= 0) {
-          throw recordDamage({ file: this.#file, bucket, key: pair.key, what: "is out of order" });
+          throw recordCorruption({
+            file: this.#file,
+            bucket,
+            key: pair.key,
+            what: "is out of order",
+          });
         }
         previous = pair.key;
         if (pair.key.length < LONG_KEY_PREFIX_BYTES) {

@@ -76,12 +76,12 @@ export function checkedContent(
   stored: Uint8Array,
 ): Uint8Array {
   const length = stored.length - CHECKSUM_BYTES;
-  if (length < 0) throw recordDamage({ file, bucket, key });
+  if (length < 0) throw recordCorruption({ file, bucket, key });
   const content = new Uint8Array(stored.buffer, stored.byteOffset, length);
   if (
     recordChecksum(bucketSeeds[bucket], key, key.length, content) !== readChecksum(stored, length)
   )
-    throw recordDamage({ file, bucket, key });
+    throw recordCorruption({ file, bucket, key });
   return content;
 }
 
@@ -123,7 +123,7 @@ export function unwrapLongKey(wrapped: Uint8Array): { key: Uint8Array; value: Ui
   return { key: wrapped.subarray(4, end), value: wrapped.subarray(end) };
 }
 
-export function recordDamage(options: {
+export function recordCorruption(options: {
   file: string;
   bucket: BucketName;
   key: Uint8Array;

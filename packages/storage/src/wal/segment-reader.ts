@@ -82,19 +82,19 @@ export class SegmentReader {
     const padding = top === 0 ? 0 : top & 7;
     const size = (high % TWO_24) * TWO_32 + low;
     if (top !== (padding === 0 ? 0 : 0x80 | padding) || ((size + padding) & 7) !== 0) {
-      throw this.#damaged(`length field ${high.toString(16)}:${low.toString(16)} is malformed`);
+      throw this.#corrupt(`length field ${high.toString(16)}:${low.toString(16)} is malformed`);
     }
     const frameBytes = size + padding;
     if (frameBytes > left - 8) {
       this.#load(left);
-      if (!this.#headAgrees(left, size)) throw this.#damaged("invalid record length");
+      if (!this.#headAgrees(left, size)) throw this.#corrupt("invalid record length");
       throw this.#torn(`unexpected EOF in a record of ${size} bytes`, "an earlier segment");
     }
     at = this.#load(8 + frameBytes) + 8;
     if (!this.#decode(at, size)) return this.#broken(at, { size, padding }, "cannot be decoded");
     if (this.type === RecordType.crc) {
       if (this.crc !== 0 && this.crc !== this.#recordCrc) {
-        throw this.#damaged("wal: crc mismatch between segments");
+        throw this.#corrupt("wal: crc mismatch between segments");
       }
       this.crc = this.#recordCrc;
     } else {
@@ -104,7 +104,7 @@ export class SegmentReader {
       this.crc = crc;
     }
     for (let i = at + size; i < at + frameBytes; i++) {
-      if (this.#window[i] !== 0) throw this.#damaged("the padding of a record is not zero");
+      if (this.#window[i] !== 0) throw this.#corrupt("the padding of a record is not zero");
     }
     this.offset += 8 + frameBytes;
     return true;
@@ -115,7 +115,7 @@ export class SegmentReader {
     const length = Math.min(left, SECTOR_BYTES - (this.offset % SECTOR_BYTES));
     const at = this.#load(length);
     if (!isZero(this.#window, at, at + length)) {
-      throw this.#damaged("zero record length followed by data");
+      throw this.#corrupt("zero record length followed by data");
     }
   }
 
@@ -133,7 +133,7 @@ export class SegmentReader {
     ) {
       throw this.#torn(`${what}, part of the record was never written`, "");
     }
-    throw this.#damaged(what);
+    throw this.#corrupt(what);
   }
 
   #torn(what: string, where: string): CorruptionError {
@@ -143,7 +143,7 @@ export class SegmentReader {
       : new CorruptionError(`wal: ${what} (${where})`, place);
   }
 
-  #damaged(what: string): CorruptionError {
+  #corrupt(what: string): CorruptionError {
     return new CorruptionError(`wal: corrupt record: ${what}`, {
       file: this.#file.path,
       offset: this.recordOffset,

@@ -135,13 +135,13 @@ export class Applier {
   }
 
   /**
-   * Applies an entry. If `isOver` returns true before the entry is complete, this method yields and
-   * returns null. The caller must then resume with `goOn`.
+   * Applies an entry. If `shouldYield` returns true before the entry is complete, this method yields and
+   * returns null. The caller must then resume with `resume`.
    */
   apply(
     entry: CommittedEntry,
     context: ApplyContext,
-    isOver: (() => boolean) | null,
+    shouldYield: (() => boolean) | null,
   ): ApplyOutcome | null {
     assert(this.#unfinished === null, "an entry was applied before the previous one finished");
     // The state already includes this entry, and possibly later entries that overwrote its changes.
@@ -158,22 +158,22 @@ export class Applier {
     }
     this.#unfinished = { entry, steps: this.#steps, release: null };
     this.#steps = null;
-    return this.#takeSteps(this.#unfinished, isOver);
+    return this.#takeSteps(this.#unfinished, shouldYield);
   }
 
   /** Resumes the entry that `apply` left unfinished. */
-  goOn(isOver: (() => boolean) | null): ApplyOutcome | null {
+  resume(shouldYield: (() => boolean) | null): ApplyOutcome | null {
     assert(this.#unfinished !== null, "no entry to resume");
     this.#mvcc.resumeWrite();
-    return this.#takeSteps(this.#unfinished, isOver);
+    return this.#takeSteps(this.#unfinished, shouldYield);
   }
 
-  #takeSteps(unfinished: Unfinished, isOver: (() => boolean) | null): ApplyOutcome | null {
+  #takeSteps(unfinished: Unfinished, shouldYield: (() => boolean) | null): ApplyOutcome | null {
     let outcome: ApplyOutcome;
     try {
       let step = unfinished.steps.next();
       while (step.done !== true) {
-        if (isOver?.() === true) {
+        if (shouldYield?.() === true) {
           this.#mvcc.pauseWrite();
           unfinished.release ??= this.#hold();
           return null;
@@ -182,7 +182,7 @@ export class Applier {
       }
       outcome = this.#outcome(step.value, null);
     } catch (thrown) {
-      outcome = this.#outcome(null, this.#refusal(thrown));
+      outcome = this.#outcome(null, this.#rejection(thrown));
     }
     this.#unfinished = null;
     this.#finish(unfinished.entry);
@@ -227,7 +227,7 @@ export class Applier {
     try {
       return this.#outcome(this.#dispatch(entry, context), null);
     } catch (thrown) {
-      return this.#outcome(null, this.#refusal(thrown));
+      return this.#outcome(null, this.#rejection(thrown));
     }
   }
 
@@ -235,7 +235,7 @@ export class Applier {
    * Abandons the write and returns the RequestError. A RequestError may be thrown only before any
    * change has been made. Other errors are rethrown.
    */
-  #refusal(thrown: unknown): RequestError {
+  #rejection(thrown: unknown): RequestError {
     if (!(thrown instanceof RequestError)) throw thrown;
     assert(this.#mvcc.changesCount === 0, `a request failed after it had changed keys`);
     this.#mvcc.abandonWrite();

@@ -43,15 +43,15 @@ const END_OF_TIME = 2n ** 63n;
 
 /** Reads the v2 store image from the backend. */
 export function readKeyspaceImage(store: Pick<RecordStore, "get" | "scan">): KeyspaceImage {
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new Error("a v2 store image is read-only");
   };
   const records = new KeyspaceRecords(
     {
       get: (bucket, key) => store.get(bucket, key),
       scan: (bucket, range, visit) => store.scan(bucket, range, visit),
-      put: refuse,
-      delete: refuse,
+      put: reject,
+      delete: reject,
     },
     { isNew: false },
   );

@@ -69,7 +69,7 @@ class Fixture {
   }
 }
 
-function refuses(code: string): (error: unknown) => boolean {
+function rejects(code: string): (error: unknown) => boolean {
   return (error) => error instanceof RequestError && error.code === code;
 }
 
@@ -79,7 +79,7 @@ test("grant() raises a TTL below the minimum and rejects one above the limit (63
   assert.equal(f.grant(2n, -5), 2);
   assert.equal(f.grant(3n, 3), 3);
   assert.equal(f.grant(4n, MAX_TTL_SECONDS), MAX_TTL_SECONDS);
-  assert.throws(() => f.grant(5n, MAX_TTL_SECONDS + 1), refuses("LeaseTTLTooLarge"));
+  assert.throws(() => f.grant(5n, MAX_TTL_SECONDS + 1), rejects("LeaseTTLTooLarge"));
   assert.equal(f.lessor.exists(5n), false);
 });
 
@@ -87,10 +87,10 @@ test("grant() rejects ID 0 and duplicate IDs, and accepts negative IDs (64)", ()
   const f = new Fixture();
   f.grant(-7n, 10);
   assert.equal(f.lessor.exists(-7n), true);
-  assert.throws(() => f.grant(-7n, 10), refuses("LeaseExist"));
-  assert.throws(() => f.grant(0n, 10), refuses("LeaseNotFound"));
-  assert.throws(() => f.grant(0n, MAX_TTL_SECONDS + 1), refuses("LeaseNotFound"));
-  assert.throws(() => f.grant(-7n, MAX_TTL_SECONDS + 1), refuses("LeaseTTLTooLarge"));
+  assert.throws(() => f.grant(-7n, 10), rejects("LeaseExist"));
+  assert.throws(() => f.grant(0n, 10), rejects("LeaseNotFound"));
+  assert.throws(() => f.grant(0n, MAX_TTL_SECONDS + 1), rejects("LeaseNotFound"));
+  assert.throws(() => f.grant(-7n, MAX_TTL_SECONDS + 1), rejects("LeaseTTLTooLarge"));
 });
 
 test("a lease is stored as a leasepb.Lease keyed by its ID, and remove() deletes the record", () => {
@@ -127,7 +127,7 @@ test("keysOf() returns attached keys in byte order and omits detached keys", () 
   assert.deepEqual(f.lessor.keysOf(2n), []);
   for (const key of ["B", "a", "a\0", "\xff"]) f.lessor.detach(1n, key);
   assert.deepEqual(f.lessor.keysOf(1n), []);
-  assert.throws(() => f.lessor.keysOf(3n), refuses("LeaseNotFound"));
+  assert.throws(() => f.lessor.keysOf(3n), rejects("LeaseNotFound"));
   assert.throws(() => f.lessor.attach(3n, "k"), /not found/);
 });
 

@@ -37,7 +37,7 @@ export interface BootstrapIdentity {
  * it can. Called only if the member has no data yet. `resolveHost` is used only if the URLs differ
  * as strings.
  */
-export async function bootstrapRefusal(
+export async function bootstrapRejection(
   identity: BootstrapIdentity,
   resolveHost: ResolveHost,
 ): Promise<string | null> {
@@ -48,10 +48,10 @@ export async function bootstrapRefusal(
   }
   const mismatch =
     state === "new" ? await advertisedMismatch({ name, peerUrls, listed }, resolveHost) : null;
-  return mismatch ?? duplicateRefusal(cluster);
+  return mismatch ?? duplicateRejection(cluster);
 }
 
-function duplicateRefusal(cluster: PeerUrlsByName): string | null {
+function duplicateRejection(cluster: PeerUrlsByName): string | null {
   const seen = new Set<string>();
   for (const urls of cluster.values()) {
     for (const { text } of urls) {

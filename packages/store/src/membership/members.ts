@@ -65,7 +65,7 @@ export class Members implements MembershipCommands {
   /** Cached list of members sorted by id. Reset to null on each change. */
   #sorted: readonly Member[] | null = null;
   #clusterVersion: string | null = null;
-  #refusedVersion: string | null = null;
+  #rejectedVersion: string | null = null;
   /** Target version of the downgrade in progress. */
   #downgradeTarget: string | null = null;
 
@@ -101,8 +101,8 @@ export class Members implements MembershipCommands {
   }
 
   /** The stored cluster version if it was invalid and therefore ignored. Normally null. */
-  get refusedVersion(): string | null {
-    return this.#refusedVersion;
+  get rejectedVersion(): string | null {
+    return this.#rejectedVersion;
   }
 
   /** The target of the downgrade in progress as a full semver string, or null. */
@@ -285,7 +285,7 @@ export class Members implements MembershipCommands {
 
   #restoreVersion(stored: string | null): void {
     const isReadable = stored === null || clusterVersionOf(stored) !== null;
-    this.#refusedVersion = isReadable ? null : stored;
+    this.#rejectedVersion = isReadable ? null : stored;
     this.#clusterVersion = stored;
     if (isReadable) return;
     const followed = bytesToUtf8(this.#backend.get("meta", STORAGE_VERSION_KEY) ?? EMPTY_BYTES);
@@ -334,15 +334,15 @@ function corrupt(what: string): CorruptionError {
  * @throws CorruptionError if the stored membership is corrupt.
  */
 export function readMembership(view: Pick<Backend, "get" | "scan">): MembershipState {
-  const refuse = (): never => {
+  const reject = (): never => {
     throw new AssertionError("a fixed view was written to");
   };
   const members = new Members({
     backend: {
       get: (bucket, key) => view.get(bucket, key),
       scan: (bucket, range, visit) => view.scan(bucket, range, visit),
-      put: refuse,
-      delete: refuse,
+      put: reject,
+      delete: reject,
     },
   });
   const { list, removedIds, clusterVersion } = members;

@@ -112,7 +112,7 @@ export function* writeIndexCheckpoint(
     backend.put("kvorum", pageKey(slot, pagesCount++), page.finish(crc32c));
     while (page.isInsideKey) {
       yield;
-      page.goOn(index);
+      page.resume(index);
       backend.put("kvorum", pageKey(slot, pagesCount++), page.finish(crc32c));
     }
     if (!isDone) yield;
@@ -248,7 +248,7 @@ class PageWriter {
    * some of those revisions, or the whole key. That is harmless, because loading the checkpoint
    * would drop them too.
    */
-  goOn(index: KeyIndex): void {
+  resume(index: KeyIndex): void {
     const { key } = this.#rest!;
     const place = this.#collectHistory(index, placeOf(index, this.#rest!));
     const count = this.#olderMains.length;
@@ -350,7 +350,7 @@ class PageReader {
         const order = compareBytes(first, this.#key.subarray(0, this.#keyLength));
         if (this.#openId < 0 ? order <= 0 : order !== 0) return false;
         if (this.#openId >= 0) {
-          this.#goOn();
+          this.#resume();
           continue;
         }
       } else if (this.#openId >= 0) return false;
@@ -402,7 +402,7 @@ class PageReader {
   }
 
   /** Adds more of the last key's older revisions. */
-  #goOn(): void {
+  #resume(): void {
     const id = this.#openId;
     const flags = this.#bytes[this.#position++]!;
     for (let left = this.#counter(); left > 0 && this.#position < this.#end; left--) {

@@ -63,7 +63,7 @@ export class CatchUpPass {
   readonly #slab = new ByteSlab();
   readonly #scratch = new EventScratch();
   readonly #matches: WatchRange[] = [];
-  readonly #refused = new Map<WatchBatch, WatchBatch>();
+  readonly #rejected = new Map<WatchBatch, WatchBatch>();
   #keptBytes = 0;
   #scannedCount = 0;
   #scannedRevision = 0;
@@ -146,19 +146,19 @@ export class CatchUpPass {
    * header revision is the revision that the watcher will have reached once the sink accepts that
    * batch. The events are copied if they would otherwise pin a much larger buffer.
    */
-  refusedForm(batch: WatchBatch): WatchBatch {
-    let refused = this.#refused.get(batch);
-    if (refused === undefined) {
+  rejectedForm(batch: WatchBatch): WatchBatch {
+    let rejected = this.#rejected.get(batch);
+    if (rejected === undefined) {
       const { events } = batch;
       const isSmallPart = events.length * 2 < events.buffer.byteLength;
-      refused = {
+      rejected = {
         ...batch,
         headerRevision: this.endRevision - 1,
         events: isSmallPart ? events.slice() : events,
       };
-      this.#refused.set(batch, refused);
+      this.#rejected.set(batch, rejected);
     }
-    return refused;
+    return rejected;
   }
 
   /** Frees the views for the next pass. */

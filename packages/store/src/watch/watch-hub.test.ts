@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { type ModelChange, ModelHistory, ModelSink } from "../testing/model-history.ts";
 import { WatchHub, type WatchOptions } from "./watch-hub.ts";
-import { CATCH_UP_WATCHERS, HELD_BYTES, REFUSED_BYTES } from "./watch-limits.ts";
-import { watchRefusal } from "./watch-request.ts";
+import { CATCH_UP_WATCHERS, HELD_BYTES, REJECTED_BYTES } from "./watch-limits.ts";
+import { watchRejection } from "./watch-request.ts";
 import type { Watcher } from "./watcher.ts";
 
 const OPEN = new Uint8Array(1);
@@ -271,7 +271,7 @@ test("cancel() works in every watcher state", () => {
     watchersCount: 0,
     slowWatchersCount: 0,
     eventsTotal: 0,
-    refusedEventsCount: 0,
+    rejectedEventsCount: 0,
   });
 });
 
@@ -284,7 +284,7 @@ test("a full sink later receives every event exactly once", () => {
   f.write(["k", "3"]);
   assert.equal(f.hub.isSynced(watcher), false);
   assert.equal(f.hub.counters.slowWatchersCount, 1);
-  assert.equal(f.hub.counters.refusedEventsCount, 1);
+  assert.equal(f.hub.counters.rejectedEventsCount, 1);
   assert.equal(f.catchUp(), "blocked");
   assert.equal(f.history.scansCount, 0);
   f.sink.room = 1;
@@ -295,7 +295,7 @@ test("a full sink later receives every event exactly once", () => {
   assert.equal(f.catchUp(), "idle");
   f.write(["k", "4"]);
   f.assertSeen(watcher, ["PUT k@2=1", "PUT k@3=2 was 1", "PUT k@4=3 was 2", "PUT k@5=4 was 3"]);
-  assert.equal(f.hub.counters.refusedEventsCount, 0);
+  assert.equal(f.hub.counters.rejectedEventsCount, 0);
   assert.equal(f.hub.counters.eventsTotal, 4);
 });
 
@@ -324,7 +324,7 @@ test("rejected batches over the memory limit are dropped and re-read", () => {
   const watchers = Array.from({ length: count }, () => f.watch("k"));
   f.sink.room = 0;
   f.write(["k", value]);
-  assert.ok(f.hub.counters.refusedEventsCount * value.length <= REFUSED_BYTES);
+  assert.ok(f.hub.counters.rejectedEventsCount * value.length <= REJECTED_BYTES);
   assert.equal(f.hub.counters.slowWatchersCount, count);
   assert.equal(f.catchUp(), "blocked");
   f.sink.room = 100;
@@ -422,18 +422,18 @@ test("a sink can cancel and create watches during a delivery", () => {
   assert.equal(f.hub.counters.watchersCount, 1);
 });
 
-test("watchRefusal() returns the reason for an invalid watch request (checklist 47, 49)", () => {
-  const refusal = (key: string, rangeEnd: string, startRevision = 0) =>
-    watchRefusal({ key: utf8ToBytes(key), rangeEnd: utf8ToBytes(rangeEnd), startRevision });
-  assert.equal(refusal("b", "a"), "mvcc: watcher range is empty");
-  assert.equal(refusal("b", "b"), "mvcc: watcher range is empty");
-  assert.equal(refusal("\0", "\0"), null);
-  assert.equal(refusal("b", "\0"), null);
-  assert.equal(refusal("", "a"), null);
-  assert.equal(refusal("", ""), null);
-  assert.equal(refusal("a", "b"), null);
+test("watchRejection() returns the reason for an invalid watch request (checklist 47, 49)", () => {
+  const rejection = (key: string, rangeEnd: string, startRevision = 0) =>
+    watchRejection({ key: utf8ToBytes(key), rangeEnd: utf8ToBytes(rangeEnd), startRevision });
+  assert.equal(rejection("b", "a"), "mvcc: watcher range is empty");
+  assert.equal(rejection("b", "b"), "mvcc: watcher range is empty");
+  assert.equal(rejection("\0", "\0"), null);
+  assert.equal(rejection("b", "\0"), null);
+  assert.equal(rejection("", "a"), null);
+  assert.equal(rejection("", ""), null);
+  assert.equal(rejection("a", "b"), null);
   const compacted = "etcdserver: mvcc: required revision has been compacted";
-  assert.equal(refusal("a", "", -1), compacted);
+  assert.equal(rejection("a", "", -1), compacted);
 });
 
 test("publish() rejects out-of-order revisions and reentrant calls from a sink", () => {

@@ -32,10 +32,10 @@ import {
   CATCH_UP_SCANNED_EVENTS,
   CATCH_UP_STEP_EVENTS,
   CATCH_UP_WATCHERS,
-  REFUSED_BYTES,
+  REJECTED_BYTES,
   TURN_WATCHERS,
 } from "./watch-limits.ts";
-import { watchRefusal } from "./watch-request.ts";
+import { watchRejection } from "./watch-request.ts";
 import { WatchTable, watchedKeys } from "./watch-table.ts";
 import {
   ViewFlag,
@@ -80,7 +80,7 @@ export interface WatchCounters {
   /** etcd_debugging_mvcc_events_total: events accepted by sinks. */
   readonly eventsTotal: number;
   /** Events in batches that sinks rejected and that await a retry. */
-  readonly refusedEventsCount: number;
+  readonly rejectedEventsCount: number;
 }
 
 /** A catch-up pass in progress, which may span several calls to `catchUp`. */
@@ -104,7 +104,7 @@ interface Leaver {
    * The batch that the watcher's sink rejected. Null if the watcher was canceled or the delivery
    * budget ran out.
    */
-  readonly refused: WatchBatch | null;
+  readonly rejected: WatchBatch | null;
   /** The first revision that was not delivered. */
   readonly firstRevision: number;
 }
@@ -119,8 +119,8 @@ export class WatchHub implements RevisionSink {
   #isTurnOfLowest = false;
   #watchersCount = 0;
   #eventsTotal = 0;
-  #refusedEventsCount = 0;
-  #refusedBytes = 0;
+  #rejectedEventsCount = 0;
+  #rejectedBytes = 0;
   /** True inside `publish` or `catchUp`, while sinks may run. */
   #isDelivering = false;
   /** True inside `publish`, while the member lists of views must not change. */
@@ -171,7 +171,7 @@ export class WatchHub implements RevisionSink {
       watchersCount: this.#watchersCount,
       slowWatchersCount: this.slowWatchersCount,
       eventsTotal: this.#eventsTotal,
-      refusedEventsCount: this.#refusedEventsCount,
+      rejectedEventsCount: this.#rejectedEventsCount,
     };
   }
 
@@ -182,11 +182,11 @@ export class WatchHub implements RevisionSink {
 
   /**
    * Starts a watch. Never calls the sink. A compacted start revision is not an error here;
-   * `catchUp` reports it. The caller must call `watchRefusal` first, because an invalid request
+   * `catchUp` reports it. The caller must call `watchRejection` first, because an invalid request
    * fails an assertion here.
    */
   watch(options: WatchOptions): Watcher {
-    const rejection = watchRefusal(options);
+    const rejection = watchRejection(options);
     assert(rejection === null, `watch should have been rejected: ${rejection}`);
     const { begin, end } = watchedKeys(options.key, options.rangeEnd);
     const flags =
@@ -225,7 +225,7 @@ export class WatchHub implements RevisionSink {
     switch (state) {
       case WatcherState.synced:
         if (this.#isPublishing) {
-          this.#leavers.push({ watcher, refused: null, firstRevision: 0 });
+          this.#leavers.push({ watcher, rejected: null, firstRevision: 0 });
         } else this.#leave(watcher);
         break;
       case WatcherState.future:
@@ -459,11 +459,11 @@ export class WatchHub implements RevisionSink {
       if (watcher.state !== WatcherState.synced) continue;
       if (--this.#turnWatchersLeft < 0) {
         watcher.state = WatcherState.arriving;
-        this.#leavers.push({ watcher, refused: null, firstRevision });
+        this.#leavers.push({ watcher, rejected: null, firstRevision });
       } else if (watcher.sink.deliver(watcher, batch)) takenCount++;
       else if (this.#isStill(watcher, WatcherState.synced)) {
         watcher.state = WatcherState.arriving;
-        this.#leavers.push({ watcher, refused: batch, firstRevision });
+        this.#leavers.push({ watcher, rejected: batch, firstRevision });
       }
     }
     this.#eventsTotal += takenCount * batch.eventsCount;
@@ -474,17 +474,17 @@ export class WatchHub implements RevisionSink {
     // slab alive while it waits for a retry.
     let shared: WatchBatch | null = null;
     let own: WatchBatch | null = null;
-    for (const { watcher, refused, firstRevision } of this.#leavers) {
+    for (const { watcher, rejected, firstRevision } of this.#leavers) {
       this.#leave(watcher);
       if (watcher.state === WatcherState.gone) continue;
-      if (refused === null) {
+      if (rejected === null) {
         watcher.nextRevision = firstRevision;
         this.#place(watcher);
         continue;
       }
-      if (own === null || refused !== shared) {
-        shared = refused;
-        own = { ...refused, events: refused.events.slice() };
+      if (own === null || rejected !== shared) {
+        shared = rejected;
+        own = { ...rejected, events: rejected.events.slice() };
       }
       this.#block(watcher, { batch: own, firstRevision });
     }
@@ -504,7 +504,7 @@ export class WatchHub implements RevisionSink {
     for (let n = Math.min(this.#blocked.size, CATCH_UP_WATCHERS); n > 0; n--) {
       const watcher = this.#blocked.take();
       if (watcher === undefined) break;
-      const batch = watcher.refused!;
+      const batch = watcher.rejected!;
       // Keep the watcher out of all queues while the sink runs, because the sink may cancel it.
       watcher.state = WatcherState.arriving;
       const isTaken = watcher.sink.deliver(watcher, batch);
@@ -516,7 +516,7 @@ export class WatchHub implements RevisionSink {
       }
       hasProgress = true;
       this.#eventsTotal += batch.eventsCount;
-      this.#releaseRefused(watcher);
+      this.#releaseRejected(watcher);
       this.#place(watcher);
     }
     return hasProgress;
@@ -633,8 +633,8 @@ export class WatchHub implements RevisionSink {
         if (batch !== null) this.#eventsTotal += batch.eventsCount;
         this.#place(watcher);
       } else {
-        const refused = { batch: pass.refusedForm(batch), firstRevision };
-        if (this.#block(watcher, refused)) hasProgress = true;
+        const rejected = { batch: pass.rejectedForm(batch), firstRevision };
+        if (this.#block(watcher, rejected)) hasProgress = true;
       }
     }
     return hasProgress;
@@ -679,29 +679,29 @@ export class WatchHub implements RevisionSink {
    * watcher instead, so that the events are read again from the history. Returns whether the batch
    * was kept.
    */
-  #block(watcher: Watcher, refused: { batch: WatchBatch; firstRevision: number }): boolean {
-    const { batch, firstRevision } = refused;
-    if (this.#refusedBytes + batch.events.length > REFUSED_BYTES) {
+  #block(watcher: Watcher, rejected: { batch: WatchBatch; firstRevision: number }): boolean {
+    const { batch, firstRevision } = rejected;
+    if (this.#rejectedBytes + batch.events.length > REJECTED_BYTES) {
       watcher.nextRevision = firstRevision;
       watcher.state = WatcherState.behind;
       this.#behind.push(watcher);
       return false;
     }
     watcher.state = WatcherState.blocked;
-    watcher.refused = batch;
-    this.#refusedBytes += batch.events.length;
-    this.#refusedEventsCount += batch.eventsCount;
+    watcher.rejected = batch;
+    this.#rejectedBytes += batch.events.length;
+    this.#rejectedEventsCount += batch.eventsCount;
     if (batch.revision >= watcher.nextRevision) watcher.nextRevision = batch.revision + 1;
     this.#blocked.push(watcher);
     return true;
   }
 
-  #releaseRefused(watcher: Watcher): void {
-    const batch = watcher.refused;
+  #releaseRejected(watcher: Watcher): void {
+    const batch = watcher.rejected;
     if (batch === null) return;
-    watcher.refused = null;
-    this.#refusedBytes -= batch.events.length;
-    this.#refusedEventsCount -= batch.eventsCount;
+    watcher.rejected = null;
+    this.#rejectedBytes -= batch.events.length;
+    this.#rejectedEventsCount -= batch.eventsCount;
   }
 
   #join(watcher: Watcher): void {
@@ -732,7 +732,7 @@ export class WatchHub implements RevisionSink {
 
   /** Releases a closed watcher, and drops its view if the view has no other watchers. */
   #forget(watcher: Watcher): void {
-    this.#releaseRefused(watcher);
+    this.#releaseRejected(watcher);
     this.#watchersCount--;
     watcher.view.watchersCount--;
     if (watcher.view.watchersCount === 0) this.#table.dropView(watcher.view);

@@ -47,4 +47,4 @@ export const CATCH_UP_EXAMINED = 4096;
  * for each watcher. Above this limit, a rejected batch is dropped and its events are later read
  * again from the history. That is slower, but loses no events.
  */
-export const REFUSED_BYTES = 16_777_216;
+export const REJECTED_BYTES = 16_777_216;

@@ -236,8 +236,8 @@ class World {
     }
     for (const watch of this.watches) this.check(watch);
     for (const watch of this.watches) this.hub.cancel(watch.watcher);
-    const { watchersCount, slowWatchersCount, refusedEventsCount } = this.hub.counters;
-    assert.deepEqual([watchersCount, slowWatchersCount, refusedEventsCount], [0, 0, 0]);
+    const { watchersCount, slowWatchersCount, rejectedEventsCount } = this.hub.counters;
+    assert.deepEqual([watchersCount, slowWatchersCount, rejectedEventsCount], [0, 0, 0]);
   }
 
   #changes(): ModelChange[] {

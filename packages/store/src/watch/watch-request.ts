@@ -12,7 +12,7 @@ export const DUPLICATE_WATCH_ID = "mvcc: duplicate watch ID provided on the Watc
 const RANGE_IS_EMPTY = "mvcc: watcher range is empty";
 
 /** Returns the cancel_reason for rejecting the watch, or null if the hub will accept it. */
-export function watchRefusal(request: {
+export function watchRejection(request: {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
   readonly startRevision: number;

@@ -269,9 +269,9 @@ test("members and alarms change through log entries and survive a restart", () =
   const added = apply(change(9n, { id: 9, peerURLs: ["http://a:1"] }));
   assert.equal(added.error, null);
   assert.equal(added.confChange?.nodeId, 9n);
-  const refused = apply(change(8n, { id: 8, peerURLs: ["http://a:1"] }));
-  assert.equal(refused.error?.code, "PeerURLExist");
-  assert.equal(refused.confChange?.nodeId, 0n);
+  const rejected = apply(change(8n, { id: 8, peerURLs: ["http://a:1"] }));
+  assert.equal(rejected.error?.code, "PeerURLExist");
+  assert.equal(rejected.confChange?.nodeId, 0n);
   const attributes = { name: "nine", clientUrls: ["http://c:1"] };
   harness.apply({ clusterMemberAttrSet: { memberID: 9n, memberAttributes: attributes } });
   harness.apply({ clusterVersionSet: { ver: "3.7.0" } });

@@ -111,7 +111,7 @@ export class Watcher {
   /** Index in the view's `members` or in the heap, depending on the state. */
   position = 0;
   /** The batch that the sink rejected. Its revisions are below `nextRevision`. */
-  refused: WatchBatch | null = null;
+  rejected: WatchBatch | null = null;
 
   constructor(options: { id: bigint; sink: WatchSink; view: WatchView; nextRevision: number }) {
     this.id = options.id;

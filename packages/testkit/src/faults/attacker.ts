@@ -202,12 +202,12 @@ export class Attacker {
    * closed without a status.
    */
   async outcome(streamId: number, limitMs = stretched(10_000)): Promise<RawOutcome | null> {
-    const isOver = ({ type, flags, streamId: id }: Frame): boolean =>
+    const isDone = ({ type, flags, streamId: id }: Frame): boolean =>
       id === streamId &&
       (type === FrameType.RST_STREAM ||
         ((type === FrameType.HEADERS || type === FrameType.DATA) &&
           (flags & Flag.END_STREAM) !== 0));
-    await this.until(() => this.frames.some(isOver), limitMs);
+    await this.until(() => this.frames.some(isDone), limitMs);
     let httpStatus = "";
     let grpcStatus = -1;
     let grpcMessage = "";

@@ -457,7 +457,7 @@ async function sendData(
   bytes: Uint8Array,
   ends: boolean,
 ): Promise<void> {
-  const isOver = (): boolean =>
+  const isDone = (): boolean =>
     attacker.frames.some(
       ({ type, flags, streamId }) =>
         streamId === id &&
@@ -469,8 +469,8 @@ async function sendData(
     const end = Math.min(at + FRAME_BYTES, bytes.length);
     const flags = ends && end === bytes.length ? Flag.END_STREAM : 0;
     const isGranted = (): boolean => end <= Math.min(granted(attacker, 0), granted(attacker, id));
-    await attacker.until(() => isGranted() || isOver());
-    if (isOver()) return;
+    await attacker.until(() => isGranted() || isDone());
+    if (isDone()) return;
     attacker.send(frame(FrameType.DATA, flags, id, bytes.subarray(at, end)));
     at = end;
   } while (at < bytes.length);

@@ -165,10 +165,10 @@ test("gateway streams close on invalid JSON and on an unterminated value", { ski
   using attacker = await Attacker.connect(target.clientPort);
   attacker.send(Buffer.from(`${head}${chunk('{"create_request":{"key":"')}`));
   const filler = Buffer.from(chunk("A".repeat(1 << 20)));
-  const isOver = (): boolean => attacker.isClosed || attacker.received.length > 0;
-  for (let i = 0; i < 40 && !isOver(); i++) {
+  const isDone = (): boolean => attacker.isClosed || attacker.received.length > 0;
+  for (let i = 0; i < 40 && !isDone(); i++) {
     attacker.send(filler);
-    await attacker.until(() => attacker.socket.writableLength === 0 || isOver(), 50);
+    await attacker.until(() => attacker.socket.writableLength === 0 || isDone(), 50);
   }
   assert.ok(await attacker.closed(5_000), "the connection was not closed");
   assert.ok([0, 429].includes(statusOf(attacker.received.toString("latin1"))));

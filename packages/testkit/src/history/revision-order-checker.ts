@@ -176,8 +176,8 @@ class Replay {
     const events = this.#known.at(r);
     const author = this.#places.authorAt(r) ?? this.#revocationAt(r, events);
     if (author !== undefined) this.#replayAcknowledged(r, author, events);
-    else if (events !== undefined) this.#unacknowledged.replayTold(r, events);
-    else this.#unacknowledged.replayUntold(r);
+    else if (events !== undefined) this.#unacknowledged.replayObserved(r, events);
+    else this.#unacknowledged.replayUnobserved(r);
   }
 
   /** Returns a revocation whose response and effect match revision `r`, if any. */

@@ -121,7 +121,7 @@ export class UnacknowledgedRevisions {
   }
 
   /** Replays a revision whose events are known. */
-  replayTold(r: number, events: readonly LoggedEvent[]): void {
+  replayObserved(r: number, events: readonly LoggedEvent[]): void {
     const state = this.#state;
     const lease = state.leaseOf(events);
     const isLeaseEnd = lease !== 0n && state.isEndOf(lease, events);
@@ -143,7 +143,7 @@ export class UnacknowledgedRevisions {
   /**
    * Replays a revision whose events are unknown, inferring them from observed values if possible.
    */
-  replayUntold(r: number): void {
+  replayUnobserved(r: number): void {
     const state = this.#state;
     const evidence = this.#evidenceAt(r);
     const { guesses, reach, isTooMuch, isLeaseEnd } = this.#guess(r, evidence);

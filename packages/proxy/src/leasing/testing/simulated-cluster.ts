@@ -238,8 +238,8 @@ export class SimulatedLink implements LeasingCluster, KvService {
       }
       await this.#pass(200);
       // A retryable request can also fail, as if its caller had timed out.
-      const isOver = !isRepeatable || random.below(3) === 0;
-      if (isOver) throw failed("connection lost", "may have happened");
+      const isDone = !isRepeatable || random.below(3) === 0;
+      if (isDone) throw failed("connection lost", "may have happened");
     }
   }
 

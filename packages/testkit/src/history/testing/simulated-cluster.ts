@@ -118,7 +118,7 @@ class Simulation {
   #step(workload: WorkloadClient, client: number): void {
     if (this.#startedCount >= this.#options.operationsCount) return;
     const next = workload.next();
-    const goOn = (): void => this.#step(workload, client);
+    const resume = (): void => this.#step(workload, client);
     switch (next.kind) {
       case "call":
         this.#startedCount++;
@@ -140,7 +140,7 @@ class Simulation {
         }
         break;
     }
-    this.#after(1 + this.#random.below(5), goOn);
+    this.#after(1 + this.#random.below(5), resume);
   }
 
   #call(call: Call, from: { client: number; workload: WorkloadClient }): void {
