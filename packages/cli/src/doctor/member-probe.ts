@@ -76,7 +76,7 @@ export class MemberProbe {
     this.metricsPage = page.text;
     const metrics = page.text === null ? null : readMetrics(page.text);
     // A gRPC call would wait for the whole command timeout if nothing listens.
-    const { status, members, error } = page.isRejected
+    const { status, members, error } = page.isRefused
       ? { status: null, members: null, error: page.error }
       : await this.#status();
     // A /metrics page alone does not prove that the server is etcd.
@@ -158,17 +158,17 @@ export class MemberProbe {
         text: status === 200 ? body.toString() : null,
         clockOffsetMs,
         error: null,
-        isRejected: false,
+        isRefused: false,
       };
     } catch (error) {
       if (signal.aborted) throw error;
       const { code, message } = error as NodeJS.ErrnoException;
-      const isRejected = code === "ECONNREFUSED" || code === "ENOTFOUND" || /x509: /.test(message);
+      const isRefused = code === "ECONNREFUSED" || code === "ENOTFOUND" || /x509: /.test(message);
       return {
         text: null,
         clockOffsetMs: null,
         error: message || (code ?? "no response"),
-        isRejected,
+        isRefused,
       };
     }
   }
