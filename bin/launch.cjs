@@ -5,25 +5,27 @@
 process.on("SIGUSR1", () => {});
 
 require("./check-runtime.cjs").checkRuntime(process.argv[1].replace(/^.*[\\/]/, ""));
-const { existsSync, readdirSync, statSync } = require("node:fs");
+const { existsSync, statSync } = require("node:fs");
 const { join } = require("node:path");
 const { pathToFileURL } = require("node:url");
 
 const root = join(__dirname, "..");
-/** Each command is the main.ts of the package with the same name. */
-const commands = ["etcd", "etcdctl", "etcdutl"];
+/** The package below packages/ whose main.ts is the entry point of each command. */
+const packageOf = {
+  etcd: "commands/etcd",
+  etcdctl: "commands/etcdctl",
+  etcdutl: "commands/etcdutl",
+  cli: "commands/kvorum",
+  "test-server": "testing/test-server",
+};
 
-function isStale(bundle) {
-  const packages = join(root, "packages");
-  if (!existsSync(packages)) return false;
-  const bundledAt = existsSync(bundle) ? statSync(bundle).mtimeMs : 0;
-  return readdirSync(packages).some((name) => {
-    const built = join(packages, name, "dist", ".tsbuildinfo");
-    return existsSync(built) && statSync(built).mtimeMs > bundledAt;
-  });
-}
+const modifiedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+/** scripts/compile.mjs writes the stamp, which releases do not contain. */
+const isStale = (bundle) =>
+  modifiedAtMs(join(root, "packages", ".compiled")) > modifiedAtMs(bundle);
 
-exports.commands = commands;
+exports.packageOf = packageOf;
+exports.commands = ["etcd", "etcdctl", "etcdutl"];
 /** Commands that are available only as `kvorum COMMAND`. */
 exports.tools = ["test-server"];
 
@@ -31,7 +33,7 @@ exports.tools = ["test-server"];
 exports.launch = (command, name = command) => {
   const bundle = join(root, "dist", `${command}.cjs`);
   const stale = isStale(bundle);
-  const main = stale ? join(root, "packages", command, "dist", "main.js") : bundle;
+  const main = stale ? join(root, "packages", packageOf[command], "dist", "main.js") : bundle;
   if (!existsSync(main)) {
     console.error(`${name}: not built yet; run 'npm run build' in ${root}`);
     process.exit(1);

@@ -1,11 +1,15 @@
 // npm run bench: installs, builds and measures Kvorum side by side with the etcd on PATH.
 //
-// All arguments are passed to packages/bench (--help lists them). The exit code is 1 if a run
+// All arguments are passed to packages/testing/bench (--help lists them). The exit code is 1 if a run
 // failed. Incorrect responses never count toward the measured performance.
 
 import { join } from "node:path";
-import { installAndBuild, root, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { installAndBuild, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { root } from "./workspaces.mjs";
 
-installAndBuild();
+await installAndBuild();
 setExtraAuthoritiesAside();
-run(process.execPath, [join(root, "packages/bench/dist/main.js"), ...process.argv.slice(2)]);
+run(process.execPath, [
+  join(root, "packages/testing/bench/dist/main.js"),
+  ...process.argv.slice(2),
+]);

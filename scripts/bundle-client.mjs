@@ -6,15 +6,17 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
-import { commit, root, target } from "./bundle-options.mjs";
+import { commit, target } from "./bundle-options.mjs";
+import { packagesFolder, root, SOURCE_CONDITION } from "./workspaces.mjs";
 
-/** The library's entry point below packages/, without an extension. */
-export const CLIENT_MODULE = "library/dist/index";
+/** The library's entry point below packages/. */
+export const CLIENT_MODULE = "client/library/src/index.ts";
 
 const options = {
   absWorkingDir: root,
   bundle: true,
   platform: "node",
+  conditions: [SOURCE_CONDITION],
   target: "node20",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
   // Minify to keep kvorum-client, which contains both formats, under 1 MB. Keep names so that stack
@@ -40,7 +42,7 @@ function entryModule({ path, names, id }) {
 }
 
 export async function bundleClient() {
-  const path = join(root, "packages", `${CLIENT_MODULE}.js`);
+  const path = join(packagesFolder, CLIENT_MODULE);
   const plain = await build({ ...options, entryPoints: [path], format: "esm", metafile: true });
   const [{ exports: names }] = Object.values(plain.metafile.outputs);
   const id = createHash("sha256").update(plain.outputFiles[0].contents).digest("hex").slice(0, 16);

@@ -6,10 +6,11 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { root, target } from "./bundle-options.mjs";
+import { target } from "./bundle-options.mjs";
 import { licenseOf } from "./licenses.mjs";
+import { packagesFolder, root } from "./workspaces.mjs";
 
-export const consoleSource = join(root, "packages", "console", "src");
+export const consoleSource = join(packagesFolder, "features", "console", "src");
 const folder = join(target, "console");
 
 export async function bundleConsole() {

@@ -11,22 +11,30 @@ import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
 import { CLIENT_MODULE } from "./bundle-client.mjs";
-import { BUNDLE_URL, commonOptions, readScript, root, target } from "./bundle-options.mjs";
+import { BUNDLE_URL, commonOptions, readScript, target } from "./bundle-options.mjs";
 import { writeDeclarations } from "./declarations.mjs";
+import { packagesFolder } from "./workspaces.mjs";
 
-/** The name of each bundle and its module below packages/, without an extension. */
+/** The name of each bundle and its module below packages/. */
 const libraries = {
-  server: "etcd/dist/embed",
-  testing: "test-server/dist/index",
+  server: "commands/etcd/src/embed.ts",
+  testing: "testing/test-server/src/index.ts",
 };
 
 export const libraryNames = Object.keys(libraries);
 
-/** Makes the test server use the published client library instead of a private copy. */
+/**
+ * Makes the test server return clients of the published library. The features inside a member keep
+ * using the bundled library, because they also use its internal modules.
+ */
 const sharedClient = {
   name: "shared-client",
   setup({ onResolve }) {
-    onResolve({ filter: /^@kvorum\/library$/ }, () => ({ path: "./client.cjs", external: true }));
+    onResolve({ filter: /^@kvorum\/library$/ }, ({ importer }) =>
+      importer.startsWith(join(packagesFolder, "testing", "test-server"))
+        ? { path: "./client.cjs", external: true }
+        : null,
+    );
   },
 };
 
@@ -50,9 +58,13 @@ export async function bundleLibraries() {
   const { outputFiles } = await build({
     ...commonOptions([sharedClient]),
     entryPoints: Object.entries(libraries).map(([out, path]) => ({
-      in: join(root, "packages", `${path}.js`),
+      in: join(packagesFolder, path),
       out,
     })),
+    format: "cjs",
+    outExtension: { ".js": ".code.cjs" },
+    // Code that is restored from V8's code cache can call require(), but not import().
+    supported: { "dynamic-import": false },
     banner: { js: BUNDLE_URL },
   });
   for (const file of outputFiles) writeLibrary(file);

@@ -1,13 +1,12 @@
 // The esbuild options that the commands and the server libraries have in common.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { bundledPackages, directAddons } from "./bundle-addons.mjs";
 import { lazyBuiltins } from "./bundle-builtins.mjs";
+import { root, SOURCE_CONDITION, workspaces } from "./workspaces.mjs";
 
-export const root = fileURLToPath(new URL("..", import.meta.url));
 export const target = join(root, "dist");
 
 /** The abbreviated commit, with "-dirty" if tracked files were modified. Null outside a Git checkout. */
@@ -22,13 +21,9 @@ function describeCommit() {
 
 /** Third-party packages stay in node_modules: some contain native code, and most are loaded lazily. */
 function externalPackages() {
-  const names = readdirSync(join(root, "packages")).flatMap((name) => {
-    const path = join(root, "packages", name, "package.json");
-    // A package that was renamed leaves its ignored build output in an existing checkout.
-    if (!existsSync(path)) return [];
-    const { dependencies, optionalDependencies } = JSON.parse(readFileSync(path, "utf8"));
-    return Object.keys({ ...dependencies, ...optionalDependencies });
-  });
+  const names = workspaces.flatMap(({ manifest }) =>
+    Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies }),
+  );
   return names.filter((name) => !name.startsWith("@kvorum/") && !bundledPackages.includes(name));
 }
 
@@ -42,15 +37,12 @@ export function commonOptions(plugins) {
   return {
     absWorkingDir: root,
     outdir: target,
-    outExtension: { ".js": ".code.cjs" },
+    conditions: [SOURCE_CONDITION, "module"],
     bundle: true,
     platform: "node",
-    format: "cjs",
     target: "node20",
     external: externalPackages(),
     define: { "import.meta.url": "bundleUrl", BUILD_COMMIT: JSON.stringify(commit) },
-    // Code that is restored from V8's code cache can call require(), but not import().
-    supported: { "dynamic-import": false },
     plugins: [...plugins, directAddons, lazyBuiltins],
     write: false,
     logLevel: "warning",

@@ -3,14 +3,14 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { root } from "./setup.mjs";
+import { root, workspaces } from "./workspaces.mjs";
 
 function documents() {
   const manuals = readdirSync(join(root, "docs"), { recursive: true })
     .filter((name) => name.endsWith(".md"))
     .map((name) => join("docs", name));
-  const readmes = readdirSync(join(root, "packages"))
-    .map((name) => join("packages", name, "README.md"))
+  const readmes = workspaces
+    .map(({ id }) => join("packages", id, "README.md"))
     .filter((path) => existsSync(join(root, path)));
   return [
     "README.md",

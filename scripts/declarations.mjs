@@ -6,10 +6,8 @@
 // other's internal members. The edits below rely on the regular layout of the compiler's output.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
-
-const packages = fileURLToPath(new URL("../packages", import.meta.url));
+import { basename, dirname, join, relative } from "node:path";
+import { outputOf, packagesFolder, workspaceNamed, workspaceOf } from "./workspaces.mjs";
 
 const DOC_COMMENT = /\/\*\*[\s\S]*?\*\//g;
 /**
@@ -86,12 +84,15 @@ function resolveImport(specifier, importer) {
   }
   if (!specifier.startsWith("@kvorum/")) return null;
   const [, name, ...entry] = specifier.split("/");
-  const manifest = JSON.parse(readFileSync(join(packages, name, "package.json"), "utf8"));
-  return join(packages, name, manifest.exports[["."].concat(entry).join("/")].types);
+  const { folder, manifest } = workspaceNamed(`@kvorum/${name}`);
+  return join(folder, manifest.exports[["."].concat(entry).join("/")].types);
 }
 
-/** packages/client/dist/watch.d.ts becomes client/watch.d.ts. */
-const published = (file) => relative(packages, file).replace("/dist/", "/");
+/** dist/watch.d.ts of `@kvorum/client` becomes client/watch.d.ts. */
+function published(file) {
+  const { folder, manifest } = workspaceOf(file);
+  return join(basename(manifest.name), relative(join(folder, "dist"), file));
+}
 
 /**
  * Returns the published text of a declaration file.
@@ -110,7 +111,7 @@ function publishedText(file, wanted) {
 
 /**
  * Replaces the directory `target` with the declarations that the entry points need.
- * @param entries - modules below packages/, without an extension. The first one also gets a `.d.mts`
+ * @param entries - source files below packages/. The first one also gets a `.d.mts`
  *   file for its ES module format.
  */
 export function writeDeclarations(entries, target) {
@@ -122,7 +123,7 @@ export function writeDeclarations(entries, target) {
     wanted.set(file, new Set([...(known ?? []), ...names]));
     pending.add(file);
   };
-  for (const entry of entries) want(join(packages, `${entry}.d.ts`), [ALL]);
+  for (const entry of entries) want(outputOf(join(packagesFolder, entry), ".d.ts"), [ALL]);
 
   const texts = new Map();
   // Iterating over a Set also visits the elements that are added during the loop.
@@ -140,7 +141,7 @@ export function writeDeclarations(entries, target) {
     texts.set(published(file), withRelativeImports);
   }
   const esm = 'export * from "./index.js";\nexport * as default from "./index.js";\n';
-  texts.set(published(join(packages, `${entries[0]}.d.mts`)), esm);
+  texts.set(published(outputOf(join(packagesFolder, entries[0]), ".d.mts")), esm);
 
   rmSync(target, { recursive: true, force: true });
   for (const [name, text] of texts) {

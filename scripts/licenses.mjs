@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "./setup.mjs";
+import { root } from "./workspaces.mjs";
 
 export const installed = (name, ...path) => join(root, "node_modules", name, ...path);
 export const manifestOf = (name) =>

@@ -21,5 +21,5 @@ if (environment["npm_config_global"] === "true" && url) {
   process.exitCode = 1;
 } else if (isPacked || !isInstall || !isNpm) {
   // Type checking is skipped to keep the installation fast.
-  installAndBuild({ checksTypes: false });
+  await installAndBuild({ types: "declare" });
 }

@@ -1,13 +1,12 @@
-// The first step of `npm start` and `npm test`: installs the dependencies in the lockfile, then
+// npm run build, and the first step of `npm start` and `npm test`: installs the dependencies in the lockfile, then
 // builds. Both steps are skipped or near-instant if everything is up to date.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-
-export const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+import { root } from "./workspaces.mjs";
 
 createRequire(import.meta.url)("../bin/check-runtime.cjs").checkRuntime("kvorum");
 
@@ -45,20 +44,32 @@ export function setExtraAuthoritiesAside() {
   delete process.env.NODE_EXTRA_CA_CERTS;
 }
 
-/**
- * @param options.checksTypes - false to skip type checking, for sources that are known to pass it.
- */
-export function installAndBuild({ checksTypes = true } = {}) {
+function install() {
   const lock = join(root, "package-lock.json");
   const installed = join(root, "node_modules", ".package-lock.json");
-  if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(lock).mtimeMs) {
-    console.error("kvorum: installing packages; this takes about a minute, once");
-    run("npm", ["ci", "--no-audit", "--no-fund"]);
-  }
-  console.error("kvorum: building what has changed");
-  const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
-  run(process.execPath, [compiler, "--build", ...(checksTypes ? [] : ["--noCheck"])]);
-  run(process.execPath, [join(root, "scripts", "bundle.mjs")]);
+  if (existsSync(installed) && statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return;
+  console.error("kvorum: installing packages; this takes about a minute, once");
+  run("npm", ["ci", "--no-audit", "--no-fund"]);
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) installAndBuild();
+/**
+ * Compiles the changed sources, and then runs the selected steps.
+ * @param options.bundles - whether to write the commands, the libraries and the console to dist.
+ * @param options.types - "check" checks the types and writes the declarations, "declare" only
+ *   writes the declarations, and "skip" does neither.
+ */
+export async function installAndBuild({ bundles = true, types = "check" } = {}) {
+  install();
+  console.error("kvorum: building what has changed");
+  // These modules import the build tools, which may have just been installed.
+  await (await import("./compile.mjs")).compile();
+  if (types !== "skip") {
+    (await import("./type-check.mjs")).writeTypes({ checksTypes: types === "check" });
+    (await import("./bundle-libraries.mjs")).writeLibraryDeclarations();
+  }
+  if (bundles) await (await import("./bundle.mjs")).bundle();
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  await installAndBuild({ types: process.argv.includes("--skip-types") ? "skip" : "check" });
+}

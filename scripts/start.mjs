@@ -4,7 +4,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { root } from "./setup.mjs";
+import { root } from "./workspaces.mjs";
 
 let stop = (_signal) => {};
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => stop(signal));
@@ -36,7 +36,9 @@ function run(program, args, { isGroup }) {
 }
 
 const isGroup = process.platform !== "win32";
-const prepared = await run(process.execPath, [join(root, "scripts", "setup.mjs")], { isGroup });
+const prepared = await run(process.execPath, [join(root, "scripts", "setup.mjs"), "--skip-types"], {
+  isGroup,
+});
 process.exitCode =
   prepared === 0
     ? await run(join(root, "bin", "etcd"), process.argv.slice(2), { isGroup: false })

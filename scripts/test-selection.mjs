@@ -1,44 +1,30 @@
 // Turns the arguments of `npm test` into test files. An argument that matches nothing is an error,
 // so that a typo cannot pass as a successful run.
 
-import { existsSync, readdirSync } from "node:fs";
-import { join, relative, resolve, sep } from "node:path";
+import { basename, join, resolve, sep } from "node:path";
 import { parseArgs } from "node:util";
+import { affectedWorkspaces, changedFiles } from "./test-changes.mjs";
+import { isIntegrationTest, QUICK, testFile } from "./test-plan.mjs";
+import { packagesFolder, root, sourcesOf, workspaceOf, workspaces } from "./workspaces.mjs";
 
-export const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [--unit] [--name PATTERN]]
+export const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [OPTION]...]
 
-  PACKAGE         all tests of a package, such as store
-  DIRECTORY       all tests below a directory, such as packages/store/src/mvcc
-  FILE            one test file, such as packages/store/src/mvcc/range.test.ts
+Without arguments, runs the checks, all unit tests and one end-to-end test of each feature.
+
+  PACKAGE         all tests of a package, such as store or features/kit
+  DIRECTORY       all tests below a directory, such as packages/core/store/src/mvcc
+  FILE            one test file, such as packages/core/base/src/scheduler.test.ts
+  --all           every test. If CI is set, a missing third-party program is a failure
+  --changed       only the packages that unpushed or uncommitted changes affect
   --unit          skip the integration tests
-  --name PATTERN  run only the tests whose names match this regular expression
-
-Without arguments, runs npm run check and then every test.`;
+  --name PATTERN  only the tests whose names match this regular expression`;
 
 export class SelectionError extends Error {}
 
-export const isIntegrationTest = (file) => /\.integration\.test\.[jt]s$/.test(file);
-
-/**
- * Lists the test source files rather than the build output, so that a deleted test is not run from
- * a stale build.
- */
-function testSources(root) {
-  return readdirSync(join(root, "packages"))
-    .map((name) => join(root, "packages", name, "src"))
-    .filter((folder) => existsSync(folder))
-    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((file) => join(folder, file)))
-    .filter((file) => file.endsWith(".test.ts"))
-    .sort();
-}
-
-function builtFile(root, source) {
-  const [packages, name, , ...rest] = relative(root, source).split(sep);
-  return join(root, packages, name, "dist", ...rest).replace(/\.ts$/, ".js");
-}
-
 function parse(args) {
   const options = {
+    all: { type: "boolean" },
+    changed: { type: "boolean" },
     unit: { type: "boolean" },
     name: { type: "string" },
     help: { type: "boolean", short: "h" },
@@ -54,31 +40,62 @@ function parse(args) {
   }
 }
 
+function matching(tests, target, cwd) {
+  const named = workspaces.filter(({ id }) => basename(id) === target).map(({ folder }) => folder);
+  const paths = [
+    ...named,
+    join(packagesFolder, target),
+    resolve(cwd, target),
+    resolve(root, target),
+  ];
+  const found = tests.filter((file) =>
+    paths.some((path) => file === path || file.startsWith(path + sep)),
+  );
+  if (found.length === 0) {
+    throw new SelectionError(`"${target}" is not a package, a test file or a directory of tests`);
+  }
+  return found;
+}
+
+/** Returns the unit tests and the integration tests that are quick or that `isWanted` accepts. */
+function quickTests(tests, isWanted = () => false) {
+  const quick = QUICK.map(testFile);
+  return tests.filter((file) => !isIntegrationTest(file) || quick.includes(file) || isWanted(file));
+}
+
+/** Selects every test of the changed packages, and the quick tests of those that depend on them. */
+function affectedTests(tests, files, wantsAll) {
+  const changed = new Set(files.map(workspaceOf));
+  const affected = affectedWorkspaces(files);
+  const candidates = tests.filter((file) => affected.has(workspaceOf(file)));
+  return quickTests(candidates, (file) => wantsAll || changed.has(workspaceOf(file)));
+}
+
 /**
- * Returns the built test files that `args` select.
- * @param cwd - the directory that relative paths are resolved against, in addition to `root`.
+ * Returns the source files of the tests that `args` select.
+ * @param options.cwd - relative paths are resolved against this directory and the repository root.
+ * @param options.listChanges - returns the paths of the changed files.
  * @throws SelectionError if an argument is unknown or selects no test.
  */
-export function selectTests(root, args, cwd = root) {
+export function selectTests(args, { cwd = root, listChanges = changedFiles } = {}) {
   const { values, positionals } = parse(args);
-  const sources = testSources(root);
-  const matching = (target) => {
-    const paths = [join(root, "packages", target), resolve(cwd, target), resolve(root, target)];
-    const found = sources.filter((file) =>
-      paths.some((path) => file === path || file.startsWith(path + sep)),
-    );
-    if (found.length === 0) {
-      throw new SelectionError(`"${target}" is not a package, a test file or a directory of tests`);
-    }
-    return found;
-  };
-  const selected = positionals.length === 0 ? sources : [...new Set(positionals.flatMap(matching))];
-  const files = selected.filter((file) => !(values.unit && isIntegrationTest(file)));
+  const isNarrowed = positionals.length > 0 || values.name !== undefined;
+  let files = workspaces
+    .flatMap(sourcesOf)
+    .filter((file) => file.endsWith(".test.ts"))
+    .sort();
+  if (positionals.length > 0) {
+    files = [...new Set(positionals.flatMap((target) => matching(files, target, cwd)))];
+  }
+  if (values.unit) files = files.filter((file) => !isIntegrationTest(file));
   if (files.length === 0) throw new SelectionError("--unit excludes every selected test");
+  if (values.changed) files = affectedTests(files, listChanges(), values.all);
+  else if (!isNarrowed && !values.all) files = quickTests(files);
   return {
-    files: files.map((file) => builtFile(root, file)),
+    files,
     namePattern: values.name,
-    runsChecks: positionals.length === 0 && values.name === undefined,
+    runsChecks: !isNarrowed,
+    wantsAll: values.all === true,
     wantsHelp: values.help === true,
   };
 }

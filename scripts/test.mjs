@@ -11,14 +11,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { join, relative, sep } from "node:path";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { installAndBuild, root, run, setExtraAuthoritiesAside } from "./setup.mjs";
-import { isIntegrationTest, SelectionError, selectTests, USAGE } from "./test-selection.mjs";
+import { installAndBuild, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { BACKGROUND, isIntegrationTest, LONGEST, testFile } from "./test-plan.mjs";
+import { SelectionError, selectTests, USAGE } from "./test-selection.mjs";
+import { outputOf, root, workspaceOf } from "./workspaces.mjs";
 
 function readArguments() {
   try {
-    return selectTests(root, process.argv.slice(2), process.env.INIT_CWD);
+    return selectTests(process.argv.slice(2), { cwd: process.env.INIT_CWD });
   } catch (error) {
     if (!(error instanceof SelectionError)) throw error;
     console.error(`npm test: ${error.message}\n\n${USAGE}`);
@@ -26,31 +28,26 @@ function readArguments() {
   }
 }
 
-const { files: all, namePattern, runsChecks, wantsHelp } = readArguments();
+const { files: all, namePattern, runsChecks, wantsAll, wantsHelp } = readArguments();
 if (wantsHelp) {
   console.log(USAGE);
   process.exit(0);
 }
 
-installAndBuild();
-setExtraAuthoritiesAside();
-if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
+if (all.length === 0) {
+  console.log("npm test: nothing has changed");
+  process.exit(0);
+}
 
 const integration = all.filter(isIntegrationTest);
-/** Integration tests that do not depend on real time, in the order in which they run. */
-const BACKGROUND = [
-  "run/many-seeds",
-  "release/npm-package",
-  "faults/bad-requests",
-  "v2/differential",
-  "v2/commands",
-  "differential/differential",
-  "dist/gateway-golden",
-];
-const background = BACKGROUND.flatMap((name) =>
-  integration.filter((file) => file.endsWith(`/${name}.integration.test.js`)),
-);
+const background = BACKGROUND.map(testFile).filter((file) => integration.includes(file));
 const unit = all.filter((file) => !integration.includes(file));
+
+// Unit tests need neither the bundles nor the type declarations.
+const bundles = runsChecks || integration.length > 0;
+await installAndBuild({ bundles, types: bundles ? "check" : "skip" });
+setExtraAuthoritiesAside();
+if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
 
 /** Timeout for a test and for a whole file. The slowest file takes about three minutes. */
 const TEST_TIMEOUT_MS = 10 * 60_000;
@@ -67,17 +64,19 @@ mkdirSync(cache, { recursive: true });
 const folder = mkdtempSync(join(cache, "kvorum-tests-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 
+const importOf = (file) => `import ${JSON.stringify(pathToFileURL(outputOf(file)).href)};\n`;
+
 /** Writes entry files that each import up to FILES_PER_GROUP test files of one package. */
 function grouped(files) {
   const groups = [];
   let last = { name: "", count: 0, lines: [] };
   for (const file of files) {
-    const [name] = relative(join(root, "packages"), file).split(sep);
+    const name = workspaceOf(file).id.replaceAll("/", "-");
     if (name !== last.name || last.lines.length === FILES_PER_GROUP) {
       last = { name, count: name === last.name ? last.count + 1 : 1, lines: [] };
       groups.push(last);
     }
-    last.lines.push(`import ${JSON.stringify(pathToFileURL(file).href)};\n`);
+    last.lines.push(importOf(file));
   }
   return groups.map(({ name, count, lines }) => {
     const path = join(folder, `${name}-${count}.mjs`);
@@ -86,32 +85,22 @@ function grouped(files) {
   });
 }
 
-/** Integration tests that take over a minute, the longest first. */
-const LONGEST = [
-  "durability/durability",
-  "bench/dist/comparison",
-  "cluster/crash",
-  "cluster/mixed",
-  "cluster/network-faults",
-  "scenarios/scenarios",
-  "etcdutl/dist/take-over",
-];
-
 /** Writes one numbered entry file per test file, because the runner sorts files by name. */
 function ordered(files, lane) {
   const rank = (file) => {
-    const at = LONGEST.findIndex((name) => file.endsWith(`/${name}.integration.test.js`));
+    const at = LONGEST.map(testFile).indexOf(file);
     return at === -1 ? LONGEST.length : at;
   };
   const sorted = files.toSorted((a, b) => rank(a) - rank(b));
   return sorted.map((file, i) => {
     const path = join(folder, `${lane}-${String(i).padStart(3, "0")}.mjs`);
-    writeFileSync(path, `import ${JSON.stringify(pathToFileURL(file).href)};\n`);
+    writeFileSync(path, importOf(file));
     return path;
   });
 }
 
 const total = { passed: 0, failed: 0, skipped: 0 };
+const missingPrograms = new Set();
 
 /**
  * Runs files with the Node.js test runner, adds the results to `total` and returns its exit code.
@@ -145,6 +134,7 @@ async function runTests(files, concurrency, { inBackground = false } = {}) {
   if (status === null) return 1;
   const counts = JSON.parse(readFileSync(countsFile, "utf8"));
   for (const outcome of Object.keys(total)) total[outcome] += counts[outcome];
+  for (const reason of counts.missingPrograms) missingPrograms.add(reason);
   return status;
 }
 
@@ -161,6 +151,10 @@ console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} sk
 if (total.passed + total.failed + total.skipped === 0) {
   const reason = namePattern === undefined ? "" : ` matches --name ${JSON.stringify(namePattern)}`;
   console.error(`npm test: no test in the selected files${reason}`);
+  statuses.push(1);
+}
+if (wantsAll && process.env.CI && missingPrograms.size > 0) {
+  console.error(`npm test: CI must run every test, but ${[...missingPrograms].join("; ")}`);
   statuses.push(1);
 }
 process.exitCode = statuses.find((status) => status !== 0) ?? 0;

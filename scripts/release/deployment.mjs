@@ -2,7 +2,7 @@
 
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { gzip, writeTar } from "./tar.mjs";
 
 /** Returns the paths of the files. */

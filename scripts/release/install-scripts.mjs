@@ -5,7 +5,7 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { installed, licenseOf, manifestOf } from "../licenses.mjs";
-import { root } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 
 /** lmdb and the dependencies of lmdb whose code is included in the bundles. */
 const LMDB_SOURCES = ["lmdb", "@harperfast/extended-iterable", "ordered-binary", "weak-lru-cache"];

@@ -15,7 +15,8 @@ import {
 } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { output, root } from "../setup.mjs";
+import { output } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { fetchNode, writeExecutable } from "./single-executable.mjs";
 
 const launcher = createRequire(import.meta.url)("../../bin/launch.cjs");

@@ -7,7 +7,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { installAndBuild, root } from "../setup.mjs";
+import { installAndBuild } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { packArchive } from "./archive.mjs";
 import { packDeployment } from "./deployment.mjs";
 import { packImage } from "./image.mjs";
@@ -107,7 +108,7 @@ if (help) {
 const parts = selectParts(named);
 if (parts.length === 0) process.exit(1);
 
-installAndBuild();
+await installAndBuild();
 const folder = resolve(out);
 mkdirSync(folder, { recursive: true });
 const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));

@@ -4,22 +4,22 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { root } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { releaseTime } from "./tar.mjs";
 
 const compiled = (path) => import(pathToFileURL(join(root, "packages", path)).href);
-const { defaultText } = await compiled("command-line/dist/help.js");
-const { extensions } = await compiled("extensions/dist/index.js");
-const { flagsOf } = await compiled("server/dist/extensions/index.js");
-const { flagsByGroup } = await compiled("server/dist/command/help.js");
-const { root: proxies } = await compiled("proxy/dist/command/command-table.js");
-const { root: etcdctl } = await compiled("etcdctl/dist/command-table.js");
-const { globalFlags: etcdctlFlags } = await compiled("etcdctl/dist/global-flags.js");
-const { variableName } = await compiled("etcdctl/dist/environment.js");
-const { root: etcdutl } = await compiled("etcdutl/dist/command-table.js");
-const { globalFlags: etcdutlFlags } = await compiled("etcdutl/dist/global-flags.js");
-const { root: kvorum } = await compiled("cli/dist/command-table.js");
-const { globalFlags: kvorumFlags } = await compiled("cli/dist/framework/flags.js");
+const { defaultText } = await compiled("commands/kit/dist/help.js");
+const { extensions } = await compiled("features/registry/dist/index.js");
+const { flagsOf } = await compiled("core/server/dist/extensions/index.js");
+const { flagsByGroup } = await compiled("core/server/dist/command/help.js");
+const { root: proxies } = await compiled("commands/proxy/dist/command/command-table.js");
+const { root: etcdctl } = await compiled("commands/etcdctl/dist/command-table.js");
+const { globalFlags: etcdctlFlags } = await compiled("commands/etcdctl/dist/global-flags.js");
+const { variableName } = await compiled("commands/etcdctl/dist/environment.js");
+const { root: etcdutl } = await compiled("commands/etcdutl/dist/command-table.js");
+const { globalFlags: etcdutlFlags } = await compiled("commands/etcdutl/dist/global-flags.js");
+const { root: kvorum } = await compiled("commands/kvorum/dist/command-table.js");
+const { globalFlags: kvorumFlags } = await compiled("features/kit/dist/command/flags.js");
 
 const pages = { etcd: etcdPage, etcdctl: etcdctlPage, etcdutl: etcdutlPage, kvorum: kvorumPage };
 const folder = process.argv[2];

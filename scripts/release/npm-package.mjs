@@ -11,7 +11,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { writeDeclarations } from "../declarations.mjs";
-import { output, root } from "../setup.mjs";
+import { output } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 import { removeInstallScripts } from "./install-scripts.mjs";
 
 const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -49,7 +50,7 @@ export function packClient({ folder, work }) {
     cpSync(join(root, path), join(stage, path));
   }
   cpSync(join(root, "deploy/client/README.md"), join(stage, "README.md"));
-  writeDeclarations(["library/dist/index"], join(stage, "dist/types"));
+  writeDeclarations(["client/library/dist/index"], join(stage, "dist/types"));
   const { version, keywords, license, type, engines, main, types, exports } = readManifest();
   const manifest = {
     name: "kvorum-client",

@@ -5,7 +5,8 @@ import { createHash } from "node:crypto";
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { output, root } from "../setup.mjs";
+import { output } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 
 const require = createRequire(import.meta.url);
 const { BUILD_FILE } = require("./executable/runtime-files.cjs");

@@ -3,7 +3,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { output, root } from "../setup.mjs";
+import { output } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
 
 /** The Unix time of every file in a release: SOURCE_DATE_EPOCH, the commit time, or the current time. */
 export function releaseTime() {

@@ -14,7 +14,7 @@ const VALUE = "v".repeat(256);
 const libraries = {
   async kvorum(endpoint) {
     // The bundle that users install.
-    const { Etcd } = await import("../../dist/client.cjs");
+    const { Etcd } = await import("../../../dist/client.cjs");
     return new Etcd(endpoint);
   },
   async etcd3(endpoint) {

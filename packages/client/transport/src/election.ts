@@ -4,12 +4,12 @@
  * leader proclaims.
  */
 
-import * as recipes from "@kvorum/recipes";
+import * as recipes from "@kvorum/locks";
 import type { Client } from "./client.ts";
 import type { LeaseSession } from "./lease-session.ts";
 import { asClientErrors, ClientRecipeCalls } from "./recipe-calls.ts";
 
-export type { ObservedLeader } from "@kvorum/recipes";
+export type { ObservedLeader } from "@kvorum/locks";
 
 export interface Leadership {
   readonly key: Uint8Array;

@@ -7,7 +7,7 @@ import {
   systemClock,
   systemTimers,
 } from "@kvorum/http2";
-import { CachingResolver } from "@kvorum/resolver";
+import { CachingResolver } from "@kvorum/net";
 import {
   CallFailure,
   type CallMetadata,

@@ -4,7 +4,7 @@
  * that it has lost the lease.
  */
 
-import * as recipes from "@kvorum/recipes";
+import * as recipes from "@kvorum/locks";
 import type { LeaseSession } from "./lease-session.ts";
 import { kv } from "./methods.ts";
 import { asClientErrors, ClientRecipeCalls } from "./recipe-calls.ts";

@@ -3,8 +3,8 @@
  * after a cancellation has a separate timeout of a few seconds.
  */
 
+import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { type Init, type etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import type { RecipeCalls, WatchStart } from "@kvorum/recipes";
 import type { Client } from "./client.ts";
 import { ClientError, canceledError } from "./errors.ts";
 import { WITHDRAW_TIMEOUT_MS } from "./limits.ts";

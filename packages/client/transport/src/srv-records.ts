@@ -5,7 +5,7 @@
 
 import type { SrvRecord as RawRecord } from "node:dns";
 import type { Random } from "@kvorum/base";
-import { lookUpSrv, type SrvLookupOptions } from "@kvorum/resolver";
+import { lookUpSrv, type SrvLookupOptions } from "@kvorum/net";
 import { systemRandom } from "./system-ports.ts";
 
 export interface SrvRecord {

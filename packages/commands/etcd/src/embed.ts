@@ -6,7 +6,7 @@
  */
 
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
-import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server";
+import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server-core";
 import type { LogSink } from "@kvorum/telemetry";
 import { startWithDiscovery } from "./discovery/start.ts";
 import { processEnvironment } from "./process/environment.ts";

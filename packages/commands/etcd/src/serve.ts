@@ -3,7 +3,7 @@
  * failure.
  */
 
-import { extensions } from "@kvorum/extensions";
+import { extensions } from "@kvorum/features";
 import { systemTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
 import { isProxyDirectory } from "@kvorum/proxy/directory";
@@ -15,7 +15,7 @@ import {
   type RunningServer,
   type ServerConfig,
   StartRefused,
-} from "@kvorum/server";
+} from "@kvorum/server-core";
 import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";

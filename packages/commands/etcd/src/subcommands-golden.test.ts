@@ -18,7 +18,7 @@ interface GoldenLine {
 }
 
 const RECORDING = "golden/start-errors-3.7.1.jsonl";
-const main = join(repositoryRoot, "packages/etcd/dist/main.js");
+const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 
 test("subcommand output matches the recordings", { skip: skipWithoutShared(RECORDING) }, () => {
   const lines = (readSharedJsonLines(RECORDING) as readonly GoldenLine[]).filter(

@@ -1,7 +1,7 @@
 /** Describes how a child process exited, using Go's wording. */
 
 import { constants } from "node:os";
-import type { ChildResult } from "@kvorum/command-line";
+import type { ChildResult } from "@kvorum/command-kit";
 
 const SIGNAL_NAMES: { readonly [signal: string]: string } = {
   SIGABRT: "aborted",

@@ -10,7 +10,7 @@ import {
   int,
   text,
   unsupportedCommand,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
 import { consistencyFlag, delFlags, getFlags, putFlags, watchFlags } from "./flag-specs.ts";
 

@@ -1,7 +1,7 @@
 /** Endpoints from DNS SRV records (docs/spec/etcdctl.md 4). */
 
 import { findEndpoints } from "@kvorum/client";
-import { CommandError, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-line";
+import { CommandError, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-kit";
 
 export interface Discovered {
   /** The discovered endpoints, which replace `--endpoints`. */

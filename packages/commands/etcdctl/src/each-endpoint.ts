@@ -1,7 +1,7 @@
 /** Support for commands that query each endpoint separately and continue if one fails. */
 
 import { type Client, ClientError } from "@kvorum/client";
-import { callFailed } from "@kvorum/command-line";
+import { callFailed } from "@kvorum/command-kit";
 import type { Session } from "./session.ts";
 
 /**

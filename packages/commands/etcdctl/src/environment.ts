@@ -9,7 +9,7 @@
  */
 
 import { ValueError } from "@kvorum/base";
-import type { CommandCall, FlagSpec } from "@kvorum/command-line";
+import type { CommandCall, FlagSpec } from "@kvorum/command-kit";
 import { logLine } from "./log-line.ts";
 
 const PREFIX = "ETCDCTL_";

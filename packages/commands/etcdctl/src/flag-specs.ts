@@ -1,6 +1,6 @@
 /** Helpers for declaring flags, and the flags that commands share with scripts. */
 
-import { bool, type FlagSpec, int, text } from "@kvorum/command-line";
+import { bool, type FlagSpec, int, text } from "@kvorum/command-kit";
 
 export const consistencyFlag: FlagSpec = {
   ...text("consistency", "Linearizable(l) or Serializable(s)", "l"),

@@ -1,6 +1,6 @@
 /** The flags that every command accepts (docs/spec/etcdctl.md 2). */
 
-import type { FlagSpec } from "@kvorum/command-line";
+import type { FlagSpec } from "@kvorum/command-kit";
 
 const SECOND_NS = 1_000_000_000n;
 

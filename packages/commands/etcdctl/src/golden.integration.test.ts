@@ -98,5 +98,5 @@ suite(
   "etcdctl with a Kvorum member",
   kvorumCommand(),
   [...GO_SCENARIOS, "auth", "snapshot", "endpoint"],
-  "packages/etcd is not built",
+  "packages/commands/etcd is not built",
 );

@@ -1,6 +1,6 @@
 /** Support for commands that run until they finish or the user interrupts them. */
 
-import { type CommandCall, callFailed } from "@kvorum/command-line";
+import { type CommandCall, callFailed } from "@kvorum/command-kit";
 import { type Session, withSession } from "./session.ts";
 
 /**

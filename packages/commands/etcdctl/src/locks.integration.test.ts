@@ -169,4 +169,8 @@ function suite(title: string, command: readonly string[] | null, missing: string
 }
 
 suite("@kvorum/client with a Go member", goEtcdCommand(), "there is no etcd on this machine");
-suite("@kvorum/client with a Kvorum member", kvorumCommand(), "packages/etcd is not built");
+suite(
+  "@kvorum/client with a Kvorum member",
+  kvorumCommand(),
+  "packages/commands/etcd is not built",
+);

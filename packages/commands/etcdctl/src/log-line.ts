@@ -1,6 +1,6 @@
 /** Formats stderr log lines in zap's JSON format, which existing scripts expect. */
 
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 
 export interface LogEntry {
   readonly level: "info" | "warn" | "fatal";

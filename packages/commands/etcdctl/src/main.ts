@@ -1,6 +1,6 @@
 /** The etcdctl entry point. */
 
-import { ProcessTerminal, processArguments } from "@kvorum/command-line";
+import { ProcessTerminal, processArguments } from "@kvorum/command-kit";
 import { run } from "./run.ts";
 
 // Output is written synchronously, so exiting without draining the event loop loses nothing. The

@@ -4,7 +4,7 @@
  */
 
 import { quoteText } from "@kvorum/base";
-import { CommandError, ExitCode } from "@kvorum/command-line";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
 
 /** @throws CommandError */
 export function checkMemberUrls(urls: readonly string[]): void {

@@ -4,7 +4,7 @@
  */
 
 import { parseInt64, quoteText, textToBytes, ValueError } from "@kvorum/base";
-import { badArguments, badFeature, type FlagSet, type Terminal } from "@kvorum/command-line";
+import { badArguments, badFeature, type FlagSet, type Terminal } from "@kvorum/command-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { OPEN_END, prefixEnd, WHOLE_KEYSPACE } from "./key-range.ts";
 

@@ -3,7 +3,7 @@
  * through the Terminal.
  */
 
-import { dispatch, ExitCode, helpText, type Terminal, type Tool } from "@kvorum/command-line";
+import { dispatch, ExitCode, helpText, type Terminal, type Tool } from "@kvorum/command-kit";
 import { root } from "./command-table.ts";
 import { API_VARIABLE } from "./environment.ts";
 import { globalFlags } from "./global-flags.ts";

@@ -35,7 +35,7 @@ import {
   type Rendering,
   render,
   type Terminal,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { defaultCas, keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { discoverEndpoints } from "./discovery.ts";
 import { applyEnvironment, variableName } from "./environment.ts";

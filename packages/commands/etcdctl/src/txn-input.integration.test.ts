@@ -12,7 +12,7 @@ const command = kvorumCommand();
 const main = new URL("./main.js", import.meta.url).pathname;
 
 test("txn writes nothing if its pipe closes early, but accepts a file without trailing blank lines", {
-  skip: command === null ? "packages/etcd is not built" : false,
+  skip: command === null ? "packages/commands/etcd is not built" : false,
 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-txn-"));
   const member = await startMember(command!);

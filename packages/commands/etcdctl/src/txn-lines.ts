@@ -1,7 +1,7 @@
 /** Joins the input lines of a transaction statement whose quoted strings contain line breaks. */
 
 import { quotedEnd } from "@kvorum/base";
-import { invalidInput } from "@kvorum/command-line";
+import { invalidInput } from "@kvorum/command-kit";
 
 /** Matches a statement up to its first unclosed quote. */
 const beforeOpenQuote = {

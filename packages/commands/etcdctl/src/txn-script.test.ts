@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandError } from "@kvorum/command-line";
+import { CommandError } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { ScriptedTerminal } from "./testing/scripted-terminal.ts";
 import { parseComparison, readTransaction } from "./txn-script.ts";

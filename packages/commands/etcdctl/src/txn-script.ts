@@ -11,7 +11,7 @@ import {
   type FlagSpec,
   invalidInput,
   type Terminal,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { delFlags, getFlags, putFlags } from "./flag-specs.ts";
 import { deleteRequest, putRequest, rangeRequest } from "./operations.ts";

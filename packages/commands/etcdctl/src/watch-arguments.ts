@@ -1,7 +1,7 @@
 /** The key, range end and command for `watch`, taken from the arguments and the environment. */
 
 import { quoteText } from "@kvorum/base";
-import { badArguments } from "@kvorum/command-line";
+import { badArguments } from "@kvorum/command-kit";
 
 export interface WatchArguments {
   readonly key: string;

@@ -5,7 +5,7 @@
  */
 
 import { unquote } from "@kvorum/base";
-import { invalidInput } from "@kvorum/command-line";
+import { invalidInput } from "@kvorum/command-kit";
 
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*/gs;
 

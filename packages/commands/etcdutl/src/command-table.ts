@@ -1,6 +1,6 @@
 /** All commands and their flags. Implementations are loaded lazily. */
 
-import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-line";
+import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-kit";
 import { globalFlags } from "./global-flags.ts";
 import { restoreFlags, statusFlags } from "./restore/restore-flags.ts";
 

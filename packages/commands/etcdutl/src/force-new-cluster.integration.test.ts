@@ -13,7 +13,9 @@ for (const initialProgram of ["kvorum", "go"] as const) {
     `--force-new-cluster keeps one of three ${initialProgram} members, with all data and IDs`,
     {
       skip:
-        kvorum === null ? "packages/etcd is not built" : initialProgram === "go" && skipWithoutBoth,
+        kvorum === null
+          ? "packages/commands/etcd is not built"
+          : initialProgram === "go" && skipWithoutBoth,
     },
     () => forceNewCluster(initialProgram === "go" ? go! : kvorum!),
   );

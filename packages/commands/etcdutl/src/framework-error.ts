@@ -3,7 +3,7 @@
  * twice, before and after the usage text (docs/spec/etcdutl.md 1).
  */
 
-import type { CommandCall } from "@kvorum/command-line";
+import type { CommandCall } from "@kvorum/command-kit";
 
 export class FrameworkError extends Error {
   override readonly name = "FrameworkError";

@@ -1,4 +1,4 @@
-import type { FlagSpec } from "@kvorum/command-line";
+import type { FlagSpec } from "@kvorum/command-kit";
 
 const TEN_SECONDS_NS = 10_000_000_000n;
 

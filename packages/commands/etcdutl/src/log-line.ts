@@ -1,6 +1,6 @@
 /** Logs to stderr in zap's console format (docs/spec/etcdutl.md 1). */
 
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 
 export type LogFields = { readonly [name: string]: string | number | boolean };
 

@@ -1,6 +1,6 @@
 /** Entry point of the etcdutl executable. */
 
-import { ProcessTerminal, processArguments } from "@kvorum/command-line";
+import { ProcessTerminal, processArguments } from "@kvorum/command-kit";
 import { run } from "./run.ts";
 
 // Output files contain member data, so restrict them to this user, like the member's own files.

@@ -21,7 +21,7 @@ import {
   suggestions,
   type Terminal,
   usageText,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { root } from "./command-table.ts";
 import { FrameworkError } from "./framework-error.ts";
 import { globalFlags } from "./global-flags.ts";

@@ -1,13 +1,10 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
-import { badArguments, type Command } from "@kvorum/command-line";
-import { agentCommand } from "./agent/command.ts";
-import { backupCommand } from "./backup/command.ts";
-import { doctorCommand } from "./doctor/command.ts";
-import { memberCommand } from "./member/command.ts";
-import { nodeCommand } from "./node/command.ts";
-import { serviceCommand } from "./service/command.ts";
-import { usageCommand } from "./usage/command.ts";
+import { backupCommand } from "@kvorum/backup/commands";
+import { badArguments, type Command } from "@kvorum/command-kit";
+import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
+import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
+import { memberCommand } from "@kvorum/join/commands";
 
 const commands: readonly Command[] = [
   backupCommand,

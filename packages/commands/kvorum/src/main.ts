@@ -1,6 +1,6 @@
 /** The entry point of the subcommands of `kvorum`. */
 
-import { ProcessTerminal, processArguments } from "@kvorum/command-line";
+import { ProcessTerminal, processArguments } from "@kvorum/command-kit";
 import { run } from "./run.ts";
 
 // Output is written synchronously, so exiting loses nothing. A bundle cannot use top-level await.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "@kvorum/command-line";
+import type { Command } from "@kvorum/command-kit";
 import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { defineRun } from "@kvorum/feature-kit/command";
 import { startEtcd } from "@kvorum/test-server";
-import { defineRun } from "./framework/session.ts";
-import { runKvorum } from "./testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
 
 const get = defineRun(
   async (session) => {

@@ -7,9 +7,9 @@ import {
   ExitCode,
   optionsText,
   type Terminal,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
+import { globalFlags } from "@kvorum/feature-kit/command-flags";
 import { root } from "./command-table.ts";
-import { globalFlags } from "./framework/flags.ts";
 
 const UNKNOWN_COMMAND_EXIT_CODE = 2;
 

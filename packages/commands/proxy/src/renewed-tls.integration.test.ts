@@ -13,7 +13,7 @@ import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
-const command = join(fileURLToPath(import.meta.url), "../../../../bin/etcd");
+const command = join(fileURLToPath(import.meta.url), "../../../../../bin/etcd");
 
 test("a gRPC proxy switches to a renewed certificate", {
   skip: existsSync(command) ? skipWithout("openssl") : "the etcd command is not built",

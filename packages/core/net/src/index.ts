@@ -6,6 +6,10 @@ export {
   HttpTimeoutError,
   readBody,
 } from "./http/http-client.ts";
+export { CachingResolver } from "./resolver/caching-resolver.ts";
+export { listedNamesOfAddress, queryNamesOfAddress } from "./resolver/names-of-address.ts";
+export { lookUpSrv, type SrvLookupOptions } from "./resolver/srv-lookup.ts";
+export { namesBeyondHostsFile } from "./resolver/system-names.ts";
 export { Alert, fatalAlertRecord, remoteAlertText, serverTrafficSecret } from "./tls/alerts.ts";
 export { checkHost, connectTls, type TlsSettings, type TlsTarget } from "./tls/connect.ts";
 export { secureContextOptions, type TlsProtocol } from "./tls/context.ts";

@@ -4,8 +4,8 @@
  */
 
 import { systemClock, systemTimers } from "@kvorum/http2";
+import { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests } from "@kvorum/peer";
-import { CachingResolver } from "@kvorum/resolver";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { ProtocolServers } from "./listeners/client-listener.ts";

@@ -14,7 +14,7 @@ import { startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
 
 const golden = fileURLToPath(
-  new URL("../../../../shared/golden/gateway-3.7.1.jsonl", import.meta.url),
+  new URL("../../../../../shared/golden/gateway-3.7.1.jsonl", import.meta.url),
 );
 
 interface GoldenLine {

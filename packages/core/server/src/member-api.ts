@@ -1,5 +1,5 @@
 /**
- * The entry point `@kvorum/server/member`: a member and its services, without listeners or process
+ * The entry point `@kvorum/server-core/member`: a member and its services, without listeners or process
  * management. Replication is implemented in `@kvorum/member`.
  */
 
@@ -21,7 +21,6 @@ export { Logger, MetricsRegistry } from "@kvorum/telemetry";
 export { type PasswordAlgorithm, Passwords } from "./auth/passwords.ts";
 export { SignedTokens } from "./auth/signed-tokens.ts";
 export { newBootstrap } from "./cluster/bootstrap.ts";
-export { type Founding, type FoundingMember, newFounding } from "./first-release.ts";
 export {
   GrpcMember as Member,
   type MemberEnvironment,

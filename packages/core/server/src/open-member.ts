@@ -11,8 +11,8 @@ import {
   SERVER_VERSION,
   threadReaders,
 } from "@kvorum/member";
+import type { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests, HttpTransport, type PeerRequests } from "@kvorum/peer";
-import type { CachingResolver } from "@kvorum/resolver";
 import { lmdbEngine, NodeFileSystem } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";

@@ -21,8 +21,8 @@ import {
   systemTimers,
 } from "@kvorum/http2";
 import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
+import { CachingResolver } from "@kvorum/net";
 import { PeerRequestHandler } from "@kvorum/peer";
-import { CachingResolver } from "@kvorum/resolver";
 import { LMDB_FILE } from "@kvorum/storage";
 import { type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { bcryptAlgorithm, Passwords } from "./auth/passwords.ts";

@@ -3,8 +3,8 @@ import { createHmac } from "node:crypto";
 import { renameSync, statSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { Etcd, type KeyRange } from "@kvorum/library";
-import { HMAC_KEY, startAuditedMember, summaries } from "../testing/audited-member.ts";
-import { decide, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { HMAC_KEY, startAuditedMember, summaries } from "./testing/audited-member.ts";
 
 const basic = (pair: string) => ({
   authorization: `Basic ${Buffer.from(pair).toString("base64")}`,

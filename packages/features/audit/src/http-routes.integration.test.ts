@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TemporaryDirectory } from "@kvorum/testkit";
-import { startAuditedMember, summaries } from "../testing/audited-member.ts";
-import { basic, PlainClient } from "../testing/plain-client.ts";
-import { enableAuth } from "../testing/test-member.ts";
+import { basic, enableAuth, PlainClient } from "@kvorum/testkit/features";
+import { startAuditedMember, summaries } from "./testing/audited-member.ts";
 
 const CLIENTS_ONLY = "rules: [{users: [system], level: none}, {level: metadata}]";
 

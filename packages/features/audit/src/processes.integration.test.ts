@@ -14,7 +14,7 @@ import {
   referenceServer,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { enableAuth, until } from "../testing/test-member.ts";
+import { enableAuth, until } from "@kvorum/testkit/features";
 
 const TIMEOUTS = { timeoutMs: 120_000, connectTimeoutMs: 120_000 };
 const go = referenceServer();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import type { ApiRequest } from "@kvorum/feature-kit";
 import type { RotatingFile } from "@kvorum/telemetry";
-import type { ApiRequest } from "../plain-api/http/route.ts";
 import { auditFeature } from "./routes.ts";
 
 test("two searches run at a time, and a search that was canceled while waiting never starts", async () => {

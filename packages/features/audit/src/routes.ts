@@ -1,11 +1,16 @@
 /** `GET /api/v1/audit`: searches this member's log, for the console. */
 
 import { bytesToLatin1, bytesToUtf8 } from "@kvorum/base";
+import type { ApiFeature } from "@kvorum/feature-kit";
+import {
+  jsonReply,
+  jsonResponse,
+  type Parameter,
+  parameter,
+  route,
+  Slots,
+} from "@kvorum/feature-kit";
 import type { RotatingFile } from "@kvorum/telemetry";
-import type { ApiFeature } from "../plain-api/feature.ts";
-import { boolean, bytes, choice, integer, type Parameter } from "../plain-api/http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
-import { Slots } from "../plain-api/http/slots.ts";
 import { VERBS } from "./event.ts";
 import { MAX_CONCURRENT_SEARCHES } from "./limits.ts";
 import { type Cursor, search } from "./output/search.ts";
@@ -36,11 +41,13 @@ export function auditFeature(log: {
     summary: "Search this member's audit log, newest records first",
     needsRoot: true,
     query: {
-      user: bytes("Only the records of this user, including failed logins."),
-      verb: choice("Only the records with this verb.", ...VERBS),
-      prefix: bytes("Only the records whose keys or ranges include a key with this prefix."),
-      failed: boolean("Only the requests that failed, or only those that succeeded."),
-      limit: integer(`The maximum number of records. Default ${DEFAULT_LIMIT}.`, 1, 1000),
+      user: parameter.bytes("Only the records of this user, including failed logins."),
+      verb: parameter.choice("Only the records with this verb.", ...VERBS),
+      prefix: parameter.bytes(
+        "Only the records whose keys or ranges include a key with this prefix.",
+      ),
+      failed: parameter.boolean("Only the requests that failed, or only those that succeeded."),
+      limit: parameter.integer(`The maximum number of records. Default ${DEFAULT_LIMIT}.`, 1, 1000),
       cursor,
     },
     responses: {

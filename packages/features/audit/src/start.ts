@@ -1,6 +1,7 @@
 import { ValueError } from "@kvorum/base";
 import { pause } from "@kvorum/client";
-import { type ExtensionHost, parseRotation } from "@kvorum/server/extension";
+import { AUDIT_TOPIC, addApiFeature } from "@kvorum/feature-kit";
+import { type ExtensionHost, parseRotation } from "@kvorum/server-core/extension";
 import {
   counter,
   createMetrics,
@@ -8,8 +9,6 @@ import {
   goErrorText,
   type RotationSettings,
 } from "@kvorum/telemetry";
-import { AUDIT_TOPIC } from "../plain-api/audit-topic.ts";
-import { addApiFeature } from "../plain-api/feature.ts";
 import { Auditor } from "./auditor.ts";
 import type { Flags } from "./flags.ts";
 import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts";

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readMetrics, readSettings } from "@kvorum/feature-kit";
 import { diagnose } from "./diagnose.ts";
 import {
   type Evidence,
@@ -9,7 +10,6 @@ import {
   unreachedMember,
   type Values,
 } from "./evidence/evidence.ts";
-import { readMetrics, readSettings } from "./evidence/metrics.ts";
 
 const NOW_SECONDS = 1_800_000_000;
 const GIB = 2 ** 30;

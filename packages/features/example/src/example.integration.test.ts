@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestMember, until } from "../testing/test-member.ts";
+import { startTestMember, until } from "@kvorum/testkit/features";
 
 test("the example extension counts requests and changes", async (t) => {
   const { etcd, url } = await startTestMember(t, { flags: ["--example-watch-prefix=app/"] });

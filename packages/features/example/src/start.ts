@@ -1,6 +1,6 @@
-import { type ExtensionHost, isGet } from "@kvorum/server/extension";
+import { localClient } from "@kvorum/feature-kit";
+import { type ExtensionHost, isGet } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
-import { localClient } from "../local-client/local-client.ts";
 import type { Flags } from "./flags.ts";
 
 export function start(host: ExtensionHost<Flags>): void {

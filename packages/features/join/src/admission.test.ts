@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readMetrics } from "@kvorum/diagnosis";
+import { readMetrics } from "@kvorum/feature-kit";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { FirstStartHost } from "@kvorum/server/extension";
+import type { FirstStartHost } from "@kvorum/server-core/extension";
 import { Admission } from "./admission.ts";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";

@@ -2,7 +2,7 @@
 
 import { cluster, pause } from "@kvorum/client";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { FirstStartHost, FoundCluster } from "@kvorum/server/extension";
+import type { FirstStartHost, FoundCluster } from "@kvorum/server-core/extension";
 import type { ClusterApi } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError, waitLogger } from "./join-error.ts";

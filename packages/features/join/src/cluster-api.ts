@@ -14,11 +14,11 @@ import {
   parseEndpoint,
   renewingConnector,
 } from "@kvorum/client";
-import type { MetricsReading } from "@kvorum/diagnosis";
+import type { MetricsReading } from "@kvorum/feature-kit";
+import { fetchMetrics } from "@kvorum/feature-kit";
 import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
 import type { Init } from "@kvorum/proto";
-import type { ExtensionSettings } from "@kvorum/server/extension";
-import { fetchMetrics } from "../remote-metrics/fetch-metrics.ts";
+import type { ExtensionSettings } from "@kvorum/server-core/extension";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError } from "./join-error.ts";
 import { CALL_TIMEOUT_MS, DIAL_TIMEOUT_MS } from "./limits.ts";

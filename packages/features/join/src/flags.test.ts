@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decide } from "../testing/test-member.ts";
+import { decide } from "@kvorum/testkit/features";
 
 const JOIN = "--join=http://127.0.0.1:1";
 

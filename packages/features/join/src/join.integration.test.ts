@@ -7,16 +7,21 @@ import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { runRecorded } from "@kvorum/end-to-end";
 import { etcdserverpb } from "@kvorum/proto";
 import { NodeFileSystem, Wal } from "@kvorum/storage";
-import { freePorts } from "../process/ports.ts";
-import { skipWithout } from "../process/programs.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { OpensslCa } from "../tls/openssl-ca.ts";
-import { type Cluster, pause, withCluster } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
-import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
-import { runRecorded } from "./recorded-run.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import {
+  type Cluster,
+  clusterPrograms,
+  freePorts,
+  HANG_LIMIT_MS,
+  OpensslCa,
+  pause,
+  skipWithout,
+  skipWithoutPrograms,
+  withCluster,
+} from "@kvorum/testkit";
 
 const QUICK = ["--join-promote-after=300ms", "--join-replace-after=500ms"];
 /**

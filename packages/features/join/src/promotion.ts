@@ -5,7 +5,7 @@
  */
 
 import { cluster, pause } from "@kvorum/client";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { type ClusterApi, isSecure } from "./cluster-api.ts";
 import type { Flags } from "./flags.ts";
 import { TransientError, waitLogger } from "./join-error.ts";

@@ -4,7 +4,7 @@ import type {
   ExtensionSettings,
   FirstStartHost,
   FoundCluster,
-} from "@kvorum/server/extension";
+} from "@kvorum/server-core/extension";
 import type { Logger } from "@kvorum/telemetry";
 import { Admission } from "./admission.ts";
 import { ClusterApi } from "./cluster-api.ts";

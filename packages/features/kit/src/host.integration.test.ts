@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Mutex } from "@kvorum/library";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
-import { type Extension, type ExtensionHost, flag } from "@kvorum/server/extension";
+import { type Extension, type ExtensionHost, flag } from "@kvorum/server-core/extension";
+import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
 import { localClient } from "./local-client/local-client.ts";
-import { decide, enableAuth, startTestMember, until } from "./testing/test-member.ts";
 
 function extension(start: (host: ExtensionHost) => void, name = "probe"): Extension {
   return { name, flags: {}, isEnabled: () => true, load: async () => ({ start }) };

@@ -1,20 +1,26 @@
-import { type ExtensionSettings, flag, type ServerConfig } from "@kvorum/server/extension";
+/** The plain API's flags. Features that follow its default, such as the console, read them too. */
 
-export const GROUP = "Plain HTTP API and console";
+import { type ExtensionSettings, flag, type ServerConfig } from "@kvorum/server-core/extension";
+
+export const PLAIN_API_GROUP = "Plain HTTP API and console";
 
 // biome-ignore format: one line per flag
-export const flags = {
-  "enable-plain-api": flag(GROUP, "boolean", false, "Serve the plain HTTP API under /api/v1/. On by default if the JSON gateway is on and every client URL is a loopback address or a Unix socket."),
-  "plain-api-read-only": flag(GROUP, "boolean", false, "Reject writes through the plain HTTP API and the console."),
+export const plainApiFlags = {
+  "enable-plain-api": flag(PLAIN_API_GROUP, "boolean", false, "Serve the plain HTTP API under /api/v1/. On by default if the JSON gateway is on and every client URL is a loopback address or a Unix socket."),
+  "plain-api-read-only": flag(PLAIN_API_GROUP, "boolean", false, "Reject writes through the plain HTTP API and the console."),
 };
 
-export type Flags = typeof flags;
+export type PlainApiFlags = typeof plainApiFlags;
 
 /**
  * The API is enabled by default only for local listeners, because replacing etcd with Kvorum must
  * not expose a new route to the network.
  */
-export function isPlainApiEnabled({ config, flags, isSet }: ExtensionSettings<Flags>): boolean {
+export function isPlainApiEnabled({
+  config,
+  flags,
+  isSet,
+}: ExtensionSettings<PlainApiFlags>): boolean {
   if (isSet("enable-plain-api")) return flags["enable-plain-api"];
   const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls];
   return config.enableGrpcGateway && urls.every(isLocal);

@@ -5,8 +5,8 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "@kvorum/base/system";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { startTestMember } from "./testing/test-member.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { startTestMember } from "@kvorum/testkit/features";
 
 /** Starts one member for each section. The member's extension `probe` publishes that section. */
 async function startCluster(t: TestContext, sections: readonly (() => object)[]) {

@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
+import { plainApiFlags as flags, isPlainApiEnabled } from "@kvorum/feature-kit";
+import { basic, decide, enableAuth, startWithApi } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { basic, startWithApi } from "../testing/plain-client.ts";
-import { decide, enableAuth } from "../testing/test-member.ts";
-import { flags, isPlainApiEnabled } from "./flags.ts";
 import { builtInRoutes } from "./routes/index.ts";
 
 test("the API is on by default only if every client URL is local and the gateway is on", () => {

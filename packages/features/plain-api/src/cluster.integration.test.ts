@@ -18,9 +18,15 @@ import {
   skipWithoutPrograms,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { MirroredOperations } from "../testing/mirrored-operations.ts";
-import { basic, PlainClient, startWithApi } from "../testing/plain-client.ts";
-import { enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import {
+  basic,
+  enableAuth,
+  PlainClient,
+  startTestMember,
+  startWithApi,
+  until,
+} from "@kvorum/testkit/features";
+import { MirroredOperations } from "./testing/mirrored-operations.ts";
 
 const SEED = Number(process.env["KVORUM_SEED"] ?? 31);
 const STEPS = Number(process.env["KVORUM_STEPS"] ?? 500);

@@ -1,11 +1,11 @@
-import type { Extension } from "@kvorum/server/extension";
-import { type Flags, flags, isPlainApiEnabled } from "./flags.ts";
+import { isPlainApiEnabled, type PlainApiFlags, plainApiFlags } from "@kvorum/feature-kit";
+import type { Extension } from "@kvorum/server-core/extension";
 import { start } from "./start.ts";
 
 /** The v3 keys over plain HTTP, without base64. See docs/plain-api.md. */
-export const plainApi: Extension<Flags> = {
+export const plainApi: Extension<PlainApiFlags> = {
   name: "plain-api",
-  flags,
+  flags: plainApiFlags,
   isEnabled: isPlainApiEnabled,
   // Often on by default, so it is part of the main bundle (docs/decisions/0007).
   load: async () => ({ start }),

@@ -1,15 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kv } from "@kvorum/client";
-import type { Extension, ExtensionHost } from "@kvorum/server/extension";
+import type * as problems from "@kvorum/feature-kit";
+import { addApiFeature, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
+import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
+import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { basic, startWithApi } from "../testing/plain-client.ts";
-import { enableAuth } from "../testing/test-member.ts";
 import { plainApi } from "./extension.ts";
-import { addApiFeature } from "./feature.ts";
-import { jsonReply, jsonResponse, route } from "./http/route.ts";
-import type * as problems from "./problems.ts";
-import * as schema from "./routes/schemas.ts";
 
 /** A second copy of the module, as in an extension's bundle. */
 const { Problem }: typeof problems = await import(`${import.meta.resolve("./problems.js")}?copy`);

@@ -3,9 +3,15 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "@kvorum/base/system";
-import type { Extension } from "@kvorum/server/extension";
-import { basic, startWithApi } from "../testing/plain-client.ts";
-import { clusterFlags, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import type { Extension } from "@kvorum/server-core/extension";
+import {
+  basic,
+  clusterFlags,
+  enableAuth,
+  startTestMember,
+  startWithApi,
+  until,
+} from "@kvorum/testkit/features";
 
 /** Starts a member that records the token of each Status call, or "" if the call has none. */
 async function startRecorder(t: TestContext, flags: readonly string[] = []) {

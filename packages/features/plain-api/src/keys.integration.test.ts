@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startWithApi } from "../testing/plain-client.ts";
+import { startWithApi } from "@kvorum/testkit/features";
 
 test("a key is created, read, updated and deleted", async (t) => {
   const { api, etcd } = await startWithApi(t);

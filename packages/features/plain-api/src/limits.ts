@@ -1,19 +1,11 @@
 /** Limits of the plain API. docs/plain-api.md lists the limits that users may run into. */
 
-export const API_PREFIX = "/api/v1";
-
 /** Items in a page of a range or a history. */
 export const DEFAULT_PAGE_ITEMS = 100;
 export const MAX_PAGE_ITEMS = 10_000;
 /** A page is cut off only after it reaches this size, so it always has at least one item. */
 export const MAX_PAGE_BYTES = 4 << 20;
-/**
- * Maximum number of pages that are built concurrently. Further requests wait, which bounds memory.
- */
-export const MAX_CONCURRENT_PAGES = 16;
 
-/** The largest response of a transaction or another single call. Larger reads must use pages. */
-export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
 /**
  * The size factor allowed for JSON bodies, because escapes and base64 make a body larger than the
  * request that it encodes.
@@ -24,15 +16,11 @@ export const MAX_TRANSACTION_DEPTH = 16;
 /** Maximum number of entity tags in a conditional header. */
 export const MAX_ENTITY_TAGS = 16;
 
-/** Responses of at least this size count against MAX_UNSENT_BYTES until the client has read them. */
-export const TRACKED_RESPONSE_BYTES = 16 << 10;
 /**
  * Limit on unsent response bytes across all clients. If it is exceeded, the client with the most
  * unsent bytes is disconnected.
  */
 export const MAX_UNSENT_BYTES = 256 << 20;
-/** A client is disconnected if it does not read any data of a pending response for this long. */
-export const OUTPUT_STALL_MS = 60_000;
 
 /**
  * The number of copies of a watch message held in memory until it is sent: protobuf, JSON and the
@@ -59,26 +47,11 @@ export const MAX_WAIT_MS = 10 * 60_000;
 /** The maximum size of one revision's changes in a long poll. A stream has no such limit. */
 export const MAX_POLLED_REVISION_BYTES = 64 << 20;
 
-/**
- * Maximum number of attempts for a call that fails because users or roles changed while it was in
- * flight.
- */
-export const AUTH_CHANGE_ATTEMPTS = 3;
 /** The lease TTL of a lock without `ttl` or `lease`. */
 export const DEFAULT_LOCK_TTL_MS = 30_000;
 /** Delay before a waiting lock request retries a read that failed during an election. */
 export const LOCK_RETRY_DELAY_MS = 100;
 
-/**
- * Maximum number of concurrent requests that call other members. Further requests are queued, which
- * bounds the number of connections.
- */
-export const MAX_CONCURRENT_REMOTE_REQUESTS = 8;
-/**
- * Maximum number of concurrent calls forwarded by `/rpc?member=`. These calls have a separate
- * limit, so that they cannot block `/cluster`.
- */
-export const MAX_CONCURRENT_FORWARDED_CALLS = 8;
 /** The timeout of a forwarded call. It must allow for the defragmentation of a large store. */
 export const FORWARDED_CALL_TIMEOUT_MS = 30 * 60_000;
 /**

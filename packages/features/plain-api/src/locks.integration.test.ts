@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
 import { Mutex } from "@kvorum/library";
-import { startWithApi } from "../testing/plain-client.ts";
-import { until } from "../testing/test-member.ts";
+import { startWithApi, until } from "@kvorum/testkit/features";
 
 test("HTTP clients and the library's Mutex share one queue", async (t) => {
   const { api, etcd } = await startWithApi(t);

@@ -3,8 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { TemporaryDirectory } from "@kvorum/testkit";
-import { basic, type PlainClient, startWithApi } from "../testing/plain-client.ts";
-import { enableAuth } from "../testing/test-member.ts";
+import { basic, enableAuth, type PlainClient, startWithApi } from "@kvorum/testkit/features";
 
 /** Follows the cursors of a listing, and returns the items in `field` of all pages. */
 async function allPages(api: PlainClient, line: string, field: string, headers = {}) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { type PlainClient, type Sent, startWithApi } from "../testing/plain-client.ts";
+import { type PlainClient, type Sent, startWithApi } from "@kvorum/testkit/features";
 
 /** Follows the Link header to the end. Keys and prefixes are returned as latin1 strings. */
 async function listAll(api: PlainClient, query: string, sent: Sent = {}): Promise<string[]> {

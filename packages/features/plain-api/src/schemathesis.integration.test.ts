@@ -10,7 +10,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { startWithApi } from "../testing/plain-client.ts";
+import { startWithApi } from "@kvorum/testkit/features";
 
 const SEED = process.env["KVORUM_SEED"] ?? "31";
 const EXAMPLES = process.env["KVORUM_EXAMPLES"] ?? "30";

@@ -3,12 +3,12 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Timers } from "@kvorum/base";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { startWithApi } from "../testing/plain-client.ts";
-import { until } from "../testing/test-member.ts";
+import type { PlainApiFlags } from "@kvorum/feature-kit";
+import { OUTPUT_STALL_MS } from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { startWithApi, until } from "@kvorum/testkit/features";
 import { plainApi } from "./extension.ts";
-import type { Flags } from "./flags.ts";
-import { OUTPUT_STALL_MS, PROGRESS_INTERVAL_MS } from "./limits.ts";
+import { PROGRESS_INTERVAL_MS } from "./limits.ts";
 import { start } from "./start.ts";
 
 const VALUE = "x".repeat(1 << 20);
@@ -19,7 +19,7 @@ const KEYS = 24;
 async function startMember(t: TestContext, maxUnsentBytes: number) {
   const pending = new Set<{ delayMs: number; callback: () => void }>();
   let skippedMs = 0;
-  const startApi = (host: ExtensionHost<Flags>): void => {
+  const startApi = (host: ExtensionHost<PlainApiFlags>): void => {
     const after: Timers["after"] = (delayMs, callback) => {
       if (delayMs < PROGRESS_INTERVAL_MS) return host.timers.after(delayMs, callback);
       const timer = { delayMs, callback };

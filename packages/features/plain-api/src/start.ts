@@ -1,11 +1,12 @@
-import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
-import type { Flags } from "./flags.ts";
+import type { PlainApiFlags } from "@kvorum/feature-kit";
+import { API_PREFIX } from "@kvorum/feature-kit";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import { Dispatcher, rejectEarly } from "./http/dispatcher.ts";
-import { API_PREFIX, MAX_UNSENT_BYTES } from "./limits.ts";
+import { MAX_UNSENT_BYTES } from "./limits.ts";
 import { routesOf } from "./routes/index.ts";
 
 /** @param maxUnsentBytes - lowered by tests. */
-export function start(host: ExtensionHost<Flags>, maxUnsentBytes = MAX_UNSENT_BYTES): void {
+export function start(host: ExtensionHost<PlainApiFlags>, maxUnsentBytes = MAX_UNSENT_BYTES): void {
   const isReadOnly = host.flags["plain-api-read-only"];
   // The dispatcher is created on the first request, by which time every extension has added its
   // routes.

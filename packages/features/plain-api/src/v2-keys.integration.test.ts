@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { basic, startWithApi } from "../testing/plain-client.ts";
-import { enableAuth } from "../testing/test-member.ts";
+import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
 
 async function putV2(url: string, path: string, body: string): Promise<void> {
   const headers = { "Content-Type": "application/x-www-form-urlencoded" };

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { basic, enableAuth, type StreamEvent, startWithApi } from "@kvorum/testkit/features";
 import { EventSource } from "eventsource";
-import { basic, type StreamEvent, startWithApi } from "../testing/plain-client.ts";
-import { enableAuth } from "../testing/test-member.ts";
 
 const keysOf = (event: StreamEvent | null) =>
   event?.data.changes.map(({ key }: { key: string }) => key);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { startServer } from "@kvorum/server";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
-import { decide, startTestMember } from "../testing/test-member.ts";
+import { decide, startTestMember } from "@kvorum/testkit/features";
 
 test("/debug/pprof/ is served only with --enable-pprof", async (t) => {
   const enabled = await startTestMember(t, { flags: ["--enable-pprof"] });

@@ -1,4 +1,4 @@
-import { flag } from "@kvorum/server/extension";
+import { flag } from "@kvorum/server-core/extension";
 
 const group = "Automatic maintenance";
 

@@ -4,10 +4,9 @@
  */
 
 import { kv, type Method, maintenance, pause } from "@kvorum/client";
+import { isLocalCallError, scanUsage } from "@kvorum/feature-kit";
 import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { scanUsage } from "../diagnosis/usage-scan.ts";
-import { isLocalCallError } from "../local-client/local-channel.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
 import type { Flags } from "./flags.ts";
 import { HistoryWindow } from "./history-window.ts";

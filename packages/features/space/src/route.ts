@@ -1,9 +1,7 @@
 /** `GET /api/v1/maintenance`: the state of automatic maintenance on every member. */
 
-import type { MemberReport } from "@kvorum/server/extension";
-import { accessOf } from "../plain-api/data/read-view.ts";
-import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
-import * as schema from "../plain-api/routes/schemas.ts";
+import { accessOf, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
+import type { MemberReport } from "@kvorum/server-core/extension";
 import { remedies } from "./remedies.ts";
 import { sectionOf } from "./section.ts";
 

@@ -7,11 +7,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { etcdserverpb } from "@kvorum/proto";
-import { isHealthy } from "../process/member-process.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { type Cluster, messageOf, pause, until, withCluster } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
-import { clusterProgram, clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import {
+  type Cluster,
+  clusterProgram,
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  isHealthy,
+  messageOf,
+  pause,
+  skipWithoutPrograms,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 
 const QUOTA_BYTES = 8 << 20;
 const QUOTA = `--quota-backend-bytes=${QUOTA_BYTES}`;

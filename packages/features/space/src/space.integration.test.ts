@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Etcd } from "@kvorum/library";
-import type { Extension } from "@kvorum/server/extension";
-import { decide, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import type { Extension } from "@kvorum/server-core/extension";
+import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
 import { space } from "./extension.ts";
 
 const RECOVERY = [

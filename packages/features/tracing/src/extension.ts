@@ -1,4 +1,4 @@
-import type { Extension } from "@kvorum/server/extension";
+import type { Extension } from "@kvorum/server-core/extension";
 
 /** Sends OpenTelemetry traces to a collector. Enabled by etcd's `--enable-distributed-tracing`. */
 export const tracing: Extension = {

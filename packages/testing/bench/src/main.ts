@@ -196,7 +196,7 @@ function findServer(name: string): ServerCommand {
   }
   if (label === "kvorum") {
     const server = kvorumServer();
-    if (server === null) throw new Error("packages/etcd is not built: run npm run build");
+    if (server === null) throw new Error("packages/commands/etcd is not built: run npm run build");
     return server;
   }
   if (label === "etcd") {

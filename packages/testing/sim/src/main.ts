@@ -11,7 +11,7 @@ import { shrink } from "./run/shrink.ts";
 
 /** Every Nth seed runs twice, to check determinism. */
 const TWICE_EVERY = 100;
-const COMMAND = "node packages/sim/dist/main.js";
+const COMMAND = "node packages/testing/sim/dist/main.js";
 
 function planOf(seed: number, options: CommandLine): Plan {
   return takeShares(makePlan(seed, options.durationMs), {

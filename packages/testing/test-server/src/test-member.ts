@@ -3,7 +3,7 @@
  * address.
  */
 
-import { extensions } from "@kvorum/extensions";
+import { extensions } from "@kvorum/features";
 import {
   decideStart,
   type RunningServer,
@@ -11,7 +11,7 @@ import {
   StartRefused,
   startServer,
   UNLIMITED_HEAP,
-} from "@kvorum/server";
+} from "@kvorum/server-core";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { Logger, type LogSink } from "@kvorum/telemetry";
 import type { ClientRelay } from "./client-relay.ts";

@@ -1,14 +1,22 @@
 /** The test and benchmark harness. Only tests, `sim` and `bench` import it. */
-export { type Agreement, Cluster, type ClusterOptions, withCluster } from "./cluster/cluster.ts";
+export {
+  type Agreement,
+  Cluster,
+  type ClusterOptions,
+  messageOf,
+  pause,
+  until,
+  withCluster,
+} from "./cluster/cluster.ts";
 export { ClusterMember, type MemberPlace } from "./cluster/cluster-member.ts";
 export {
   clusterProgram,
   clusterPrograms,
+  kindsUnderTest,
   type ProgramKind,
   skipWithoutPrograms,
 } from "./cluster/cluster-programs.ts";
 export { NamespaceNetwork } from "./cluster/network-namespaces.ts";
-export { SystemCallFaults } from "./faults/system-call-faults.ts";
 export { checkAgreement } from "./history/agreement-checker.ts";
 export {
   type CheckOptions,
@@ -35,7 +43,13 @@ export { HistoryFormError, HistoryReader, historyLines } from "./history/history
 export { errorCodeOf, HistoryRecorder } from "./history/history-recorder.ts";
 export { checkLeases, type LeaseCheckOptions } from "./history/lease-checker.ts";
 export { checkLocks } from "./history/lock-checker.ts";
-export { type Evaluation, type LoggedEvent, ReferenceModel } from "./history/reference-model.ts";
+export { plainText } from "./history/operation-text.ts";
+export {
+  DELETE,
+  type Evaluation,
+  type LoggedEvent,
+  ReferenceModel,
+} from "./history/reference-model.ts";
 export {
   checkRevisionOrder,
   type RevisionOrderOptions,
@@ -75,6 +89,7 @@ export {
 export { PeerProcess } from "./process/peer-process.ts";
 export { freePorts } from "./process/ports.ts";
 export { findProgram, skipWithout } from "./process/programs.ts";
+export { describeExit, ServerChild } from "./process/server-child.ts";
 export {
   kvorumServer,
   referenceServer,
@@ -87,8 +102,9 @@ export {
   sharedPath,
   skipWithoutShared,
 } from "./process/shared-files.ts";
+export { type FaultPlan, StartFaults, SystemCallFaults } from "./process/system-call-faults.ts";
 export { TemporaryDirectory } from "./process/temporary-directory.ts";
-export { stretched } from "./process/time-limits.ts";
+export { HANG_LIMIT_MS, stretched } from "./process/time-limits.ts";
 export {
   type CallOptions,
   etcdMethod,
@@ -103,4 +119,4 @@ export {
   RawConnection,
 } from "./raw/connection.ts";
 export { type HeaderField, HpackDecoder, HpackEncoder, type ResponseHeaders } from "./raw/hpack.ts";
-export { type CertificateFiles, OpensslCa, replacePair } from "./tls/openssl-ca.ts";
+export { type CertificateFiles, OpensslCa, replacePair, serialOf } from "./tls/openssl-ca.ts";

@@ -2,7 +2,7 @@
 
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
-import { waitForOwner } from "@kvorum/recipes";
+import { waitForOwner } from "@kvorum/locks";
 import { type Key, keyText } from "../keys.ts";
 import type { CallOptions, WaitOptions } from "../options.ts";
 import { callSchema } from "../schemas.ts";

@@ -2,7 +2,6 @@
 
 import { aliased, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
-import { RequestError } from "@kvorum/proto";
 import {
   campaign,
   currentLeader,
@@ -10,7 +9,8 @@ import {
   proclaim,
   resign,
   type WonElection,
-} from "@kvorum/recipes";
+} from "@kvorum/locks";
+import { RequestError } from "@kvorum/proto";
 import { textCodec } from "../codecs.ts";
 import { Entry } from "../entry.ts";
 import type { Key } from "../keys.ts";

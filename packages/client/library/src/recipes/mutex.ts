@@ -7,7 +7,7 @@ import {
   type Candidate,
   type RecipeCalls,
   tryLock,
-} from "@kvorum/recipes";
+} from "@kvorum/locks";
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import { type HoldingLease, type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";

@@ -3,7 +3,7 @@
  */
 
 import { type ResolveSrv, resolveSrv } from "@kvorum/client";
-import type { Discover } from "@kvorum/server";
+import type { Discover } from "@kvorum/server-core";
 import { membersByDns } from "./dns-members.ts";
 import { membersByToken } from "./token-members.ts";
 import { membersByUrl } from "./url-members.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { type ResolveSrv, resolveSrv as resolveSrvWith } from "@kvorum/client";
-import type { DiscoveryPorts, ServerConfig } from "@kvorum/server";
+import type { DiscoveryPorts, ServerConfig } from "@kvorum/server-core";
 import { freePorts, skipWithout } from "@kvorum/testkit";
 import { membersByDns, peerUrlsByDns } from "./dns-members.ts";
 

@@ -6,7 +6,7 @@
  */
 
 import type { ResolveSrv, SrvRecord } from "@kvorum/client";
-import type { DiscoveredCluster, DiscoveryPorts, ServerConfig } from "@kvorum/server";
+import type { DiscoveredCluster, DiscoveryPorts, ServerConfig } from "@kvorum/server-core";
 
 type Config = Pick<
   ServerConfig,

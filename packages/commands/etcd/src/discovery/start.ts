@@ -1,13 +1,13 @@
 /** Starts an in-process server with support for cluster discovery. */
 
-import { extensions } from "@kvorum/extensions";
+import { extensions } from "@kvorum/features";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import {
   type RunningServer,
   type ServerConfig,
   type ServerDependencies,
   startServer,
-} from "@kvorum/server";
+} from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 /** Like startServer() of `@kvorum/server`, with discovery support. */

@@ -15,7 +15,7 @@ import {
   withCluster,
 } from "@kvorum/testkit";
 
-const main = join(repositoryRoot, "packages/etcd/dist/main.js");
+const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 const TOKEN = "a-token";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

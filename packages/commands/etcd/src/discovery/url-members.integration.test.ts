@@ -19,7 +19,7 @@ import {
   withCluster,
 } from "@kvorum/testkit";
 
-const main = join(repositoryRoot, "packages/etcd/dist/main.js");
+const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 /** Waits until the server at `url` reports that it is healthy. */

@@ -10,8 +10,8 @@
  */
 
 import { withoutUrlPasswords } from "@kvorum/base";
-import type { DiscoveredCluster, ServerConfig } from "@kvorum/server";
-import { newBootstrap } from "@kvorum/server";
+import type { DiscoveredCluster, ServerConfig } from "@kvorum/server-core";
+import { newBootstrap } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
 

@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { endianness } from "node:os";
-import { extensions } from "@kvorum/extensions";
+import { extensions } from "@kvorum/features";
 import { systemClock, systemTimers } from "@kvorum/http2";
-import { type decideStart, goArchitecture } from "@kvorum/server";
+import { type decideStart, goArchitecture } from "@kvorum/server-core";
 import { defaultRouteAddress } from "./default-route.ts";
 
 export function processEnvironment(): Pick<

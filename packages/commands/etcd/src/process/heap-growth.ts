@@ -9,7 +9,7 @@
 
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics } from "node:v8";
-import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server";
+import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server-core";
 import type { V8Flags } from "./v8-flags.ts";
 
 const FLAG = "heap-growing-percent";

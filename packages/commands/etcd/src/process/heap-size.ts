@@ -10,7 +10,7 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { isAbsolute } from "node:path";
-import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server";
+import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server-core";
 import { cgroupMemoryLimit } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;

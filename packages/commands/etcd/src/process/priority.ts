@@ -5,7 +5,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
-import { DEFAULT_NICENESS } from "@kvorum/server";
+import { DEFAULT_NICENESS } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 /**

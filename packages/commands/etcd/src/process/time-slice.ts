@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import type { Timers } from "@kvorum/base";
 import { systemTimers } from "@kvorum/http2";
-import { shortenTimeSlice } from "@kvorum/server";
+import { shortenTimeSlice } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 /**

@@ -5,7 +5,11 @@ import { resolveSrv } from "@kvorum/client";
 import type { TlsPaths } from "@kvorum/net";
 import { PeerRequestError } from "@kvorum/peer";
 import { type RunningProxy, startHttpProxy } from "@kvorum/proxy/http";
-import { openClientListeners, registerProcessMetrics, type ServerConfig } from "@kvorum/server";
+import {
+  openClientListeners,
+  registerProcessMetrics,
+  type ServerConfig,
+} from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 /** @throws if the data directory, a certificate or a port cannot be used */

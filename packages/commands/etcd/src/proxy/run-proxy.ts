@@ -1,10 +1,10 @@
 /** `etcd gateway` and `etcd grpc-proxy` in this process. */
 
 import { hostname } from "node:os";
-import { createPprof } from "@kvorum/extensions/pprof";
 import { systemClock, wakefulTimers } from "@kvorum/http2";
+import { createPprof } from "@kvorum/pprof/handler";
 import { run, type ServeProfile } from "@kvorum/proxy";
-import { NodeExchange } from "@kvorum/server";
+import { NodeExchange } from "@kvorum/server-core";
 import type { SubcommandStreams } from "../subcommand.ts";
 import { listening } from "./listen.ts";
 

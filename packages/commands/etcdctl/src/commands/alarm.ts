@@ -1,5 +1,5 @@
 import { maintenance } from "@kvorum/client";
-import { badArguments, type CommandCall } from "@kvorum/command-line";
+import { badArguments, type CommandCall } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { alarmRendering } from "../render/alarm.ts";
 import { withClient } from "../session.ts";

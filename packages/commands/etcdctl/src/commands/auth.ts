@@ -1,5 +1,5 @@
 import { auth, ClientError } from "@kvorum/client";
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-line";
+import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { withClient } from "../session.ts";
 

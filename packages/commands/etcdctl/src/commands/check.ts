@@ -8,7 +8,7 @@ import {
   callFailed,
   ExitCode,
   invalidInput,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { prefixEnd, WHOLE_KEYSPACE } from "../key-range.ts";
 import { errorLines, LoadRecorder, perfLines, progressText } from "../load-report.ts";
 import { type Session, withSession } from "../session.ts";

@@ -6,7 +6,7 @@ import {
   CommandError,
   clampToCounter,
   ExitCode,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { withClient } from "../session.ts";
 
 /** `compaction <revision>` */

@@ -4,7 +4,7 @@ import {
   completionResponse,
   completionScripts,
   usageText,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { globalFlags } from "../global-flags.ts";
 
 /** `completion <shell>` */

@@ -1,6 +1,6 @@
 import { formatDuration } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
-import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
+import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
 import { queryEach } from "../each-endpoint.ts";
 import { clusterEndpoints, withSession } from "../session.ts";
 

@@ -1,5 +1,5 @@
 import { kv } from "@kvorum/client";
-import type { CommandCall } from "@kvorum/command-line";
+import type { CommandCall } from "@kvorum/command-kit";
 import { deleteRequest } from "../operations.ts";
 import { delRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";

@@ -1,6 +1,6 @@
 import { formatDuration, utf8ToBytes } from "@kvorum/base";
 import { kv, maintenance } from "@kvorum/client";
-import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-line";
+import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
 import { queryEach } from "../each-endpoint.ts";
 import { alarmName } from "../render/alarm.ts";
 import {

@@ -1,5 +1,5 @@
 import { type Client, kv } from "@kvorum/client";
-import { badArguments, type CommandCall } from "@kvorum/command-line";
+import { badArguments, type CommandCall } from "@kvorum/command-kit";
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 import { rangeRequest } from "../operations.ts";
 import { getRendering } from "../render/kv.ts";

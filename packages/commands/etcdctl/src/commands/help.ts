@@ -1,4 +1,4 @@
-import { type CommandCall, findCommand, helpFlag, helpText } from "@kvorum/command-line";
+import { type CommandCall, findCommand, helpFlag, helpText } from "@kvorum/command-kit";
 import { globalFlags } from "../global-flags.ts";
 
 /** `help [command...]` */

@@ -7,7 +7,7 @@ import {
   callFailed,
   clampToCounter,
   ExitCode,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { leaseHex } from "../render/header.ts";
 import {
   grantRendering,

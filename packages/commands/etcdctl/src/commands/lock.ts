@@ -1,6 +1,6 @@
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { acquireLock, type HeldLock, kv, LeaseSession } from "@kvorum/client";
-import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
+import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
 import { childEnvironment, childProblem } from "../child.ts";
 import { interrupted, withInterruptibleSession } from "../interruption.ts";
 import { logLine } from "../log-line.ts";

@@ -7,7 +7,7 @@ import {
   callFailed,
   ExitCode,
   type FlagSet,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { errorTable, type Init, type mvccpb, type etcdserverpb as pb } from "@kvorum/proto";
 import { prefixEnd, WHOLE_KEYSPACE } from "../key-range.ts";
 import {

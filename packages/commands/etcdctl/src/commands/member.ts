@@ -1,6 +1,6 @@
 import { parseUint64, ValueError } from "@kvorum/base";
 import { cluster } from "@kvorum/client";
-import { badArguments, badFeature, type CommandCall } from "@kvorum/command-line";
+import { badArguments, badFeature, type CommandCall } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { checkMemberUrls } from "../member-urls.ts";
 import { memberChangeRendering, memberListRendering } from "../render/member.ts";

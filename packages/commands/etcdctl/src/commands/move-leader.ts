@@ -1,6 +1,6 @@
 import { parseUint64, ValueError } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
-import { badArguments, type CommandCall, callFailed, messageRendering } from "@kvorum/command-line";
+import { badArguments, type CommandCall, callFailed, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { withSession } from "../session.ts";
 

@@ -3,7 +3,7 @@
  * delegate to etcdutl.
  */
 
-import type { CommandCall } from "@kvorum/command-line";
+import type { CommandCall } from "@kvorum/command-kit";
 import { run } from "@kvorum/etcdutl";
 import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
 

@@ -1,4 +1,4 @@
-import { type CommandCall, optionsText } from "@kvorum/command-line";
+import { type CommandCall, optionsText } from "@kvorum/command-kit";
 import { globalFlags } from "../global-flags.ts";
 
 /** `options` */

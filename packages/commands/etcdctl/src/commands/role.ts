@@ -1,6 +1,6 @@
 import { concatBytes, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
 import { auth } from "@kvorum/client";
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-line";
+import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
 import { OPEN_END, prefixEnd } from "../key-range.ts";
 import { doneRendering, headerFields } from "../render/header.ts";

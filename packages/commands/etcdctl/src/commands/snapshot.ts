@@ -7,7 +7,7 @@ import {
   callFailed,
   ExitCode,
   formatSize,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { type LogEntry, logLine } from "../log-line.ts";
 import { type Session, withSession } from "../session.ts";
 import { SnapshotFile } from "../snapshot-file.ts";

@@ -1,5 +1,5 @@
 import { auth } from "@kvorum/client";
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-line";
+import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { doneRendering } from "../render/header.ts";
 import { roleRendering } from "../render/role.ts";

@@ -1,4 +1,4 @@
-import { type CommandCall, writeProductNote } from "@kvorum/command-line";
+import { type CommandCall, writeProductNote } from "@kvorum/command-kit";
 import { VERSION } from "../version.ts";
 
 const API_VERSION = "3.7";

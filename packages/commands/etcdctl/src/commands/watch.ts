@@ -8,7 +8,7 @@ import {
   FlagError,
   FlagSet,
   invalidInput,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { errorTable, type etcdserverpb as pb } from "@kvorum/proto";
 import { childEnvironment, childProblem } from "../child.ts";
 import { watchFlags } from "../flag-specs.ts";

@@ -1,6 +1,6 @@
 /** Renders the results of the alarm commands. */
 
-import { messageRendering, type Rendering } from "@kvorum/command-line";
+import { messageRendering, type Rendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { type FieldsOptions, headerFields, identifier } from "./header.ts";
 

@@ -7,7 +7,7 @@ import {
   jsonString,
   type Output,
   type Rendering,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { type FieldsOptions, headerFields } from "./header.ts";
 

@@ -1,6 +1,6 @@
 /** Renders the response header in the fields format, and IDs in decimal or hexadecimal. */
 
-import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
+import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 
 export interface FieldsOptions {

@@ -1,7 +1,7 @@
 /** Renders the results of get, put, del and txn. */
 
 import { quoteBytes, utf8ToBytes } from "@kvorum/base";
-import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
+import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { headerFields } from "./header.ts";
 

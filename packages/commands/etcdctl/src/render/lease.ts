@@ -13,7 +13,7 @@ import {
   messageRendering,
   type Output,
   type Rendering,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { type FieldsOptions, headerFields, leaseHex } from "./header.ts";
 

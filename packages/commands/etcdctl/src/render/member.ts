@@ -1,7 +1,7 @@
 /** Renders the results of the member commands. */
 
 import { quoteText } from "@kvorum/base";
-import { type JsonOptions, messageRendering, type Rendering } from "@kvorum/command-line";
+import { type JsonOptions, messageRendering, type Rendering } from "@kvorum/command-kit";
 import { type MessageDescriptor, etcdserverpb as pb } from "@kvorum/proto";
 import { type FieldsOptions, headerFields, identifier } from "./header.ts";
 

@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OUTPUT_FORMATS, type Rendering, render } from "@kvorum/command-line";
+import { OUTPUT_FORMATS, type Rendering, render } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { loadGoldenLines } from "../testing/golden.ts";
 import { delRendering, getRendering } from "./kv.ts";

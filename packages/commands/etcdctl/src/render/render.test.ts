@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type OutputFormat, type Rendering, render } from "@kvorum/command-line";
+import { type OutputFormat, type Rendering, render } from "@kvorum/command-kit";
 import { authpb, mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { alarmRendering } from "./alarm.ts";
 import { hashRendering, healthRendering, statusRendering } from "./endpoint.ts";

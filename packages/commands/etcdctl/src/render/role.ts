@@ -1,7 +1,7 @@
 /** Renders roles and their permissions. */
 
 import { compareBytes, concatBytes, equalBytes, quoteBytes, utf8ToBytes } from "@kvorum/base";
-import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
+import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
 import { prefixEnd } from "../key-range.ts";
 import { type FieldsOptions, headerFields } from "./header.ts";

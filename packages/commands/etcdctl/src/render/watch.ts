@@ -1,6 +1,6 @@
 /** Renders one watch response. The JSON uses Go's field names and always includes every field. */
 
-import { jsonMessage, jsonString, type Rendering } from "@kvorum/command-line";
+import { jsonMessage, jsonString, type Rendering } from "@kvorum/command-kit";
 import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { headerFields } from "./header.ts";
 import { type KvOptions, keyValueFields, keyValueLines } from "./kv.ts";

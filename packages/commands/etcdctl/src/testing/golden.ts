@@ -85,7 +85,7 @@ const LONGER_TIMEOUTS = 20;
 const MAX_UNENDED_LINES = 3;
 
 /** The repository root, resolved relative to the compiled file. */
-export const repositoryRoot = join(dirname(fileURLToPath(import.meta.url)), "../../../..");
+export const repositoryRoot = join(dirname(fileURLToPath(import.meta.url)), "../../../../..");
 
 /** Returns the recorded lines, or null if the recordings are not available. */
 export function loadGoldenLines(): readonly GoldenLine[] | null {

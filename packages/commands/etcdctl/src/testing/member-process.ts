@@ -27,7 +27,7 @@ export function goEtcdCommand(): readonly string[] | null {
 
 /** Returns the command for Kvorum's server, or null if it has not been built. */
 export function kvorumCommand(): readonly string[] | null {
-  const main = join(repositoryRoot, "packages/etcd/dist/main.js");
+  const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
   return existsSync(main) ? [process.execPath, main] : null;
 }
 

@@ -1,7 +1,7 @@
 /** A test terminal with fixed input and environment that records all output. */
 
 import { bytesToText, concatBytes, utf8ToBytes } from "@kvorum/base";
-import type { ChildResult, Terminal } from "@kvorum/command-line";
+import type { ChildResult, Terminal } from "@kvorum/command-kit";
 import { run } from "../run.ts";
 
 export class ScriptedTerminal implements Terminal {

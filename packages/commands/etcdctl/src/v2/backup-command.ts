@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError, type Terminal } from "@kvorum/command-line";
+import { CommandError, type Terminal } from "@kvorum/command-kit";
 import { backUp } from "@kvorum/etcdutl";
 import type { Run } from "./command.ts";
 import { ExitCode, Failure } from "./failures.ts";

@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 import type { Call, Run } from "./command.ts";
 import { ExitCode, keyFailure, plainFailure } from "./failures.ts";
 import { keyPath } from "./key-commands.ts";

@@ -1,6 +1,6 @@
 /** Parses and prints `/v2/keys` responses. docs/spec/etcdctl-v2.md 4. */
 
-import { jsonString, type Terminal } from "@kvorum/command-line";
+import { jsonString, type Terminal } from "@kvorum/command-kit";
 import { ExitCode, keyFailure } from "./failures.ts";
 import type { HttpResponse } from "./http-client.ts";
 

@@ -3,7 +3,7 @@
  * and exit codes of etcd 2, which existing scripts rely on.
  */
 
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 import { VERSION } from "../version.ts";
 import type { V2Command } from "./command.ts";
 import { commands, globalOptions } from "./command-table.ts";

@@ -1,7 +1,7 @@
 /** Builds a session (cluster client and output format) from the global options. */
 
 import { findEndpoints } from "@kvorum/client";
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 import { defaultCas, type TlsCredentials, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { ExitCode, Failure, keyFailure, plainFailure } from "./failures.ts";
 import { ClusterError, DeadlineError, HttpClient } from "./http-client.ts";

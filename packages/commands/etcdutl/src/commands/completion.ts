@@ -1,5 +1,5 @@
 import { quoteText } from "@kvorum/base";
-import { type CommandCall, completionResponse, completionScripts } from "@kvorum/command-line";
+import { type CommandCall, completionResponse, completionScripts } from "@kvorum/command-kit";
 import { FrameworkError, requireArguments } from "../framework-error.ts";
 import { globalFlags } from "../global-flags.ts";
 

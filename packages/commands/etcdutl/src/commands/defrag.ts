@@ -5,7 +5,7 @@ import {
   ExitCode,
   formatSize,
   Progress,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { NodeFileSystem } from "@kvorum/storage";
 import { databasePath, openMemberDatabase } from "../database/member-database.ts";

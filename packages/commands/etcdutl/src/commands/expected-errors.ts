@@ -4,7 +4,7 @@
  */
 
 import { AssertionError, CorruptionError } from "@kvorum/base";
-import { CommandError, ExitCode } from "@kvorum/command-line";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { StorageError } from "@kvorum/storage";
 import { UrlError } from "@kvorum/store";
 import { HandBackError } from "../hand-back/hand-back-error.ts";

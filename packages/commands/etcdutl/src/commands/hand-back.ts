@@ -1,4 +1,4 @@
-import { type CommandCall, ExitCode } from "@kvorum/command-line";
+import { type CommandCall, ExitCode } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { NodeFileSystem } from "@kvorum/storage";
 import { requireArguments, requireFlags } from "../framework-error.ts";

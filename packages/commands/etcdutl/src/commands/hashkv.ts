@@ -4,7 +4,7 @@ import {
   ExitCode,
   type Rendering,
   render,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { RequestError } from "@kvorum/proto";
 import { loadState, runToEnd } from "../database/load-state.ts";
 import { requireArguments } from "../framework-error.ts";

@@ -5,7 +5,7 @@ import {
   parseInt64,
   ValueError,
 } from "@kvorum/base";
-import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
+import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import type { raftpb } from "@kvorum/proto";
 import { type FileSystem, LockedLog, NodeFileSystem, Wal } from "@kvorum/storage";

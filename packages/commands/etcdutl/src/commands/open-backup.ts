@@ -1,6 +1,6 @@
 /** Opens the file argument of a command that inspects a backup or a member's database. */
 
-import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/command-line";
+import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/command-kit";
 import { NodeFileSystem } from "@kvorum/storage";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";

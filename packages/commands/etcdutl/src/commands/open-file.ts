@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
-import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
+import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/storage";
 import { type DatabaseFile, openDatabaseFile } from "../database/database-file.ts";

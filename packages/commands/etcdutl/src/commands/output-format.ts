@@ -1,4 +1,4 @@
-import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kvorum/command-line";
+import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kvorum/command-kit";
 
 /**
  * Returns the output format that --write-out selects. No command supports protobuf output.

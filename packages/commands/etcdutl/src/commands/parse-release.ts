@@ -1,4 +1,4 @@
-import { badArguments } from "@kvorum/command-line";
+import { badArguments } from "@kvorum/command-kit";
 import { Release } from "../hand-back/release.ts";
 
 /** Parses --target-version, which names a Go etcd release. */

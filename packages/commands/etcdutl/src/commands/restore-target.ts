@@ -3,7 +3,7 @@
  * the same flags.
  */
 
-import type { FlagSet } from "@kvorum/command-line";
+import type { FlagSet } from "@kvorum/command-kit";
 import { NodeFileSystem } from "@kvorum/storage";
 import { newCluster } from "../restore/new-cluster.ts";
 import { checkTargets, type RestoreOptions } from "../restore/restore.ts";

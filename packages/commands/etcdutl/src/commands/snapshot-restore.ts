@@ -5,7 +5,7 @@ import {
   CommandError,
   ExitCode,
   Progress,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { writeLog } from "../log-line.ts";
 import { leaveMark, restore } from "../restore/restore.ts";

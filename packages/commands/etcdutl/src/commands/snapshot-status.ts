@@ -8,7 +8,7 @@ import {
   Progress,
   type Rendering,
   render,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { fastCrc32c } from "@kvorum/storage";
 import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
 import { loadState } from "../database/load-state.ts";

@@ -1,4 +1,4 @@
-import { type CommandCall, writeProductNote } from "@kvorum/command-line";
+import { type CommandCall, writeProductNote } from "@kvorum/command-kit";
 
 /** The etcd release whose behaviour this tool matches. */
 const VERSION = "3.7.1";

@@ -10,7 +10,7 @@
 
 import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, statSync, writeSync } from "node:fs";
-import type { Terminal } from "@kvorum/command-line";
+import type { Terminal } from "@kvorum/command-kit";
 import { writeLog } from "../log-line.ts";
 
 const RETRY_MS = 50;

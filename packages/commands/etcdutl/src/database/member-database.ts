@@ -7,7 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { Timers } from "@kvorum/base";
-import { type CommandCall, CommandError, ExitCode, type Terminal } from "@kvorum/command-line";
+import { type CommandCall, CommandError, ExitCode, type Terminal } from "@kvorum/command-kit";
 import {
   type BackendView,
   BBOLT_FILE,

@@ -1,4 +1,4 @@
-import { bool, type FlagSpec, text } from "@kvorum/command-line";
+import { bool, type FlagSpec, text } from "@kvorum/command-kit";
 
 const TEN_GIBIBYTES = 10_737_418_240n;
 

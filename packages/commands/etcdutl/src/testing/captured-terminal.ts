@@ -1,6 +1,6 @@
 /** A test terminal that captures its output and has no input. */
 
-import type { ChildResult, Terminal } from "@kvorum/command-line";
+import type { ChildResult, Terminal } from "@kvorum/command-kit";
 
 export class CapturedTerminal implements Terminal {
   readonly env: { readonly [name: string]: string | undefined } = {};

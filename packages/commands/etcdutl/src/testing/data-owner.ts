@@ -22,7 +22,11 @@ export const kvorum: ServerCommand | null = kvorumServer();
 
 /** The `skip` option for tests that need both Go etcd and Kvorum. */
 export const skipWithoutBoth: string | false =
-  go === null ? "not on PATH: etcd" : kvorum === null ? "packages/etcd is not built" : false;
+  go === null
+    ? "not on PATH: etcd"
+    : kvorum === null
+      ? "packages/commands/etcd is not built"
+      : false;
 
 /** Triggers snapshots early, so that the log does not start at its first entry. */
 export const goFlags: readonly string[] = ["--snapshot-count", "40"];
@@ -238,7 +242,7 @@ export class DataOwner {
     const { dataDirectory } = this.member;
     const aside = `${dataDirectory}-${readdirSync(join(dataDirectory, "..")).length}`;
     renameSync(dataDirectory, aside);
-    const main = join(repositoryRoot, "packages/etcdutl/dist/main.js");
+    const main = join(repositoryRoot, "packages/commands/etcdutl/dist/main.js");
     const result = spawnSync(
       process.execPath,
       [main, "hand-back", "--data-dir", aside, "--output-dir", dataDirectory, ...more],

@@ -1,6 +1,6 @@
 /** `etcd gateway` and `etcd grpc-proxy` with their flags. docs/spec/proxies.md 1 and 2. */
 
-import { bool, type Command, type FlagSpec, text } from "@kvorum/command-line";
+import { bool, type Command, type FlagSpec, text } from "@kvorum/command-kit";
 import type { RunProxy } from "./process-port.ts";
 
 const SECOND_NS = 1_000_000_000n;

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Clock, Timers } from "@kvorum/base";
-import type { FlagSet, Terminal } from "@kvorum/command-line";
+import type { FlagSet, Terminal } from "@kvorum/command-kit";
 import type { Listen } from "../listening-port.ts";
 
 export interface ProxyProcess {

@@ -8,7 +8,7 @@ import {
   findCommand,
   helpFlag,
   usageText,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import { root, starts } from "./command-table.ts";
 import type { ProxyProcess } from "./process-port.ts";
 

@@ -1,7 +1,7 @@
 /** Helpers shared by the gateway and grpc-proxy commands. */
 
 import { readFileSync } from "node:fs";
-import { CommandError, type FlagSet } from "@kvorum/command-line";
+import { CommandError, type FlagSet } from "@kvorum/command-kit";
 import { Logger, ServiceManager } from "@kvorum/telemetry";
 import type { EndpointSource } from "../endpoints/member-endpoints.ts";
 import type { ProxyProcess } from "./process-port.ts";

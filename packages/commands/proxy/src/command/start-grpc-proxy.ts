@@ -2,7 +2,7 @@
 
 import type { Server as HttpServer } from "node:http";
 import { parseEndpoint, type ReadTls, type TlsOptions, usesTls } from "@kvorum/client";
-import { CommandError, type FlagSet } from "@kvorum/command-line";
+import { CommandError, type FlagSet } from "@kvorum/command-kit";
 import { defaultCas, leafCertificate, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { initialEndpoints } from "../endpoints/member-endpoints.ts";
 import { GrpcProxy } from "../grpc-proxy.ts";

@@ -8,9 +8,8 @@
 
 import type { Timers } from "@kvorum/base";
 import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import type { HttpResponse } from "@kvorum/net";
+import type { CachingResolver, HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
-import type { CachingResolver } from "@kvorum/resolver";
 import {
   type PeerHash,
   type PeerLease,

@@ -8,7 +8,7 @@
 
 import type { Socket } from "node:net";
 import { assert, parseVersion } from "@kvorum/base";
-import { CachingResolver } from "@kvorum/resolver";
+import { CachingResolver } from "@kvorum/net";
 import { type TransportLimits, transportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 import { type Identity, idText, requestHeaders } from "./identity.ts";

@@ -5,8 +5,7 @@
  */
 
 import type { Clock, Timers } from "@kvorum/base";
-import type { TlsSettings } from "@kvorum/net";
-import type { CachingResolver } from "@kvorum/resolver";
+import type { CachingResolver, TlsSettings } from "@kvorum/net";
 import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 

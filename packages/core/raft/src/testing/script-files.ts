@@ -18,7 +18,7 @@ export const ownFolder = fileURLToPath(new URL("../../testdata", import.meta.url
  * the directory is missing.
  */
 export function upstreamFolder(): string | null {
-  const folder = fileURLToPath(new URL("../../../../../shared/raft-testdata", import.meta.url));
+  const folder = fileURLToPath(new URL("../../../../../../shared/raft-testdata", import.meta.url));
   return existsSync(folder) ? folder : null;
 }
 

@@ -14,7 +14,7 @@ import { checkAddressByName } from "../tls/client-identity.ts";
 import { decideStart } from "./start-command.ts";
 
 function deployFile(name: string): string {
-  return readFileSync(new URL(`../../../../deploy/${name}`, import.meta.url), "utf8");
+  return readFileSync(new URL(`../../../../../deploy/${name}`, import.meta.url), "utf8");
 }
 
 /** Returns the resulting configuration, and asserts that no setting is unknown or deprecated. */
@@ -54,7 +54,9 @@ test("the compose file starts members that list each other", () => {
 });
 
 test("the example configuration file is accepted unchanged", () => {
-  const path = fileURLToPath(new URL("../../../../deploy/archive/etcd.conf.yml", import.meta.url));
+  const path = fileURLToPath(
+    new URL("../../../../../deploy/archive/etcd.conf.yml", import.meta.url),
+  );
   assert.equal(settingsOf({}, "--config-file", path).name, "infra0");
 });
 

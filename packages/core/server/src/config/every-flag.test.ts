@@ -21,7 +21,7 @@ import { environmentName, type FlagName, flagNames, serverFlags } from "./flags.
 import { toServerConfig } from "./server-config.ts";
 import { unsupportedRejection } from "./unsupported.ts";
 
-const packages = fileURLToPath(new URL("../../..", import.meta.url));
+const packages = fileURLToPath(new URL("../../../..", import.meta.url));
 
 /**
  * Returns the source code of the named packages. Excludes tests and `carriers`, the modules that
@@ -41,11 +41,11 @@ function sourceOf(names: readonly string[], carriers: readonly string[]): string
 }
 
 const users = sourceOf(
-  ["server", "extensions", "etcd", "proxy"],
+  ["core/server", "features/pprof", "features/tracing", "commands/etcd", "commands/proxy"],
   ["server-config.ts", "settings-log.ts", "member-settings.ts", "flags.ts", "feature-gates.ts"],
 );
-const member = sourceOf(["member"], ["member-options.ts"]);
-const handedOn = readFileSync(join(packages, "server/src/member/member-settings.ts"), "utf8");
+const member = sourceOf(["core/member"], ["member-options.ts"]);
+const handedOn = readFileSync(join(packages, "core/server/src/member/member-settings.ts"), "utf8");
 
 const mentions = (source: string, word: string): boolean =>
   new RegExp(`\\b${word}\\b`).test(source);

@@ -1,7 +1,7 @@
 /**
  * The interface between the server and its optional features. The server never imports an
  * extension: the `etcd` command, `kvorum/server` and the test server pass them in.
- * See packages/extensions/README.md.
+ * See packages/features/kit/README.md.
  */
 
 import type { LookupFunction } from "node:net";

@@ -1,4 +1,4 @@
-/** `@kvorum/server/extension`: everything that an extension may import from the server. */
+/** `@kvorum/server-core/extension`: everything that an extension may import from the server. */
 
 export { type Identity, type Principal, SYSTEM_PRINCIPAL } from "../auth/callers.ts";
 export type { FoundCluster } from "../cluster/bootstrap.ts";

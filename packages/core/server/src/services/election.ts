@@ -1,8 +1,8 @@
 /** The Election service. docs/spec/api.md 9. */
 
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
+import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/locks";
 import { v3electionpb as pb, RequestError } from "@kvorum/proto";
-import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/recipes";
 import { type ComposedCalls, withLease } from "./composed-calls.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import type { LocalCalls } from "./local-calls.ts";

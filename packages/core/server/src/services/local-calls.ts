@@ -8,8 +8,8 @@
 
 import { assert, type Timers } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
+import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import type { RecipeCalls, WatchStart } from "@kvorum/recipes";
 import { INNER_RETRY_PAUSE_MS, WITHDRAW_ATTEMPTS } from "./limits.ts";
 import { LocalCall, LocalCallError, type LocalCallOrigin } from "./local-call.ts";
 

@@ -1,7 +1,7 @@
 /** The Lock service. docs/spec/api.md 9. */
 
+import { acquireLock } from "@kvorum/locks";
 import { v3lockpb as pb } from "@kvorum/proto";
-import { acquireLock } from "@kvorum/recipes";
 import { type ComposedCalls, withLease } from "./composed-calls.ts";
 
 const service = "/v3lockpb.Lock";

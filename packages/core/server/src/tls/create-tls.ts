@@ -10,12 +10,14 @@ import type { SecureVersion } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
 import {
   chainLimitation,
+  listedNamesOfAddress,
+  namesBeyondHostsFile,
+  queryNamesOfAddress,
   TlsInputError,
   type TlsProtocol,
   type TlsSettings,
   watchTlsFiles,
 } from "@kvorum/net";
-import { listedNamesOfAddress, namesBeyondHostsFile, queryNamesOfAddress } from "@kvorum/resolver";
 import type { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../config/cipher-suites.ts";
 import type { ServerConfig, TlsFiles } from "../config/server-config.ts";

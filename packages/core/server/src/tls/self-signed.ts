@@ -88,7 +88,9 @@ export async function selfSignedPair(
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
       new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.SubjectAlternativeNameExtension(
-        options.hosts.map((host) => ({ type: isIP(host) === 0 ? "dns" : "ip", value: host })),
+        options.hosts.map(
+          (host) => ({ type: isIP(host) === 0 ? "dns" : "ip", value: host }) as const,
+        ),
       ),
     ],
   });

@@ -1,9 +1,9 @@
 /** Logs the HTTP requests that other extensions report. */
 
 import type { Clock } from "@kvorum/base";
+import type { HttpAuditor, HttpSender } from "@kvorum/feature-kit";
 import { GrpcStatus } from "@kvorum/proto";
-import { parseTarget } from "@kvorum/server/extension";
-import type { HttpAuditor, HttpSender } from "../../plain-api/audit-topic.ts";
+import { parseTarget } from "@kvorum/server-core/extension";
 import type { Auditor } from "../auditor.ts";
 import { AuditEvent, type Verb } from "../event.ts";
 import { basicUser, statusOfHttp } from "./client-event.ts";

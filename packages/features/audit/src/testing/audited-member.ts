@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { startTestMember, until } from "./test-member.ts";
+import { startTestMember, until } from "@kvorum/testkit/features";
 
 export type AuditRecord = { readonly [field: string]: unknown };
 

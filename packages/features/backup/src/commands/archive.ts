@@ -4,25 +4,19 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  Archive,
-  BackupError,
-  basesOf,
-  describePoint,
-  findRestorePoint,
-  type OfflineStore,
-  openDestination,
-  parseLocation,
-  type ReplayContext,
-  type RestorePoint,
-  readIdentities,
-  replayTo,
-  type Target,
-} from "@kvorum/backup";
 import { formatSize } from "@kvorum/base";
-import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { asCommandError } from "@kvorum/etcdutl/restore";
-import type { Session } from "../framework/session.ts";
+import type { Session } from "@kvorum/feature-kit/command";
+import { Archive } from "../archive/archive.ts";
+import { findRestorePoint, type RestorePoint, type Target } from "../archive/restore-point.ts";
+import { parseLocation } from "../destination/location.ts";
+import { openDestination } from "../destination/open-destination.ts";
+import { BackupError } from "../errors.ts";
+import { readIdentities } from "../format/encryption.ts";
+import { describePoint } from "../format/metadata.ts";
+import type { OfflineStore } from "../replay/offline-store.ts";
+import { basesOf, type ReplayContext, replayTo } from "../replay/replay.ts";
 
 /**
  * Reads a setting. The member's environment variables also apply, so that its environment file can

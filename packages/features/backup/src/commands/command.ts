@@ -1,4 +1,4 @@
-import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-line";
+import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
 
 /** Except for `--from` and `--work-dir`, these flags have the same names as the member's flags. */

@@ -12,7 +12,6 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
-import { withWrongHash } from "@kvorum/backup/testing";
 import { kv, lease as leaseCalls } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
@@ -24,6 +23,7 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
+import { withWrongHash } from "../testing/wrong-hash.ts";
 import {
   backup,
   backupJson,

@@ -1,9 +1,9 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { describePoint } from "@kvorum/backup";
-import { CommandError, ExitCode } from "@kvorum/command-line";
-import { defineRun } from "../framework/session.ts";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
+import { defineRun } from "@kvorum/feature-kit/command";
+import { describePoint } from "../format/metadata.ts";
 import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
 import { count } from "./count.ts";
 import { readTarget } from "./target.ts";

@@ -1,9 +1,8 @@
-import { type ChainSummary, summarize } from "@kvorum/backup";
-import { ADMIN_CALLS } from "@kvorum/backup/control";
 import { formatSize } from "@kvorum/base";
-import { adminMethod } from "../framework/admin-call.ts";
-import type { Block } from "../framework/output.ts";
-import { defineRun } from "../framework/session.ts";
+import type { Block } from "@kvorum/feature-kit/command";
+import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
+import { type ChainSummary, summarize } from "../archive/summary.ts";
+import { ADMIN_CALLS } from "../writer/status.ts";
 import { hasArchive, withArchive } from "./archive.ts";
 import { count } from "./count.ts";
 import { callMember, withoutDefaultTimeout } from "./member-call.ts";

@@ -10,15 +10,6 @@ import { existsSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  Archive,
-  findRestorePoint,
-  openDestination,
-  parseLocation,
-  replayTo,
-  type S3Settings,
-} from "@kvorum/backup";
-import { Seaweed } from "@kvorum/backup/testing";
 import { SeededRandom } from "@kvorum/base";
 import { kv } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
@@ -33,6 +24,12 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
+import { Archive } from "../archive/archive.ts";
+import { findRestorePoint } from "../archive/restore-point.ts";
+import { parseLocation, type S3Settings } from "../destination/location.ts";
+import { openDestination } from "../destination/open-destination.ts";
+import { replayTo } from "../replay/replay.ts";
+import { Seaweed } from "../testing/seaweed.ts";
 import {
   backup,
   backupJson,
@@ -203,7 +200,7 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
 
 /** Uses the release fixture, because the objects of a random load differ from run to run. */
 async function checkCorruptObjects(t: TestContext, server: Seaweed): Promise<void> {
-  const fixture = join(repositoryRoot, "packages/backup/fixtures/v1");
+  const fixture = join(repositoryRoot, "packages/features/backup/fixtures/v1");
   const url = `s3://${server.bucket}/corrupt`;
   const open = (at: string) =>
     openDestination({ location: parseLocation(at), s3: server.settings, environment: {} });

@@ -2,8 +2,8 @@
 
 import { GrpcStatus } from "@kvorum/base";
 import { type CallOptions, ClientError, type Method } from "@kvorum/client";
-import { CommandError, ExitCode } from "@kvorum/command-line";
-import type { Session } from "../framework/session.ts";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
+import type { Session } from "@kvorum/feature-kit/command";
 
 /** Tries the endpoints in order, because backups may be disabled on some members. */
 export async function callMember<Response>(

@@ -1,8 +1,7 @@
-import { describePoint } from "@kvorum/backup";
-import { ADMIN_CALLS, type NewFull } from "@kvorum/backup/control";
 import { formatSize } from "@kvorum/base";
-import { adminMethod } from "../framework/admin-call.ts";
-import { defineRun } from "../framework/session.ts";
+import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
+import { describePoint } from "../format/metadata.ts";
+import { ADMIN_CALLS, type NewFull } from "../writer/status.ts";
 import { count } from "./count.ts";
 import { callMember, withoutDefaultTimeout } from "./member-call.ts";
 

@@ -1,9 +1,11 @@
-import { type Chain, describePoint, type OfflineStore } from "@kvorum/backup";
 import { systemTimers } from "@kvorum/base/system";
-import { badArguments, type FlagSet } from "@kvorum/command-line";
+import { badArguments, type FlagSet } from "@kvorum/command-kit";
 import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/etcdutl/restore";
+import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { readKeyspaceImage } from "@kvorum/store";
-import { defineRun, type Session } from "../framework/session.ts";
+import type { Chain } from "../archive/chains.ts";
+import { describePoint } from "../format/metadata.ts";
+import type { OfflineStore } from "../replay/offline-store.ts";
 import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
 import { count } from "./count.ts";
 import { readTarget } from "./target.ts";

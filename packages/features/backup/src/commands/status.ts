@@ -1,12 +1,11 @@
+import { formatSize } from "@kvorum/base";
+import { ExitCode } from "@kvorum/command-kit";
+import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
 import {
   ADMIN_CALLS,
   type ClusterBackupStatus,
   type MemberBackupStatus,
-} from "@kvorum/backup/control";
-import { formatSize } from "@kvorum/base";
-import { ExitCode } from "@kvorum/command-line";
-import { adminMethod } from "../framework/admin-call.ts";
-import { defineRun } from "../framework/session.ts";
+} from "../writer/status.ts";
 import { callMember } from "./member-call.ts";
 
 const ACTIVITIES = {

@@ -1,9 +1,11 @@
-import { type Chain, describePoint, type RestorePoint, type Target } from "@kvorum/backup";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv } from "@kvorum/client";
-import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
+import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { defineRun, type Session } from "../framework/session.ts";
+import type { Chain } from "../archive/chains.ts";
+import type { RestorePoint, Target } from "../archive/restore-point.ts";
+import { describePoint } from "../format/metadata.ts";
 import { hasArchive, selectPoint, withArchive, withState } from "./archive.ts";
 import { count } from "./count.ts";
 import { readTarget } from "./target.ts";

@@ -1,6 +1,7 @@
-import { BackupError, describeProblem, type Verification, verifyChain } from "@kvorum/backup";
-import { ExitCode } from "@kvorum/command-line";
-import { defineRun } from "../framework/session.ts";
+import { ExitCode } from "@kvorum/command-kit";
+import { defineRun } from "@kvorum/feature-kit/command";
+import { BackupError } from "../errors.ts";
+import { describeProblem, type Verification, verifyChain } from "../replay/verify.ts";
 import { withArchive, withReplayContext } from "./archive.ts";
 import { count } from "./count.ts";
 

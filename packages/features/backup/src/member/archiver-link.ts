@@ -4,18 +4,17 @@
  */
 
 import { join, resolve } from "node:path";
-import {
-  type ArchiverCalls,
-  type ArchiverStatus,
-  type BackupProcess,
-  type BackupSettings,
-  type Mark,
-  type MemberCalls,
-  type Operation,
-  startProcess,
-} from "@kvorum/backup/control";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
+import { type BackupProcess, startProcess } from "../writer/child-process.ts";
+import type {
+  ArchiverCalls,
+  ArchiverStatus,
+  BackupSettings,
+  Mark,
+  MemberCalls,
+  Operation,
+} from "../writer/protocol.ts";
 import type { Flags } from "./flags.ts";
 import { FAILURE_LOG_INTERVAL_MS, MARK_INTERVAL_MS } from "./limits.ts";
 import { snapshotSource } from "./snapshot-source.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ArchiverCalls, BackupSettings } from "@kvorum/backup/control";
 import { FakeTime } from "@kvorum/base/testing";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
-import { decide } from "../testing/test-member.ts";
+import { decide } from "@kvorum/testkit/features";
+import type { ArchiverCalls, BackupSettings } from "../writer/protocol.ts";
 import { Backups } from "./backups.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
 import { type Flags, parseSize } from "./flags.ts";

@@ -1,17 +1,12 @@
 /** Drives a member's backups: decides whether it is the writer, and tracks the state of the archive. */
 
-import {
-  type ArchiverStatus,
-  type BackupSettings,
-  type ChainSummary,
-  type ClusterBackupStatus,
-  endpointOrigin,
-  type MemberBackupStatus,
-  messageOf,
-  type NewFull,
-} from "@kvorum/backup/control";
 import { pause } from "@kvorum/client";
-import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
+import type { ChainSummary } from "../archive/summary.ts";
+import { endpointOrigin } from "../destination/location.ts";
+import { messageOf } from "../errors.ts";
+import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
+import type { ClusterBackupStatus, MemberBackupStatus, NewFull } from "../writer/status.ts";
 import { ArchiverLink } from "./archiver-link.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
 import { type Flags, parseSize } from "./flags.ts";

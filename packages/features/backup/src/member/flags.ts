@@ -1,4 +1,4 @@
-import { type ExtensionSettings, flag } from "@kvorum/server/extension";
+import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
 
 const GROUP = "Continuous backup";
 const HOUR_MS = 3_600_000;

@@ -1,18 +1,15 @@
 /** The backup routes of the plain API, which the console uses. */
 
-import { messageOf } from "@kvorum/backup/control";
-import type { ApiFeature } from "../plain-api/feature.ts";
-import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
-import { Problem, type ProblemType } from "../plain-api/problems.ts";
+import type { ApiFeature } from "@kvorum/feature-kit";
 import {
-  array,
-  boolean,
-  integer,
-  nullable,
-  object,
-  ref,
-  string,
-} from "../plain-api/routes/schemas.ts";
+  jsonReply,
+  jsonResponse,
+  Problem,
+  type ProblemType,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
+import { messageOf } from "../errors.ts";
 import type { Backups } from "./backups.ts";
 
 const BACKUP_FAILED: ProblemType = {
@@ -23,45 +20,54 @@ const BACKUP_FAILED: ProblemType = {
 };
 
 const time = { type: "string", format: "date-time" };
-const point = { index: integer, revision: integer, time };
-const full = { ...point, keys: integer, sizeBytes: integer, encrypted: boolean };
+const point = { index: schema.integer, revision: schema.integer, time };
+const full = {
+  ...point,
+  keys: schema.integer,
+  sizeBytes: schema.integer,
+  encrypted: schema.boolean,
+};
 
 const schemas = {
-  BackupPoint: object(point),
-  FullBackup: object(full),
-  BackupChain: object({
-    name: string,
-    clusterId: nullable(string),
-    memberId: nullable(string),
-    ranges: array(object({ from: ref("BackupPoint"), to: ref("BackupPoint") })),
-    fulls: array(ref("FullBackup")),
-    segments: integer,
-    sizeBytes: integer,
-    protected: boolean,
-    problems: array(string),
+  BackupPoint: schema.object(point),
+  FullBackup: schema.object(full),
+  BackupChain: schema.object({
+    name: schema.string,
+    clusterId: schema.nullable(schema.string),
+    memberId: schema.nullable(schema.string),
+    ranges: schema.array(
+      schema.object({ from: schema.ref("BackupPoint"), to: schema.ref("BackupPoint") }),
+    ),
+    fulls: schema.array(schema.ref("FullBackup")),
+    segments: schema.integer,
+    sizeBytes: schema.integer,
+    protected: schema.boolean,
+    problems: schema.array(schema.string),
   }),
-  BackupStatus: object({
-    destination: string,
-    endpoint: string,
+  BackupStatus: schema.object({
+    destination: schema.string,
+    endpoint: schema.string,
     role: { enum: ["writer", "standby"] },
-    healthy: boolean,
+    healthy: schema.boolean,
     lagSeconds: { type: "number", minimum: 0 },
-    chain: nullable(string),
-    archived: nullable(ref("BackupPoint")),
-    neededIndex: nullable(integer),
-    lastFull: nullable(ref("FullBackup")),
-    lastVerified: nullable(object({ time, depth: { enum: ["replay", "checksums"] } })),
+    chain: schema.nullable(schema.string),
+    archived: schema.nullable(schema.ref("BackupPoint")),
+    neededIndex: schema.nullable(schema.integer),
+    lastFull: schema.nullable(schema.ref("FullBackup")),
+    lastVerified: schema.nullable(
+      schema.object({ time, depth: { enum: ["replay", "checksums"] } }),
+    ),
     activity: { enum: ["full", "verify", "retention", null] },
-    errors: { type: "object", additionalProperties: string },
+    errors: { type: "object", additionalProperties: schema.string },
   }),
 };
 
 export function backupFeature(backups: Backups): ApiFeature {
-  const member = object({
-    id: string,
-    name: string,
-    reachable: boolean,
-    backup: nullable(ref("BackupStatus")),
+  const member = schema.object({
+    id: schema.string,
+    name: schema.string,
+    reachable: schema.boolean,
+    backup: schema.nullable(schema.ref("BackupStatus")),
   });
   const routes = [
     route({
@@ -70,7 +76,9 @@ export function backupFeature(backups: Backups): ApiFeature {
       path: "/backups/status",
       summary: "Read the backup status of every member",
       query: {},
-      responses: { 200: jsonResponse("The status", object({ members: array(member) })) },
+      responses: {
+        200: jsonResponse("The status", schema.object({ members: schema.array(member) })),
+      },
       needsRoot: true,
       audit: () => ({ verb: "read" }),
       async handle({ calls, output }) {
@@ -87,7 +95,12 @@ export function backupFeature(backups: Backups): ApiFeature {
       path: "/backups",
       summary: "List the chains in this member's backup destination",
       query: {},
-      responses: { 200: jsonResponse("The chains", object({ chains: array(ref("BackupChain")) })) },
+      responses: {
+        200: jsonResponse(
+          "The chains",
+          schema.object({ chains: schema.array(schema.ref("BackupChain")) }),
+        ),
+      },
       needsRoot: true,
       isLongLived: () => true,
       audit: () => ({ verb: "read" }),
@@ -100,7 +113,9 @@ export function backupFeature(backups: Backups): ApiFeature {
       path: "/backups",
       summary: "Archive a full snapshot now",
       query: {},
-      responses: { 200: jsonResponse("The snapshot", object({ ...full, chain: string })) },
+      responses: {
+        200: jsonResponse("The snapshot", schema.object({ ...full, chain: schema.string })),
+      },
       needsRoot: true,
       isLongLived: () => true,
       audit: () => ({ verb: "admin" }),

@@ -1,9 +1,9 @@
 /** Serves one snapshot of the member at a time to the archiver, in chunks. */
 
-import type { MemberCalls } from "@kvorum/backup/control";
 import { assert } from "@kvorum/base";
 import type { StreamedDatabase } from "@kvorum/member";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { MemberCalls } from "../writer/protocol.ts";
 import { V2_NODES_PER_READ } from "./limits.ts";
 
 type Calls = Pick<MemberCalls, "openSnapshot" | "readSnapshot" | "readV2Nodes" | "closeSnapshot">;

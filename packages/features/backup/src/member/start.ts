@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { relative, resolve } from "node:path";
-import { ADMIN_CALLS, type BackupSettings, parseLocation } from "@kvorum/backup/control";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import { addApiFeature } from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
-import { addApiFeature } from "../plain-api/feature.ts";
+import { parseLocation } from "../destination/location.ts";
+import type { BackupSettings } from "../writer/protocol.ts";
+import { ADMIN_CALLS } from "../writer/status.ts";
 import { Backups } from "./backups.ts";
 import type { Flags } from "./flags.ts";
 import { backupFeature } from "./routes.ts";

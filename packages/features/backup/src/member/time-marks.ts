@@ -3,7 +3,7 @@
  * timestamps.
  */
 
-import type { Mark } from "@kvorum/backup/control";
+import type { Mark } from "../writer/protocol.ts";
 import { MAX_MARKS } from "./limits.ts";
 
 export class TimeMarks {

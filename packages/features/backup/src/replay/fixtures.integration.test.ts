@@ -12,7 +12,7 @@ import { digestOf } from "./state-digest.ts";
 import { verifyChain } from "./verify.ts";
 
 async function openFixture(t: TestContext) {
-  const folder = join(repositoryRoot, "packages/backup/fixtures/v1");
+  const folder = join(repositoryRoot, "packages/features/backup/fixtures/v1");
   const destination = new DirectoryDestination({ url: "v1", path: join(folder, "archive") });
   const archive = new Archive(destination, await readIdentities(join(folder, "identity.txt")));
   const work = TemporaryDirectory.create({ name: "replay" });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decide, startTestMember } from "../testing/test-member.ts";
+import { decide, startTestMember } from "@kvorum/testkit/features";
 
 test("the console's page has a strict policy and a fresh nonce", async (t) => {
   const { url } = await startTestMember(t);

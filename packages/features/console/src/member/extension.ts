@@ -1,10 +1,11 @@
-import { type Extension, flag } from "@kvorum/server/extension";
-import { GROUP, isPlainApiEnabled, flags as plainApiFlags } from "../plain-api/flags.ts";
+import { isPlainApiEnabled, PLAIN_API_GROUP, plainApiFlags } from "@kvorum/feature-kit";
+import { type Extension, flag } from "@kvorum/server-core/extension";
+import { start } from "./start.ts";
 
 // biome-ignore format: one line per flag
 const flags = {
   ...plainApiFlags,
-  "enable-console": flag(GROUP, "boolean", true, "Serve the web console under /console/ if the plain HTTP API is enabled."),
+  "enable-console": flag(PLAIN_API_GROUP, "boolean", true, "Serve the web console under /console/ if the plain HTTP API is enabled."),
 };
 
 /** The static files of the web console. See docs/console.md. */
@@ -18,5 +19,6 @@ export const webConsole: Extension<typeof flags> = {
       ? "--enable-console needs --enable-plain-api"
       : null,
   isEnabled: (settings) => settings.flags["enable-console"] && isPlainApiEnabled(settings),
-  load: () => import("./start.ts"),
+  // Often on by default, so it is part of the main bundle (docs/decisions/0007).
+  load: async () => ({ start }),
 };

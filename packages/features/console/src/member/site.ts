@@ -4,11 +4,11 @@ import { randomBytes } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { gunzipSync } from "node:zlib";
-import type { HttpExchange } from "@kvorum/server/extension";
+import type { HttpExchange } from "@kvorum/server-core/extension";
 
 /** The dist/console directory, relative to either a bundle or this package's build output. */
 const FOLDER = new URL(
-  import.meta.url.endsWith(".cjs") ? "./console/" : "../../../../dist/console/",
+  import.meta.url.endsWith(".cjs") ? "./console/" : "../../../../../dist/console/",
   import.meta.url,
 );
 

@@ -1,5 +1,5 @@
-import type { ExtensionHost } from "@kvorum/server/extension";
-import type { Site } from "./site.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { Site } from "./site.ts";
 
 const PREFIX = "/console/";
 
@@ -10,7 +10,7 @@ export function start(host: ExtensionHost): void {
     async (exchange, path) => {
       exchange.respondsAfterHalfClose = true;
       // Loaded on first use, so that an unused console costs neither memory nor startup time.
-      site ??= import("./site.ts").then((module) => module.Site.load());
+      site ??= Site.load();
       const loaded = await site.catch((error: unknown) => {
         site = undefined;
         throw error;

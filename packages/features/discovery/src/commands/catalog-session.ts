@@ -1,10 +1,10 @@
 /** Code shared by `kvorum service`, `kvorum node` and `kvorum agent`. */
 
 import { type CatalogLayout, DEFAULT_LAYOUT, isCatalogError, layoutProblem } from "@kvorum/catalog";
-import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-line";
+import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-kit";
+import { defineRun, type Session, type SessionOptions } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { CatalogWriter, readCheckers } from "@kvorum/library/catalog";
-import { defineRun, type Session, type SessionOptions } from "../framework/session.ts";
 
 export interface Catalog {
   readonly etcd: Etcd;

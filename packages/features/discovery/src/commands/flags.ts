@@ -1,4 +1,4 @@
-import { text } from "@kvorum/command-line";
+import { text } from "@kvorum/command-kit";
 
 export const prefixFlag = text(
   "catalog-prefix",

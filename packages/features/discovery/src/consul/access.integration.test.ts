@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Etcd } from "@kvorum/library";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { clusterFlags, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import { clusterFlags, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
 import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 
 const as = (token: string) => ({ headers: { "x-consul-token": token } });

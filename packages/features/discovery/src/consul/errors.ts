@@ -2,7 +2,7 @@
 
 import { isCatalogError } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
-import { Problem, problemOfCall } from "../plain-api/problems.ts";
+import { Problem, problemOfCall } from "@kvorum/feature-kit";
 
 export function httpError(status: number, message: string): Problem {
   return new Problem({ code: "Consul", status, title: message, advice: "" }, message);

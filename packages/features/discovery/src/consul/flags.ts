@@ -1,5 +1,5 @@
-import { flag } from "@kvorum/server/extension";
-import { layoutFlags } from "../catalog/flags.ts";
+import { flag } from "@kvorum/server-core/extension";
+import { layoutFlags } from "../member/flags.ts";
 
 const GROUP = "Consul API";
 

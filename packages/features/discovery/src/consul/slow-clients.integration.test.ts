@@ -15,11 +15,11 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { until } from "../testing/test-member.ts";
+import { until } from "@kvorum/testkit/features";
 import { startWithChecker } from "./testing/consul-member.ts";
 
 const run = promisify(execFile);
-const testdata = join(repositoryRoot, "packages/extensions/testdata");
+const testdata = join(repositoryRoot, "packages/features/discovery/testdata");
 const skip = process.env["KVORUM_SLOW_PEERS"] !== "1" && "set KVORUM_SLOW_PEERS=1 to run it";
 
 // The two major versions use different HTTP clients.

@@ -1,7 +1,7 @@
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
-import { declareListenerPort } from "../catalog/listener-ports.ts";
-import { sharedCatalog } from "../catalog/shared-catalog.ts";
+import { declareListenerPort } from "../member/listener-ports.ts";
+import { sharedCatalog } from "../member/shared-catalog.ts";
 import type { Flags } from "./flags.ts";
 import { BlockingQueries } from "./http/blocking.ts";
 import { Dispatcher } from "./http/dispatcher.ts";

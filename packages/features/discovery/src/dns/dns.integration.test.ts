@@ -5,13 +5,7 @@ import { connect } from "node:net";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { ServiceRegistry } from "@kvorum/library";
-import {
-  clusterFlags,
-  decide,
-  enableAuth,
-  startTestMember,
-  until,
-} from "../testing/test-member.ts";
+import { clusterFlags, decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
 import { startWithDns } from "./testing/dns-member.ts";
 import { frame, queryOf } from "./testing/messages.ts";
 

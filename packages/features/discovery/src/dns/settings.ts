@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { ValueError } from "@kvorum/base";
-import type { ExtensionSettings } from "@kvorum/server/extension";
+import type { ExtensionSettings } from "@kvorum/server-core/extension";
 import type { Flags } from "./flags.ts";
 
 const DEFAULT_DOMAIN = "kvorum.internal";

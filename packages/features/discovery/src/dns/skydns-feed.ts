@@ -8,9 +8,9 @@ import {
   MAX_VALUE_BYTES,
   memoryLimits,
 } from "@kvorum/catalog";
+import { localClient } from "@kvorum/feature-kit";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { localClient } from "../local-client/local-client.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { SKYDNS_LABEL_BYTES } from "./limits.ts";
 import type { SkydnsZone } from "./zones/skydns-zone.ts";
 

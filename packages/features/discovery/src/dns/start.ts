@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
-import { type ExtensionHost, processHeap, type ServerConfig } from "@kvorum/server/extension";
+import { type ExtensionHost, processHeap, type ServerConfig } from "@kvorum/server-core/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
-import { declareListenerPort } from "../catalog/listener-ports.ts";
-import { sharedCatalog } from "../catalog/shared-catalog.ts";
+import { declareListenerPort } from "../member/listener-ports.ts";
+import { sharedCatalog } from "../member/shared-catalog.ts";
 import { clientFilter } from "./client-filter.ts";
 import type { Flags } from "./flags.ts";
 import { SKYDNS_HEAP_FRACTION } from "./limits.ts";

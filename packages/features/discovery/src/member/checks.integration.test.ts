@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { definitionKey } from "@kvorum/catalog";
 import { Etcd, type ServiceCheck, ServiceRegistry } from "@kvorum/library";
+import { decide, enableAuth, startTestMember, startWithApi, until } from "@kvorum/testkit/features";
 import { startTarget } from "../testing/check-target.ts";
-import { startWithApi } from "../testing/plain-client.ts";
-import { decide, enableAuth, startTestMember, until } from "../testing/test-member.ts";
 
 const FAST = {
   intervalMs: 1000,

@@ -1,7 +1,7 @@
 import { layoutProblem } from "@kvorum/catalog";
-import type { Extension } from "@kvorum/server/extension";
+import type { Extension } from "@kvorum/server-core/extension";
+import { AllowList } from "../probing/allow-list.ts";
 import { type Flags, flags, layoutOf } from "./flags.ts";
-import { AllowList } from "./probing/allow-list.ts";
 
 export const catalog: Extension<Flags> = {
   name: "catalog",

@@ -1,5 +1,5 @@
 /**
- * Tests health checks while real members fail. The simulation in packages/catalog covers many more
+ * Tests health checks while real members fail. The simulation in packages/features/discovery/catalog covers many more
  * schedules.
  */
 
@@ -7,12 +7,16 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, type TestContext, test } from "node:test";
-import { type Cluster, until, withCluster } from "../cluster/cluster.ts";
-import type { ClusterMember } from "../cluster/cluster-member.ts";
-import { clusterPrograms } from "../cluster/cluster-programs.ts";
-import { NamespaceNetwork } from "../cluster/network-namespaces.ts";
-import { stretched } from "../process/time-limits.ts";
-import { callApi, eventually, untilCheckers } from "./catalog-calls.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import {
+  type Cluster,
+  clusterPrograms,
+  NamespaceNetwork,
+  stretched,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
+import { callApi, eventually, untilCheckers } from "../testing/catalog-calls.ts";
 
 /**
  * The documented time limit for unlisting a failed instance: 6 s to detect a refused connection, 6

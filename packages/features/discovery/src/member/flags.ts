@@ -1,5 +1,5 @@
 import { type CatalogLayout, DEFAULT_DATACENTER, DEFAULT_LISTING_PREFIX } from "@kvorum/catalog";
-import { type ExtensionSettings, flag } from "@kvorum/server/extension";
+import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
 
 const GROUP = "Service discovery";
 

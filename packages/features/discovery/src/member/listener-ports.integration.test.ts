@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { definitionKey, healthKey } from "@kvorum/catalog";
-import { startTestMember, until } from "../testing/test-member.ts";
+import { startTestMember, until } from "@kvorum/testkit/features";
 
 test("a probe of the member's DNS or Consul port needs an entry for exactly that port", async (t) => {
   const placeholder = createServer();

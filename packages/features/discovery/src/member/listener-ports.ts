@@ -1,6 +1,6 @@
 /** The ports of other extensions' listeners, which the probe allow list treats as member ports. */
 
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 
 const TOPIC = "catalog/listener-port";
 

@@ -14,15 +14,15 @@ import {
   type ProbedCheck,
 } from "@kvorum/catalog";
 import { pause } from "@kvorum/client";
+import { localClient } from "@kvorum/feature-kit";
 import type { Etcd, Lease } from "@kvorum/library";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { localClient } from "../local-client/local-client.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { AllowList } from "../probing/allow-list.ts";
+import { writeHealth } from "../probing/health-writer.ts";
+import { probeNetwork } from "../probing/network-probe.ts";
 import type { Flags } from "./flags.ts";
 import { listenerPorts } from "./listener-ports.ts";
 import type { CatalogMetrics } from "./metrics.ts";
-import { AllowList } from "./probing/allow-list.ts";
-import { writeHealth } from "./probing/health-writer.ts";
-import { probeNetwork } from "./probing/network-probe.ts";
 
 /**
  * How long the instances assigned to a crashed member remain unchecked, excluding the time for a

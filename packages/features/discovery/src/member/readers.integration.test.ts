@@ -7,14 +7,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { Cluster } from "../cluster/cluster.ts";
-import { clusterPrograms } from "../cluster/cluster-programs.ts";
-import { freePorts } from "../process/ports.ts";
-import { skipWithout } from "../process/programs.ts";
-import { ServerChild } from "../process/server-child.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { callApi, eventually, untilCheckers } from "./catalog-calls.ts";
+import {
+  Cluster,
+  clusterPrograms,
+  freePorts,
+  repositoryRoot,
+  ServerChild,
+  skipWithout,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
+import { callApi, eventually, untilCheckers } from "../testing/catalog-calls.ts";
 
 /** Starts a member with two passing instances of `web`, at 127.0.0.1 and 127.0.0.2. */
 async function startCatalog(t: TestContext, flags: readonly string[] = []) {
@@ -121,7 +123,7 @@ describe("readers of the catalog", { concurrency: true }, () => {
         : "compiles gRPC; set KVORUM_GO_TESTS=1",
   }, async (t) => {
     const { url, port, peer, path, failSecond } = await startCatalog(t);
-    const cwd = join(repositoryRoot, "packages/testkit/fixtures/grpc-resolver");
+    const cwd = join(repositoryRoot, "packages/features/discovery/testdata/grpc-resolver");
     await promisify(execFile)(
       "go",
       ["build", "-buildvcs=false", "-o", join(path, "resolver"), "."],

@@ -1,7 +1,7 @@
 import { CatalogView, memoryLimits } from "@kvorum/catalog";
+import { localClient } from "@kvorum/feature-kit";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import { type ExtensionHost, processHeap } from "@kvorum/server/extension";
-import { localClient } from "../local-client/local-client.ts";
+import { type ExtensionHost, processHeap } from "@kvorum/server-core/extension";
 import { type LayoutFlags, layoutOf } from "./flags.ts";
 
 const TOPIC = "catalog/follower";

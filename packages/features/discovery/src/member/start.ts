@@ -1,5 +1,5 @@
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { addApiFeature } from "../plain-api/feature.ts";
+import { addApiFeature } from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { catalogFeature } from "./api/feature.ts";
 import type { Flags } from "./flags.ts";
 import { MemberChecker } from "./member-checker.ts";

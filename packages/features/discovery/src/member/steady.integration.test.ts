@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { definitionKey } from "@kvorum/catalog";
-import { startTestMember } from "../testing/test-member.ts";
+import { startTestMember } from "@kvorum/testkit/features";
 
 const INSTANCES = 5000;
 

@@ -7,8 +7,8 @@ import { type TestContext, test } from "node:test";
 import { type NetworkCheck, parseDefinition } from "@kvorum/catalog";
 import { systemTimers } from "@kvorum/http2";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { startTarget } from "../../testing/check-target.ts";
-import { startTestMember } from "../../testing/test-member.ts";
+import { startTestMember } from "@kvorum/testkit/features";
+import { startTarget } from "../testing/check-target.ts";
 import { probeNetwork } from "./network-probe.ts";
 
 /** Every name resolves to two loopback addresses, of which only the second is allowed. */

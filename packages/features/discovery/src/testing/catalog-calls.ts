@@ -1,8 +1,7 @@
 /** Uses the catalog of a member process through the plain API. */
 
 import assert from "node:assert/strict";
-import { until } from "../cluster/cluster.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import { HANG_LIMIT_MS, until } from "@kvorum/testkit";
 
 export function eventually(
   what: string,

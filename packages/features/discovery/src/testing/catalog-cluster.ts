@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
 import { startEtcd, type TestEtcdOptions } from "@kvorum/test-server";
-import { runKvorum } from "./run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
 
 /** Polls until `condition` holds. The test's timeout bounds the wait. */
 export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {

@@ -1,7 +1,8 @@
 /** The observations of a collector, as plain JSON. Only the `writes` field contains etcd keys. */
 
-/** Numbers by name; see metrics.ts. A missing name means that the member did not report it. */
-export type Values = { readonly [name: string]: number | undefined };
+import type { Values } from "@kvorum/feature-kit";
+
+export type { Values };
 
 /** IDs are hexadecimal. */
 export interface ListedMember {

@@ -2,7 +2,7 @@
 
 import { bytesToLatin1, bytesToText, latin1ToBytes } from "@kvorum/base";
 import { type Client, ClientError, WatchConnection } from "@kvorum/client";
-import { prefixOf } from "../usage/tally.ts";
+import { prefixOf } from "@kvorum/feature-kit";
 import type { Evidence, WriteCount, WriteSample } from "./evidence.ts";
 
 /** The watch stops early at either limit, so that it adds little load to a busy cluster. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestMember, until } from "../testing/test-member.ts";
+import { startTestMember, until } from "@kvorum/testkit/features";
 
 test("a fifth concurrent doctor run is rejected, and a disconnect frees its slot", async (t) => {
   const { url } = await startTestMember(t);

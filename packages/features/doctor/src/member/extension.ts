@@ -1,11 +1,11 @@
-import { type Extension, flag } from "@kvorum/server/extension";
-import { GROUP, isPlainApiEnabled, flags as plainApiFlags } from "../plain-api/flags.ts";
+import { isPlainApiEnabled, PLAIN_API_GROUP, plainApiFlags } from "@kvorum/feature-kit";
+import { type Extension, flag } from "@kvorum/server-core/extension";
 import { start } from "./start.ts";
 
 // biome-ignore format: one line per flag
 const flags = {
   ...plainApiFlags,
-  "enable-diagnosis": flag(GROUP, "boolean", false, "Let administrators measure the history of keys ('kvorum usage') and run doctor from the console. On by default if the plain HTTP API is on."),
+  "enable-diagnosis": flag(PLAIN_API_GROUP, "boolean", false, "Let administrators measure the history of keys ('kvorum usage') and run doctor from the console. On by default if the plain HTTP API is on."),
 };
 
 /** The server side of `kvorum usage` and of the console's Doctor page. See docs/diagnosis.md. */

@@ -1,17 +1,17 @@
 /** Collects doctor's evidence inside a member. It reaches other members only through the peer port. */
 
 import { pause } from "@kvorum/client";
+import { readMetrics } from "@kvorum/feature-kit";
+import type { Etcd } from "@kvorum/library";
+import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
 import {
   type Evidence,
   listedMembers,
   type MemberEvidence,
-  readMetrics,
-  sampleWrites,
   unreachedMember,
   type Values,
-} from "@kvorum/diagnosis";
-import type { Etcd } from "@kvorum/library";
-import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+} from "../evidence/evidence.ts";
+import { sampleWrites } from "../evidence/write-sample.ts";
 
 /** Limits how often status requests make this member render its metrics. */
 const READING_TTL_MS = 500;

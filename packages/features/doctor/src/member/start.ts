@@ -1,13 +1,20 @@
-import { diagnose, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/diagnosis";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { clientOfCaller } from "../local-client/local-client.ts";
-import { addApiFeature } from "../plain-api/feature.ts";
-import { duration } from "../plain-api/http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
-import { Problem } from "../plain-api/problems.ts";
-import { array, object, string } from "../plain-api/routes/schemas.ts";
+import {
+  addApiFeature,
+  clientOfCaller,
+  jsonReply,
+  jsonResponse,
+  Problem,
+  parameter,
+  route,
+  scanUsage,
+  schema,
+  USAGE_CALL,
+  USAGE_LIMITS,
+  type Usage,
+} from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { diagnose } from "../diagnose.ts";
 import { collectEvidence, statusSection } from "./member-evidence.ts";
-import { scanUsage } from "./usage-scan.ts";
 
 const DEFAULT_WINDOW_MS = 5000;
 /**
@@ -22,25 +29,25 @@ const MAX_SCANS = 2;
 const MAX_DOCTOR_RUNS = 4;
 
 const oneOf = (...values: string[]) => ({ type: "string", enum: values });
-const DIAGNOSIS_SCHEMA = object({
+const DIAGNOSIS_SCHEMA = schema.object({
   status: oneOf("ok", "warning", "critical", "unreachable"),
-  findings: array(
-    object({
-      check: string,
+  findings: schema.array(
+    schema.object({
+      check: schema.string,
       severity: oneOf("warning", "critical"),
-      summary: string,
-      evidence: string,
-      cause: string,
-      advice: string,
-      commands: array(string),
+      summary: schema.string,
+      evidence: schema.string,
+      cause: schema.string,
+      advice: schema.string,
+      commands: schema.array(schema.string),
     }),
   ),
-  checks: array(
-    object({
-      id: string,
-      title: string,
+  checks: schema.array(
+    schema.object({
+      id: schema.string,
+      title: schema.string,
       status: oneOf("ok", "warning", "critical", "not checked"),
-      skipped: array(string),
+      skipped: schema.array(schema.string),
     }),
   ),
 });
@@ -56,7 +63,7 @@ export function start(host: ExtensionHost): void {
     summary: "Observe the cluster for a few seconds and report its problems",
     needsRoot: true,
     query: {
-      window: duration("How long to observe. Default 5s, at least 1s.", {
+      window: parameter.duration("How long to observe. Default 5s, at least 1s.", {
         minMs: 1,
         maxMs: 60_000,
       }),

@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import type { Diagnosis, Finding } from "@kvorum/diagnosis";
 import { Etcd } from "@kvorum/library";
-import { runKvorum } from "./run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
+import type { Diagnosis } from "../diagnose.ts";
+import type { Finding } from "../rules/rule.ts";
 
 /** Long timeouts, because a busy host responds slowly. */
 export const TIMEOUTS = ["--dial-timeout=60s", "--command-timeout=60s"];

@@ -1,4 +1,4 @@
-import { bool, type Command } from "@kvorum/command-line";
+import { bool, type Command } from "@kvorum/command-kit";
 
 export const memberCommand: Command = {
   name: "member",

@@ -3,7 +3,7 @@
  * Performs no I/O.
  */
 
-import { CommandError, ExitCode } from "@kvorum/command-line";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
 
 export interface MemberState {
   /** In hexadecimal. */

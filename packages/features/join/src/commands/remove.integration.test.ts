@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { cluster } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { startEtcd } from "@kvorum/test-server";
-import { runKvorum } from "../testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
 
 test("member remove prints its plan, and removes members only with --apply", async () => {
   await using etcd = await startEtcd({ members: 3, flags: { "strict-reconfig-check": false } });

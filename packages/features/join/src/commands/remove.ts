@@ -2,10 +2,10 @@
 
 import { wakefulTimers } from "@kvorum/base/system";
 import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/client";
-import { badArguments, CommandError } from "@kvorum/command-line";
+import { badArguments, CommandError } from "@kvorum/command-kit";
+import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { isServerAbsent } from "@kvorum/net";
 import { type etcdserverpb, GrpcStatus } from "@kvorum/proto";
-import { defineRun, type Session } from "../framework/session.ts";
 import { labelOf, type MemberState, planRemoval } from "./removal-plan.ts";
 
 type Member = etcdserverpb.Member;

@@ -4,9 +4,14 @@
 
 import type { Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
-import type { ExtensionHost, Identity, LocalCaller, LocalStream } from "@kvorum/server/extension";
-import { isLocalCallError } from "../../local-client/local-channel.ts";
+import type {
+  ExtensionHost,
+  Identity,
+  LocalCaller,
+  LocalStream,
+} from "@kvorum/server-core/extension";
 import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
+import { isLocalCallError } from "../local-client/local-channel.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 
 export interface Caller extends Pick<LocalCaller, "address" | "identity" | "metadata"> {

@@ -1,6 +1,6 @@
 /** The global flags, and helpers for declaring a command's flags. */
 
-import type { FlagSpec } from "@kvorum/command-line";
+import type { FlagSpec } from "@kvorum/command-kit";
 import { globalFlags as etcdctlFlags } from "@kvorum/etcdctl/global-flags";
 
 export const FORMATS = ["simple", "table", "json"] as const;

@@ -1,7 +1,7 @@
 /** Formats results so that keys, names and other user text cannot control the terminal. */
 
 import { bytesToText, quoteText } from "@kvorum/base";
-import { displayWidth, tableText } from "@kvorum/command-line";
+import { displayWidth, tableText } from "@kvorum/command-kit";
 
 /**
  * Matches control characters, format characters such as bidirectional overrides, separators, and

@@ -12,7 +12,7 @@ import {
   pathName,
   type Run,
   type Terminal,
-} from "@kvorum/command-line";
+} from "@kvorum/command-kit";
 import {
   type Connection,
   clientOptions,

@@ -1,9 +1,9 @@
-/** Lets other extensions add routes to the plain API. See packages/extensions/README.md. */
+/** Lets other extensions add routes to the plain API. See packages/features/kit/README.md. */
 
-import type { ExtensionHost } from "@kvorum/server/extension";
-import type { JsonSchema } from "./http/parameters.ts";
-import type { Route } from "./http/route.ts";
-import type { ProblemType } from "./problems.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import type { ProblemType } from "../problems.ts";
+import type { JsonSchema } from "./parameters.ts";
+import type { Route } from "./route.ts";
 
 export interface ApiFeature {
   /** Listed in the `features` of `GET /me`. */

@@ -1,9 +1,9 @@
 /** Reports requests to the audit log if no call to the member represents them. */
 
-import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
-import { type AuditedAction, httpAuditorOf } from "../audit-topic.ts";
-import type { Caller, Calls } from "../data/calls.ts";
+import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server-core/extension";
+import type { Caller, Calls } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
+import { type AuditedAction, httpAuditorOf } from "./http-auditor.ts";
 
 /**
  * Logs the problem if it is a denial by the HTTP layer.

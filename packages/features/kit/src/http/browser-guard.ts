@@ -5,7 +5,7 @@
  */
 
 import { isIP } from "node:net";
-import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import { Problem } from "../problems.ts";
 
 /** Suffixes that no attacker can register in public DNS. */

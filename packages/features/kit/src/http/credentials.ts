@@ -3,8 +3,8 @@
  * authentication method.
  */
 
-import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
-import type { Caller } from "../data/calls.ts";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import type { Caller } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
 
 /**

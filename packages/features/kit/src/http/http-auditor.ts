@@ -3,9 +3,9 @@
  * because the requests are denied or served without a call to the member.
  */
 
-import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
+import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server-core/extension";
 import type { ByteText } from "@kvorum/store";
-import type { Outcome } from "./problems.ts";
+import type { Outcome } from "../problems.ts";
 
 export interface HttpSender {
   /** The name of the extension. */

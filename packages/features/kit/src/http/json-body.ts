@@ -4,7 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { parseLeaseId } from "../data/encoding.ts";
+import { parseLeaseId } from "../calls/encoding.ts";
 import { badRequest, type Problem } from "../problems.ts";
 
 /**

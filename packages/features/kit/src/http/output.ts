@@ -1,7 +1,7 @@
 /** Writes responses so that clients that read slowly, or not at all, cannot exhaust memory. */
 
 import type { Timers } from "@kvorum/base";
-import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server/extension";
+import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server-core/extension";
 import {
   MAX_CONCURRENT_FORWARDED_CALLS,
   MAX_CONCURRENT_PAGES,

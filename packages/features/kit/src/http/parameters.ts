@@ -1,6 +1,6 @@
 /** Declares query parameters. One declaration yields the parser, its type and its OpenAPI schema. */
 
-import { parseLeaseId } from "../data/encoding.ts";
+import { parseLeaseId } from "../calls/encoding.ts";
 import { badRequest, type Problem } from "../problems.ts";
 
 export type JsonSchema = { readonly [keyword: string]: unknown };

@@ -1,8 +1,8 @@
 /** A route of the plain API. The router, the validation and the OpenAPI document all derive from it. */
 
-import type { HttpExchange } from "@kvorum/server/extension";
-import type { AuditedAction } from "../audit-topic.ts";
-import type { Calls } from "../data/calls.ts";
+import type { HttpExchange } from "@kvorum/server-core/extension";
+import type { Calls } from "../calls/calls.ts";
+import type { AuditedAction } from "./http-auditor.ts";
 import type { ResponseOutput } from "./output.ts";
 import type { JsonSchema, Parameters, Query } from "./parameters.ts";
 

@@ -1,6 +1,6 @@
 /** The JSON schemas that several routes share, and helpers to write them. */
 
-import { duration, boolean as flag, type JsonSchema, LEASE_ID_SCHEMA } from "../http/parameters.ts";
+import { duration, boolean as flag, type JsonSchema, LEASE_ID_SCHEMA } from "./parameters.ts";
 
 export const string: JsonSchema = { type: "string" };
 export const integer: JsonSchema = { type: "integer", minimum: 0 };

@@ -2,7 +2,7 @@
 
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
-import type { ExtensionHost, LocalCallError, LocalCaller } from "@kvorum/server/extension";
+import type { ExtensionHost, LocalCallError, LocalCaller } from "@kvorum/server-core/extension";
 
 interface CallOptions {
   readonly metadata: CallMetadata;

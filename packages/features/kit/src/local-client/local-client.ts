@@ -2,7 +2,7 @@
 
 import { Client, type Credentials } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
-import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server/extension";
+import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server-core/extension";
 import { LocalChannel } from "./local-channel.ts";
 
 /**

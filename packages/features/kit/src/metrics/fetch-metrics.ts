@@ -1,7 +1,7 @@
 /** Reads another member's `/metrics` page, which both Kvorum and Go etcd serve without a login. */
 
-import { type MetricsReading, readMetrics } from "@kvorum/diagnosis";
 import { HttpClient, type TlsSettings } from "@kvorum/net";
+import { type MetricsReading, readMetrics } from "./read-metrics.ts";
 
 /**
  * @param url - a client URL of the member.

@@ -1,6 +1,7 @@
 /** Extracts the numbers that the rules need from a member's `/metrics` page and command line. */
 
-import type { Values } from "./evidence.ts";
+/** Numbers by name; see metrics.ts. A missing name means that the member did not report it. */
+export type Values = { readonly [name: string]: number | undefined };
 
 type Label = (name: string) => string;
 

@@ -1,9 +1,9 @@
 /** Measures the local store by key prefix, incrementally. */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import { type Usage, UsageTally } from "@kvorum/diagnosis";
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import type { RevisionPosition } from "@kvorum/store";
+import { type Usage, UsageTally } from "./tally.ts";
 
 type Host = Pick<ExtensionHost, "replica" | "runSliced" | "stopping">;
 

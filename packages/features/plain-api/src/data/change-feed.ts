@@ -6,19 +6,25 @@
  */
 
 import { watchMethod } from "@kvorum/client";
+import type { Calls } from "@kvorum/feature-kit";
+import {
+  accessOf,
+  type ChangeOptions,
+  changeJson,
+  contains,
+  type Interval,
+  openView,
+  Problem,
+  toRequest,
+} from "@kvorum/feature-kit";
 import type * as pb from "@kvorum/proto/etcdserverpb";
-import type { LocalStream } from "@kvorum/server/extension";
+import type { LocalStream } from "@kvorum/server-core/extension";
 import {
   FEED_COPIES,
   MAX_EVENT_BYTES,
   PERMISSION_CHECK_INTERVAL_MS,
   PROGRESS_RETRY_MS,
 } from "../limits.ts";
-import { Problem } from "../problems.ts";
-import type { Calls } from "./calls.ts";
-import { type ChangeOptions, changeJson } from "./encoding.ts";
-import { contains, type Interval, toRequest } from "./ranges.ts";
-import { accessOf, openView } from "./read-view.ts";
 
 export interface FeedOptions extends ChangeOptions {
   /**

@@ -3,12 +3,11 @@
  * a lease or a waiter that appears or disappears during the scan may be missing.
  */
 
+import type { Calls } from "@kvorum/feature-kit";
+import { ALL_KEYS, contains, linearize, openView, permittedParts } from "@kvorum/feature-kit";
+import { isWaiter } from "@kvorum/locks";
 import type { KeyValue } from "@kvorum/proto/mvccpb";
-import { isWaiter } from "@kvorum/recipes";
 import { MAX_SAMPLE_ITEMS } from "../limits.ts";
-import type { Calls } from "./calls.ts";
-import { ALL_KEYS, contains } from "./ranges.ts";
-import { linearize, openView, permittedParts } from "./read-view.ts";
 
 /** Keys that a scan visits between yield points. */
 const STEP_KEYS = 256;

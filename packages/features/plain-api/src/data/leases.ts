@@ -1,9 +1,9 @@
 /** Lease operations that several routes share. */
 
 import { lease } from "@kvorum/client";
+import type { Calls } from "@kvorum/feature-kit";
+import { Problem } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import { Problem } from "../problems.ts";
-import type { Calls } from "./calls.ts";
 
 export interface GrantedLease {
   readonly id: bigint;

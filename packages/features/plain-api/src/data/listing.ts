@@ -3,11 +3,18 @@
  * number of keys under the listed prefixes.
  */
 
+import type { Calls } from "@kvorum/feature-kit";
+import {
+  asBuffer,
+  checkReadable,
+  type EntryOptions,
+  entryJson,
+  type Interval,
+  intersect,
+  keyAfter,
+  ofPrefix,
+} from "@kvorum/feature-kit";
 import { MAX_PAGE_BYTES } from "../limits.ts";
-import type { Calls } from "./calls.ts";
-import { asBuffer, type EntryOptions, entryJson } from "./encoding.ts";
-import { type Interval, intersect, keyAfter, ofPrefix } from "./ranges.ts";
-import { checkReadable } from "./read-view.ts";
 
 export interface PageRequest extends EntryOptions {
   /**

@@ -1,10 +1,10 @@
 /** Lets the shared lock recipe run on the calls of an HTTP request. */
 
 import { kv, watchMethod } from "@kvorum/client";
-import type { RecipeCalls } from "@kvorum/recipes";
+import type { Calls } from "@kvorum/feature-kit";
+import { Problem } from "@kvorum/feature-kit";
+import type { RecipeCalls } from "@kvorum/locks";
 import { LOCK_RETRY_DELAY_MS } from "../limits.ts";
-import { Problem } from "../problems.ts";
-import type { Calls } from "./calls.ts";
 
 /**
  * @param calls - used for writes, which must not be canceled while in flight.

@@ -16,13 +16,12 @@ import {
   parseEndpoint,
   type TlsOptions,
 } from "@kvorum/client";
+import type { Calls } from "@kvorum/feature-kit";
+import { fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
 import { errorTable, GrpcStatus } from "@kvorum/proto";
 import type * as pb from "@kvorum/proto/etcdserverpb";
-import type { ServerConfig } from "@kvorum/server/extension";
-import { fetchMetrics } from "../../remote-metrics/fetch-metrics.ts";
+import type { ServerConfig } from "@kvorum/server-core/extension";
 import { FORWARDED_CALL_TIMEOUT_MS, REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
-import { Problem, problemOfCall } from "../problems.ts";
-import type { Calls } from "./calls.ts";
 
 const WRONG_MEMBER = "another member responds at this URL";
 const WRONG_CLUSTER = "a member of another cluster responds at this URL";

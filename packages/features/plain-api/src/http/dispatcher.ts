@@ -1,18 +1,27 @@
 /** Takes a request through the browser checks, routing, authentication and its route's handler. */
 
-import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
-import { type Caller, Calls } from "../data/calls.ts";
-import { requireRoot, withHorizon } from "../data/read-view.ts";
-import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
-import { Problem } from "../problems.ts";
-import { auditProblem, auditRequest } from "./auditing.ts";
-import { BrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
-import { identify } from "./credentials.ts";
+import type { Reply, Route } from "@kvorum/feature-kit";
+import {
+  API_PREFIX,
+  auditProblem,
+  auditRequest,
+  BrowserGuard,
+  type Caller,
+  Calls,
+  identify,
+  type Match,
+  malformedEscape,
+  OutputBudget,
+  Problem,
+  ResponseOutput,
+  Router,
+  requireRoot,
+  setSafetyHeaders,
+  withHorizon,
+} from "@kvorum/feature-kit";
+import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server-core/extension";
+import { JSON_BODY_FACTOR } from "../limits.ts";
 import { beginEventStream, endWithProblem } from "./event-stream.ts";
-import { OutputBudget, ResponseOutput } from "./output.ts";
-import { malformedEscape } from "./parameters.ts";
-import type { Reply, Route } from "./route.ts";
-import { type Match, Router } from "./router.ts";
 
 const NO_BODY = Buffer.alloc(0);
 const PROBLEM_TYPE = "application/problem+json";

@@ -1,9 +1,8 @@
 /** The Server-Sent Events format. */
 
-import type { HttpExchange } from "@kvorum/server/extension";
+import type { Problem, ResponseOutput } from "@kvorum/feature-kit";
+import type { HttpExchange } from "@kvorum/server-core/extension";
 import { RECONNECT_DELAY_MS } from "../limits.ts";
-import type { Problem } from "../problems.ts";
-import type { ResponseOutput } from "./output.ts";
 
 export function beginEventStream(
   exchange: HttpExchange,

@@ -4,14 +4,19 @@
  */
 
 import type { Method } from "@kvorum/client";
+import {
+  badRequest,
+  jsonReply,
+  jsonResponse,
+  Problem,
+  parameter,
+  parseJsonBody,
+  requireRoot,
+  route,
+} from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import { gatewayMethods, jsonToProto, protoToJson } from "@kvorum/server/extension";
-import { requireRoot } from "../data/read-view.ts";
+import { gatewayMethods, jsonToProto, protoToJson } from "@kvorum/server-core/extension";
 import { callMember } from "../data/remote-member.ts";
-import { parseJsonBody } from "../http/json-body.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
-import { badRequest, Problem } from "../problems.ts";
 
 /** The paths of the JSON gateway, below /v3/, that this API offers. */
 const OFFERED = /^(cluster\/|auth\/|maintenance\/(?!snapshot$)|kv\/compaction$)/;

@@ -1,14 +1,11 @@
 /** /cluster: the state of every member, and the alarms. It works without quorum. */
 
 import { cluster } from "@kvorum/client";
+import type { Calls } from "@kvorum/feature-kit";
+import { accessOf, isProblem, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import type { MemberReport } from "@kvorum/server/extension";
-import type { Calls } from "../data/calls.ts";
-import { accessOf } from "../data/read-view.ts";
+import type { MemberReport } from "@kvorum/server-core/extension";
 import { statusOfMember } from "../data/remote-member.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
-import { isProblem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const { array, boolean, integer, nullable, object, string } = schema;
 

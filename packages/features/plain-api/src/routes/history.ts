@@ -1,19 +1,21 @@
 /** /history/{key}: the stored changes of one key, newest first. */
 
-import type { Calls } from "../data/calls.ts";
+import type { Calls } from "@kvorum/feature-kit";
 import {
   deletionJson,
   type EntryOptions,
   entryJson,
   entryOptions,
+  jsonReply,
+  jsonResponse,
+  ofKey,
+  openView,
+  parameter,
+  route,
+  schema,
   withLists,
-} from "../data/encoding.ts";
-import { ofKey } from "../data/ranges.ts";
-import { openView } from "../data/read-view.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
+} from "@kvorum/feature-kit";
 import { DEFAULT_PAGE_ITEMS, MAX_PAGE_BYTES, MAX_PAGE_ITEMS } from "../limits.ts";
-import * as schema from "./schemas.ts";
 
 export const getHistory = route({
   id: "getHistory",

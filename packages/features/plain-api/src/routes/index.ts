@@ -1,10 +1,17 @@
 /** The route table of the plain API. Changes to version 1 may only add routes and fields. */
 
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { accessOf } from "../data/read-view.ts";
-import { featuresOf } from "../feature.ts";
-import { jsonReply, jsonResponse, type Route, route } from "../http/route.ts";
-import { findProblemType, Problem } from "../problems.ts";
+import {
+  accessOf,
+  featuresOf,
+  findProblemType,
+  jsonReply,
+  jsonResponse,
+  Problem,
+  type Route,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import * as administration from "./administration.ts";
 import { getCluster } from "./cluster.ts";
 import { getHistory } from "./history.ts";
@@ -13,7 +20,6 @@ import * as leases from "./leases.ts";
 import * as locks from "./locks.ts";
 import { openApiDocument } from "./openapi.ts";
 import * as range from "./range.ts";
-import * as schema from "./schemas.ts";
 import * as session from "./session.ts";
 import { getStats } from "./stats.ts";
 import { transaction } from "./transaction.ts";

@@ -2,14 +2,27 @@
 
 import { isUtf8 } from "node:buffer";
 import { kv, lease } from "@kvorum/client";
+import type { Calls } from "@kvorum/feature-kit";
+import {
+  badRequest,
+  type Consistency,
+  entryJson,
+  isProblem,
+  isStaleRead,
+  type JsonObject,
+  jsonReply,
+  jsonResponse,
+  leaseText,
+  ofKey,
+  Problem,
+  parameter,
+  quoteKey,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import type * as mvccpb from "@kvorum/proto/mvccpb";
-import type { Calls } from "../data/calls.ts";
 import { ChangeFeed, type ResponseMemory } from "../data/change-feed.ts";
-import { entryJson, type JsonObject, leaseText, quoteKey } from "../data/encoding.ts";
 import { discardLease, grantLease } from "../data/leases.ts";
-import { ofKey } from "../data/ranges.ts";
-import { type Consistency, isStaleRead } from "../data/read-view.ts";
-import * as parameter from "../http/parameters.ts";
 import {
   entityTag,
   matches,
@@ -17,10 +30,7 @@ import {
   preconditionsOf,
   writeConditionally,
 } from "../http/preconditions.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { MAX_WAIT_MS } from "../limits.ts";
-import { badRequest, isProblem, Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const TEXT = "text/plain; charset=utf-8";
 const BINARY = "application/octet-stream";

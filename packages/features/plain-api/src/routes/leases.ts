@@ -1,15 +1,22 @@
 /** /leases: grant, inspect, renew and revoke leases. */
 
 import { lease } from "@kvorum/client";
-import type { Calls } from "../data/calls.ts";
-import { bytesListField, leaseText, parseLeaseId } from "../data/encoding.ts";
+import type { Calls } from "@kvorum/feature-kit";
+import {
+  badRequest,
+  bytesListField,
+  jsonReply,
+  jsonResponse,
+  leaseText,
+  Problem,
+  parameter,
+  parseLeaseId,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import { findLeases, type LeasePage } from "../data/lease-scan.ts";
 import { grantLease, renewLease } from "../data/leases.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { MAX_LEASE_PAGE_ITEMS, MAX_SAMPLE_ITEMS } from "../limits.ts";
-import { badRequest, Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const leaseWithTtl = schema.object({ lease: schema.lease, ttl: schema.integer });
 

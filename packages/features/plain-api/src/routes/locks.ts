@@ -1,9 +1,18 @@
 /** /locks/{name}: the same queue of keys that `etcdctl lock` and the library's Mutex use. */
 
 import { kv } from "@kvorum/client";
-import { RequestError } from "@kvorum/proto";
-import * as pb from "@kvorum/proto/etcdserverpb";
-import type { KeyValue } from "@kvorum/proto/mvccpb";
+import type { Calls } from "@kvorum/feature-kit";
+import {
+  badRequest,
+  bytesField,
+  jsonReply,
+  jsonResponse,
+  leaseText,
+  Problem,
+  parameter,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import {
   type AcquiredLock,
   acquireLock,
@@ -11,14 +20,13 @@ import {
   queueRange,
   tryLock,
   waiterKey,
-} from "@kvorum/recipes";
-import type { Calls } from "../data/calls.ts";
-import { bytesField, leaseText } from "../data/encoding.ts";
+} from "@kvorum/locks";
+import { RequestError } from "@kvorum/proto";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import type { KeyValue } from "@kvorum/proto/mvccpb";
 import { findQueues } from "../data/lease-scan.ts";
 import { discardLease, type GrantedLease, grantLease, renewLease } from "../data/leases.ts";
 import { recipeCalls } from "../data/recipe-calls.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import {
   DEFAULT_LOCK_TTL_MS,
   MAX_LEASE_PAGE_ITEMS,
@@ -26,8 +34,6 @@ import {
   MAX_SAMPLE_VALUE_BYTES,
   MAX_WAIT_MS,
 } from "../limits.ts";
-import { badRequest, Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const participant = { lease: schema.lease, token: schema.integer };
 

@@ -1,10 +1,7 @@
 /** Generates the OpenAPI 3.1 document from the route table. */
 
-import type { JsonSchema } from "../http/parameters.ts";
-import type { Route } from "../http/route.ts";
-import { queryVariant } from "../http/router.ts";
-import { API_PREFIX } from "../limits.ts";
-import * as schema from "./schemas.ts";
+import type { JsonSchema, Route } from "@kvorum/feature-kit";
+import { API_PREFIX, queryVariant, schema } from "@kvorum/feature-kit";
 import { transactionSchemas } from "./transaction.ts";
 
 export function openApiDocument(

@@ -1,16 +1,30 @@
 /** /range: list or delete many keys. */
 
 import { kv } from "@kvorum/client";
+import {
+  ALL_KEYS,
+  badRequest,
+  bytesListField,
+  countKeys,
+  entryOptions,
+  isProblem,
+  isStaleRead,
+  jsonReply,
+  jsonResponse,
+  linearize,
+  openView,
+  Problem,
+  parameter,
+  permittedParts,
+  route,
+  schema,
+  select,
+  toRequest,
+  withLists,
+} from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import { bytesListField, entryOptions, withLists } from "../data/encoding.ts";
 import { readPage } from "../data/listing.ts";
-import { ALL_KEYS, select, toRequest } from "../data/ranges.ts";
-import { countKeys, isStaleRead, linearize, openView, permittedParts } from "../data/read-view.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { DEFAULT_PAGE_ITEMS, MAX_PAGE_ITEMS } from "../limits.ts";
-import { badRequest, isProblem, Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const selection = {
   prefix: parameter.bytes("Only keys that start with this prefix."),

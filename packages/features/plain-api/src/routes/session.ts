@@ -1,13 +1,18 @@
 /** /login and /me: get a token, and find out what the caller may do. */
 
 import { auth } from "@kvorum/client";
-import { bytesField } from "../data/encoding.ts";
-import { ofRequest } from "../data/ranges.ts";
-import { accessOf } from "../data/read-view.ts";
-import { featuresOf } from "../feature.ts";
-import { JsonFields, parseJsonBody } from "../http/json-body.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
-import * as schema from "./schemas.ts";
+import {
+  accessOf,
+  bytesField,
+  featuresOf,
+  JsonFields,
+  jsonReply,
+  jsonResponse,
+  ofRequest,
+  parseJsonBody,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 
 export const login = route({
   id: "login",

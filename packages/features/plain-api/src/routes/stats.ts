@@ -1,10 +1,8 @@
 /** /stats: the metrics behind the console's charts, as JSON. */
 
-import type { ExtensionHost } from "@kvorum/server/extension";
+import { accessOf, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import type { Gauge, Histogram } from "@kvorum/telemetry";
-import { accessOf } from "../data/read-view.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
-import * as schema from "./schemas.ts";
 
 const REQUEST_DURATION = "etcd_server_request_duration_seconds";
 

@@ -1,15 +1,23 @@
 /** /txn: transactions in the shape that the client library uses. */
 
 import { kv } from "@kvorum/client";
+import {
+  entryJson,
+  JsonFields,
+  type JsonObject,
+  jsonReply,
+  jsonResponse,
+  type KeyAndRangeEnd,
+  Problem,
+  parseJsonBody,
+  route,
+  schema,
+  select,
+  toRequest,
+} from "@kvorum/feature-kit";
 import type { Init } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
-import { entryJson, type JsonObject } from "../data/encoding.ts";
-import { type KeyAndRangeEnd, select, toRequest } from "../data/ranges.ts";
-import { JsonFields, parseJsonBody } from "../http/json-body.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { MAX_TRANSACTION_DEPTH } from "../limits.ts";
-import { Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const operators: { readonly [is: string]: pb.Compare["result"] } = {
   "=": pb.CompareResult.EQUAL,

@@ -1,14 +1,18 @@
 /** /v2-keys: a read-only view of the v2 store, whose own API does not accept v3 tokens. */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
-import { cleanPath, type ExtensionHost } from "@kvorum/server/extension";
-import { bytesField } from "../data/encoding.ts";
-import { linearize } from "../data/read-view.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import {
+  bytesField,
+  jsonReply,
+  jsonResponse,
+  linearize,
+  Problem,
+  parameter,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
+import { cleanPath, type ExtensionHost } from "@kvorum/server-core/extension";
 import { DEFAULT_PAGE_ITEMS } from "../limits.ts";
-import { Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 type V2Node = NonNullable<ReturnType<ExtensionHost["replica"]["v2Node"]>>;
 

@@ -1,15 +1,28 @@
 /** /watch and /changes: follow changes as Server-Sent Events or by long polling. */
 
-import type { Calls } from "../data/calls.ts";
+import type { Calls, ResponseOutput } from "@kvorum/feature-kit";
+import {
+  ALL_KEYS,
+  badRequest,
+  type EntryOptions,
+  entryOptions,
+  type Interval,
+  jsonReply,
+  jsonResponse,
+  ofKey,
+  ofPrefix,
+  openView,
+  Problem,
+  parameter,
+  permittedParts,
+  route,
+  schema,
+  union,
+  withLists,
+} from "@kvorum/feature-kit";
 import { ChangeFeed, type FeedItem, resumeProblem } from "../data/change-feed.ts";
-import { type EntryOptions, entryOptions, withLists } from "../data/encoding.ts";
 import { type PageRequest, readPage } from "../data/listing.ts";
-import { ALL_KEYS, type Interval, ofKey, ofPrefix, union } from "../data/ranges.ts";
-import { openView, permittedParts } from "../data/read-view.ts";
 import { beginEventStream, event } from "../http/event-stream.ts";
-import type { ResponseOutput } from "../http/output.ts";
-import * as parameter from "../http/parameters.ts";
-import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import {
   MAX_EVENT_BYTES,
   MAX_PAGE_BYTES,
@@ -19,8 +32,6 @@ import {
   MAX_WATCH_PREFIXES,
   PROGRESS_INTERVAL_MS,
 } from "../limits.ts";
-import { badRequest, Problem } from "../problems.ts";
-import * as schema from "./schemas.ts";
 
 const followed = {
   key: parameter.bytes("Follow this key."),

@@ -9,7 +9,7 @@ import type { SeededRandom } from "@kvorum/base";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import type { KeyValue } from "@kvorum/proto/mvccpb";
 import type { RawClient } from "@kvorum/testkit";
-import type { PlainClient, Received } from "./plain-client.ts";
+import type { PlainClient, Received } from "@kvorum/testkit/features";
 
 const KEYS = [
   "a",

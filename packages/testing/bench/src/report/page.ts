@@ -9,7 +9,7 @@ import { formatValue, THROUGHPUT } from "./rows.ts";
 import { formatRuns, mergeRun, type Run } from "./runs.ts";
 import { type LabelledRow, renderTables, table } from "./tables.ts";
 
-const RESULTS = "packages/bench/results.json";
+const RESULTS = "packages/testing/bench/results.json";
 const PAGE = "docs/benchmarks.md";
 
 type Highlight = readonly [title: string, detail: string, caseName: string, figure: string];

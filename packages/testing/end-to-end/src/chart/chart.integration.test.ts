@@ -3,18 +3,14 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { until } from "../cluster/cluster.ts";
-import { skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { OpensslCa } from "../tls/openssl-ca.ts";
+import { HANG_LIMIT_MS, OpensslCa, repositoryRoot, skipWithout, until } from "@kvorum/testkit";
 import { LocalRelease, podAddress } from "./local-release.ts";
 import { renderChart, statefulSetOf } from "./manifests.ts";
 
 const skip =
   skipWithout("helm", "openssl") || (process.platform !== "linux" && "needs 127.0.0.0/8");
 const CHART = join(repositoryRoot, "deploy/chart");
-const RELEASED_CHART = join(repositoryRoot, "packages/testkit/fixtures/chart-0.1.0");
+const RELEASED_CHART = join(repositoryRoot, "packages/testing/end-to-end/fixtures/chart-0.1.0");
 
 /** Shortens the delays involved in joining a cluster. Other tests cover those delays. */
 const QUICK = {

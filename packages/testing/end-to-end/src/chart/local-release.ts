@@ -10,12 +10,15 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { pause, until } from "../cluster/cluster.ts";
-import { freePorts } from "../process/ports.ts";
-import { ServerChild } from "../process/server-child.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import {
+  freePorts,
+  HANG_LIMIT_MS,
+  pause,
+  repositoryRoot,
+  ServerChild,
+  TemporaryDirectory,
+  until,
+} from "@kvorum/testkit";
 import { hooksOf, type Manifest, type PodSpec, statefulSetOf } from "./manifests.ts";
 
 const BIN = join(repositoryRoot, "bin");

@@ -11,16 +11,18 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { authpb, type etcdserverpb } from "@kvorum/proto";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { type Cluster, until, withCluster } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember } from "@kvorum/testkit";
 import {
+  type Cluster,
   clusterPrograms,
+  HANG_LIMIT_MS,
   kindsUnderTest,
   type ProgramKind,
   skipWithoutPrograms,
-} from "./cluster-programs.ts";
+  TemporaryDirectory,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 
 const mixtures: readonly (readonly ProgramKind[])[] = [
   ["kvorum", "kvorum", "kvorum"],

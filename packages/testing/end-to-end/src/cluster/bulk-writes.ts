@@ -5,9 +5,9 @@
 
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import { HANG_LIMIT_MS } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
-import type { ClusterMember } from "./cluster-member.ts";
 import { performCall } from "./recorded-call.ts";
 
 const IN_FLIGHT = 64;

@@ -8,12 +8,8 @@
  */
 
 import { SeededRandom } from "@kvorum/base";
-import type { Operation } from "../history/history.ts";
-import type { HistoryRecorder } from "../history/history-recorder.ts";
-import { WorkloadClient, type WorkloadProfile } from "../history/workload.ts";
-import type { RawClient } from "../raw/client.ts";
-import { pause } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember, HistoryRecorder, Operation, RawClient } from "@kvorum/testkit";
+import { pause, WorkloadClient, type WorkloadProfile } from "@kvorum/testkit";
 import { MemberLog } from "./member-log.ts";
 import { performCall } from "./recorded-call.ts";
 import { RecordedWatch } from "./recorded-watch.ts";

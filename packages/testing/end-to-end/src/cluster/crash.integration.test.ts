@@ -7,8 +7,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { stretched } from "../process/time-limits.ts";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import { clusterPrograms, kindsUnderTest, skipWithoutPrograms, stretched } from "@kvorum/testkit";
 import { recoveryText, runCrashes } from "./crash-run.ts";
 import { quantile } from "./leader-loss.ts";
 

@@ -4,9 +4,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { until, withCluster } from "./cluster.ts";
-import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
+import {
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  skipWithoutPrograms,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 
 const FAILOVER = "starting fast failover";
 // The election timeout is long enough that host load alone does not trigger an election.

@@ -5,13 +5,10 @@
  */
 
 import { assert } from "@kvorum/base";
-import { SystemCallFaults } from "../faults/system-call-faults.ts";
-import { stretched } from "../process/time-limits.ts";
-import { type Cluster, pause } from "./cluster.ts";
+import type { ClusterMember, NamespaceNetwork } from "@kvorum/testkit";
+import { type Cluster, pause, SystemCallFaults, stretched } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
-import type { ClusterMember } from "./cluster-member.ts";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
-import type { NamespaceNetwork } from "./network-namespaces.ts";
 
 export interface FaultScene {
   readonly cluster: Cluster;

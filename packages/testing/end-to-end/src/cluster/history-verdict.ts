@@ -3,9 +3,8 @@
 import { closeSync, mkdtempSync, openSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type CheckReport, checkHistory, violationsText } from "../history/check-history.ts";
-import type { History } from "../history/history.ts";
-import { historyLines } from "../history/history-file.ts";
+import type { History } from "@kvorum/testkit";
+import { type CheckReport, checkHistory, historyLines, violationsText } from "@kvorum/testkit";
 
 const SHOWN_VIOLATIONS = 20;
 /**

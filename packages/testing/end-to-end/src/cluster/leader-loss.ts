@@ -5,10 +5,9 @@
 
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { pause } from "./cluster.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import { HANG_LIMIT_MS, pause } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
-import type { ClusterMember } from "./cluster-member.ts";
 import { performCall } from "./recorded-call.ts";
 
 const PROBE_EVERY_MS = 50;

@@ -8,9 +8,13 @@ import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { withCluster } from "./cluster.ts";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import {
+  clusterPrograms,
+  kindsUnderTest,
+  skipWithoutPrograms,
+  TemporaryDirectory,
+  withCluster,
+} from "@kvorum/testkit";
 import { runRecorded } from "./recorded-run.ts";
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);

@@ -3,7 +3,7 @@
  * they are suspended for up to a minute instead. `--storage-minutes` runs the storage soak test
  * (storage-soak.ts).
  *
- *   node packages/testkit/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
+ *   node packages/testing/end-to-end/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
  *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N] [--limit-seconds N]
  *
  * `--members` lists the binary that each member runs: kvorum, or go for the etcd on PATH. The run
@@ -11,8 +11,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { messageOf } from "./cluster.ts";
-import { clusterPrograms, type ProgramKind } from "./cluster-programs.ts";
+import { clusterPrograms, messageOf, type ProgramKind } from "@kvorum/testkit";
 import { recoveryText, runCrashes } from "./crash-run.ts";
 import { runPauses } from "./pause-run.ts";
 import { runStorageSoak } from "./storage-soak.ts";

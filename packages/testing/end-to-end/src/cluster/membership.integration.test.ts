@@ -6,11 +6,18 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
-import { findProgram, skipWithout } from "../process/programs.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { type Cluster, until, withCluster } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import {
+  type Cluster,
+  clusterPrograms,
+  findProgram,
+  HANG_LIMIT_MS,
+  kindsUnderTest,
+  skipWithout,
+  skipWithoutPrograms,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 const skip = skipWithoutPrograms(kinds) || skipWithout("etcdctl");

@@ -8,17 +8,19 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { etcdserverpb } from "@kvorum/proto";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { writeBulk } from "./bulk-writes.ts";
-import { type Cluster, until, withCluster } from "./cluster.ts";
-import type { ClusterLoad } from "./cluster-load.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember } from "@kvorum/testkit";
 import {
+  type Cluster,
   clusterPrograms,
+  HANG_LIMIT_MS,
   kindsUnderTest,
   type ProgramKind,
   skipWithoutPrograms,
-} from "./cluster-programs.ts";
+  until,
+  withCluster,
+} from "@kvorum/testkit";
+import { writeBulk } from "./bulk-writes.ts";
+import type { ClusterLoad } from "./cluster-load.ts";
 import { runRecorded } from "./recorded-run.ts";
 
 /**

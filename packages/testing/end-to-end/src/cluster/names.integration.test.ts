@@ -8,12 +8,15 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NameServer } from "@kvorum/base/testing";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { pause } from "./cluster.ts";
-import { ClusterMember } from "./cluster-member.ts";
-import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
-import { NamespaceNetwork } from "./network-namespaces.ts";
+import {
+  ClusterMember,
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  NamespaceNetwork,
+  pause,
+  skipWithoutPrograms,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 
 const NAMES = ["m1", "m2", "m3"];
 /** Index of the namespace that the second member moves to. */

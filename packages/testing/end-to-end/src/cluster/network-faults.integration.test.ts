@@ -5,17 +5,17 @@
  */
 
 import { type TestContext, test } from "node:test";
-import { skipWithout } from "../process/programs.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { withCluster } from "./cluster.ts";
 import {
   clusterPrograms,
+  HANG_LIMIT_MS,
   kindsUnderTest,
+  NamespaceNetwork,
   type ProgramKind,
+  skipWithout,
   skipWithoutPrograms,
-} from "./cluster-programs.ts";
+  withCluster,
+} from "@kvorum/testkit";
 import { clusterFaults, sufferFault } from "./fault-schedule.ts";
-import { NamespaceNetwork } from "./network-namespaces.ts";
 import { runRecorded } from "./recorded-run.ts";
 
 const noNamespaces = NamespaceNetwork.skip();

@@ -8,11 +8,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { assert, SeededRandom } from "@kvorum/base";
-import type { ServerCommand } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { type Cluster, messageOf, pause, withCluster } from "./cluster.ts";
+import type { ClusterMember, ServerCommand } from "@kvorum/testkit";
+import { type Cluster, HANG_LIMIT_MS, messageOf, pause, withCluster } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
-import type { ClusterMember } from "./cluster-member.ts";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
 import { runRecorded } from "./recorded-run.ts";
 

@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "@kvorum/testkit";
 import { runPauses } from "./pause-run.ts";
 
 const PAUSES = 6;

@@ -4,10 +4,8 @@
  */
 
 import { etcdserverpb, type MethodDescriptor } from "@kvorum/proto";
-import type { Call, Method, Operation } from "../history/history.ts";
-import type { HistoryRecorder } from "../history/history-recorder.ts";
-import { etcdMethod, type RawClient } from "../raw/client.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { Call, ClusterMember, HistoryRecorder, Method, Operation } from "@kvorum/testkit";
+import { etcdMethod, type RawClient } from "@kvorum/testkit";
 
 const services: Record<Method, string> = {
   Range: "KV",

@@ -3,11 +3,15 @@
  * the history satisfies every guarantee that the checkers cover.
  */
 
-import type { CheckReport } from "../history/check-history.ts";
-import { HistoryRecorder } from "../history/history-recorder.ts";
-import type { WorkloadProfile } from "../history/workload.ts";
-import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
-import { type Agreement, type Cluster, messageOf } from "./cluster.ts";
+import type { CheckReport, WorkloadProfile } from "@kvorum/testkit";
+import {
+  type Agreement,
+  type Cluster,
+  HANG_LIMIT_MS,
+  HistoryRecorder,
+  messageOf,
+  stretched,
+} from "@kvorum/testkit";
 import { ClusterLoad } from "./cluster-load.ts";
 import { evaluateHistory } from "./history-verdict.ts";
 

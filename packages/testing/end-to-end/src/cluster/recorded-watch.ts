@@ -7,11 +7,8 @@
  */
 
 import { etcdserverpb } from "@kvorum/proto";
-import type { Watch } from "../history/history.ts";
-import type { HistoryRecorder } from "../history/history-recorder.ts";
-import type { RawClient, RawStream } from "../raw/client.ts";
-import { pause } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember, HistoryRecorder, RawClient, RawStream, Watch } from "@kvorum/testkit";
+import { pause } from "@kvorum/testkit";
 
 export interface RecordedWatchOptions {
   readonly recorder: HistoryRecorder;

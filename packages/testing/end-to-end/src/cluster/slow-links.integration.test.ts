@@ -5,9 +5,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
-import { pause, until, withCluster } from "./cluster.ts";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import {
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  kindsUnderTest,
+  pause,
+  skipWithoutPrograms,
+  stretched,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
 import { runRecorded } from "./recorded-run.ts";
 

@@ -4,7 +4,7 @@
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember } from "@kvorum/testkit";
 
 export interface Usage {
   /** Size of the store and its snapshot copies. */

@@ -6,8 +6,7 @@
 import { request as httpRequest } from "node:http";
 import { connect, constants } from "node:http2";
 import type { Readable } from "node:stream";
-import { etcdMethod } from "../raw/client.ts";
-import { pause } from "./cluster.ts";
+import { etcdMethod, pause } from "@kvorum/testkit";
 
 export const GRPC_OK = 0;
 export const GRPC_CANCELED = 1;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
+import { clusterPrograms, skipWithoutPrograms } from "@kvorum/testkit";
 import { runStorageSoak } from "./storage-soak.ts";
 
 test("defragmentation and snapshot installation do not fail fast, slow or stalled readers", {

@@ -11,11 +11,17 @@
 
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import type { ServerCommand } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, type RawReply } from "../raw/client.ts";
-import { type Cluster, messageOf, pause, until, withCluster } from "./cluster.ts";
-import type { ClusterMember } from "./cluster-member.ts";
+import type { ClusterMember, ServerCommand } from "@kvorum/testkit";
+import {
+  type Cluster,
+  etcdMethod,
+  HANG_LIMIT_MS,
+  messageOf,
+  pause,
+  type RawReply,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 import { findGrowth, MIN_SAMPLES, measureUsage, type Usage } from "./soak-levels.ts";
 import {
   GRPC_CANCELED,

@@ -4,8 +4,7 @@
  */
 
 import { test } from "node:test";
-import { withCluster } from "./cluster.ts";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-programs.ts";
+import { clusterPrograms, kindsUnderTest, skipWithoutPrograms, withCluster } from "@kvorum/testkit";
 import { runRecorded } from "./recorded-run.ts";
 
 const kinds = kindsUnderTest(["kvorum"]);

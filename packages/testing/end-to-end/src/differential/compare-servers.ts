@@ -4,8 +4,8 @@
  * replaying subsets on fresh members until no more steps can be removed.
  */
 
-import { isHealthy, MemberProcess } from "../process/member-process.ts";
-import type { ServerCommand } from "../process/server-command.ts";
+import type { ServerCommand } from "@kvorum/testkit";
+import { isHealthy, MemberProcess } from "@kvorum/testkit";
 import { DifferenceError, DifferenceRun, type RunStatistics } from "./difference-run.ts";
 import { describeStep, type Step } from "./step.ts";
 import { StepGenerator } from "./step-generator.ts";

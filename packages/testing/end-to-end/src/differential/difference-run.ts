@@ -6,9 +6,14 @@
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
-import { plainText } from "../history/operation-text.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient, type RawReply, type RawStream } from "../raw/client.ts";
+import {
+  etcdMethod,
+  HANG_LIMIT_MS,
+  plainText,
+  RawClient,
+  type RawReply,
+  type RawStream,
+} from "@kvorum/testkit";
 import {
   ANY_HEADER,
   ANY_TEXT,

@@ -7,14 +7,14 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
+import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { compareServers } from "./compare-servers.ts";
 import { DifferenceError } from "./difference-run.ts";
 
 const reference = referenceServer();
 const kvorum = kvorumServer();
 const skipReference = reference === null ? "etcd is not on PATH" : false;
-const skipBoth = kvorum === null ? "packages/etcd is not built" : skipReference;
+const skipBoth = kvorum === null ? "packages/commands/etcd is not built" : skipReference;
 
 test("two reference servers show no difference", { skip: skipReference }, async () => {
   const statistics = await compareServers({

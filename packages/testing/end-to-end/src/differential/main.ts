@@ -1,7 +1,7 @@
 /**
  * Runs longer comparisons from the command line:
  *
- *   node packages/testkit/dist/differential/main.js [--seeds N] [--seed N] [--steps N]
+ *   node packages/testing/end-to-end/dist/differential/main.js [--seeds N] [--seed N] [--steps N]
  *     [--watch-streams N] [--shrink ATTEMPTS] [--first etcd|kvorum] [--second kvorum|etcd]
  *     [--all]
  *
@@ -9,7 +9,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";
+import { kvorumServer, referenceServer, type ServerCommand } from "@kvorum/testkit";
 import { compareServers } from "./compare-servers.ts";
 
 function server(name: string): ServerCommand {

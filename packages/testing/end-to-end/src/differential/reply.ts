@@ -5,7 +5,7 @@
 
 import { compareBytes } from "@kvorum/base";
 import type { etcdserverpb, mvccpb } from "@kvorum/proto";
-import { etcdMethod, type RawReply } from "../raw/client.ts";
+import { etcdMethod, type RawReply } from "@kvorum/testkit";
 import type { Step } from "./step.ts";
 
 export interface Reply {

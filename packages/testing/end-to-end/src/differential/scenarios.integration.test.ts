@@ -8,10 +8,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, type Init } from "@kvorum/proto";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { RawClient } from "../raw/client.ts";
+import {
+  HANG_LIMIT_MS,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  referenceServer,
+} from "@kvorum/testkit";
 
 type Transcript = readonly unknown[];
 type Script = (client: RawClient) => Promise<Transcript>;
@@ -20,11 +23,11 @@ const reference = referenceServer();
 const kvorum = kvorumServer();
 const skipBoth =
   kvorum === null
-    ? "packages/etcd is not built"
+    ? "packages/commands/etcd is not built"
     : reference === null
       ? "etcd is not on PATH"
       : false;
-const skipKvorum = kvorum === null ? "packages/etcd is not built" : false;
+const skipKvorum = kvorum === null ? "packages/commands/etcd is not built" : false;
 
 const WATCH = "/etcdserverpb.Watch/Watch";
 

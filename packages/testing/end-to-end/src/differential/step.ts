@@ -5,8 +5,7 @@
 
 import { bytesToHex } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { plainText } from "../history/operation-text.ts";
-import { etcdMethod } from "../raw/client.ts";
+import { etcdMethod, plainText } from "@kvorum/testkit";
 
 export type Step =
   /** A unary call. `name` is a method name such as `KV/Put`. */

@@ -5,7 +5,7 @@
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
-import type { RawClient, RawStream } from "../raw/client.ts";
+import type { RawClient, RawStream } from "@kvorum/testkit";
 
 export class WatchLog {
   readonly controls: etcdserverpb.WatchResponse[] = [];

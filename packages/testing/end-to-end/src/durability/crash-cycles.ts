@@ -6,11 +6,8 @@
 
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { MemberProcess } from "../process/member-process.ts";
-import { describeExit } from "../process/server-child.ts";
-import type { ServerCommand } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
+import type { ServerCommand } from "@kvorum/testkit";
+import { describeExit, etcdMethod, HANG_LIMIT_MS, MemberProcess, RawClient } from "@kvorum/testkit";
 import { DurabilityError, Ledger, valueText } from "./ledger.ts";
 import { type CompactionBook, checkMember } from "./member-check.ts";
 import { makeOperation } from "./operation.ts";

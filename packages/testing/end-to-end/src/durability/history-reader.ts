@@ -4,8 +4,8 @@
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import type { RawClient } from "../raw/client.ts";
+import type { RawClient } from "@kvorum/testkit";
+import { HANG_LIMIT_MS } from "@kvorum/testkit";
 import { DurabilityError, type RevisionEvents } from "./ledger.ts";
 
 const ALL_KEYS = Uint8Array.of(0);

@@ -6,7 +6,7 @@
 
 import { type Crc32c, crc32c, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, mvccpb } from "@kvorum/proto";
-import { DELETE, type LoggedEvent, ReferenceModel } from "../history/reference-model.ts";
+import { DELETE, type LoggedEvent, ReferenceModel } from "@kvorum/testkit";
 import type { Operation } from "./operation.ts";
 
 interface StoredRecord {

@@ -1,11 +1,11 @@
 /**
  * Longer crash tests from the command line:
- *   node packages/testkit/dist/durability/main.js [--server kvorum|etcd] [--cycles N] [--seed N]
+ *   node packages/testing/end-to-end/dist/durability/main.js [--server kvorum|etcd] [--cycles N] [--seed N]
  *     [--writers N]
  */
 
 import { parseArgs } from "node:util";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
+import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { runCrashCycles } from "./crash-cycles.ts";
 
 try {

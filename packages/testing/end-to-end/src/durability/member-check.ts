@@ -5,8 +5,8 @@
 
 import type { SeededRandom } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
+import type { RawClient } from "@kvorum/testkit";
 import { messageText } from "../differential/reply.ts";
-import type { RawClient } from "../raw/client.ts";
 import { readHistory } from "./history-reader.ts";
 import { DurabilityError, type Ledger } from "./ledger.ts";
 

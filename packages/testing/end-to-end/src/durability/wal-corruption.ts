@@ -12,11 +12,15 @@ import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { MemberProcess, StartError } from "../process/member-process.ts";
-import type { ServerCommand } from "../process/server-command.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
+import type { ServerCommand } from "@kvorum/testkit";
+import {
+  etcdMethod,
+  HANG_LIMIT_MS,
+  MemberProcess,
+  RawClient,
+  StartError,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { DurabilityError, Ledger } from "./ledger.ts";
 import { type CompactionBook, checkMember } from "./member-check.ts";
 import { makeOperation, type Operation } from "./operation.ts";

@@ -6,9 +6,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, type TestContext } from "node:test";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import { HANG_LIMIT_MS, kvorumServer, MemberProcess } from "@kvorum/testkit";
 import { HonestClient } from "./honest-client.ts";
 import { residentMib, settlesWithin } from "./process-memory.ts";
 
@@ -30,7 +28,7 @@ export class AttackedMember {
    */
   constructor(options: { flags?: () => Promise<readonly string[]>; mayLogErrors?: boolean } = {}) {
     const command = kvorumServer();
-    this.skip = command === null ? "packages/etcd is not built" : false;
+    this.skip = command === null ? "packages/commands/etcd is not built" : false;
     this.#wrongLines =
       options.mayLogErrors === true ? /"level":"(fatal|panic)"/ : /"level":"(error|fatal|panic)"/;
     if (command === null) return;

@@ -4,8 +4,7 @@
  */
 
 import { connect, type Socket } from "node:net";
-import { stretched } from "../process/time-limits.ts";
-import { type HeaderField, HpackDecoder, HpackEncoder } from "../raw/hpack.ts";
+import { type HeaderField, HpackDecoder, HpackEncoder, stretched } from "@kvorum/testkit";
 
 export const FrameType = {
   DATA: 0,

@@ -18,10 +18,7 @@ import {
   v3electionpb,
   v3lockpb,
 } from "@kvorum/proto";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
+import { etcdMethod, HANG_LIMIT_MS, kvorumServer, MemberProcess, RawClient } from "@kvorum/testkit";
 import {
   type AnyMessage,
   type AnyValue,
@@ -44,7 +41,7 @@ const KEYS_COUNT = 3;
 const COMPACTED = 4n;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : false;
+const skip = command === null ? "packages/commands/etcd is not built" : false;
 
 let member: MemberProcess;
 let client: RawClient;

@@ -10,14 +10,11 @@ import { request as httpRequest } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
+import { etcdMethod, HANG_LIMIT_MS, kvorumServer, MemberProcess, RawClient } from "@kvorum/testkit";
 import { endOf, fatalLine } from "./process-exit.ts";
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : false;
+const skip = command === null ? "packages/commands/etcd is not built" : false;
 
 const KEY = Buffer.from("rotten");
 const VALUE = Buffer.from("integrity".repeat(400));

@@ -11,19 +11,21 @@ import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { after, before, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { RawClient } from "../raw/client.ts";
+import {
+  HANG_LIMIT_MS,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  repositoryRoot,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 
 const SEED = 55_555;
 const RANDOM_RUNS = 14;
 const AT_ONCE = 2;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : false;
+const skip = command === null ? "packages/commands/etcd is not built" : false;
 
 let directory: TemporaryDirectory;
 before(() => {

@@ -9,16 +9,22 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
+import {
+  type ExitState,
+  type FaultPlan,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  StartError,
+  StartFaults,
+  SystemCallFaults,
+  skipWithout,
+  stretched,
+} from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
-import { type ExitState, MemberProcess, StartError } from "../process/member-process.ts";
-import { skipWithout } from "../process/programs.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { stretched } from "../process/time-limits.ts";
-import { RawClient } from "../raw/client.ts";
 import { endOf, fatalLine } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
-import { type FaultPlan, StartFaults, SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 20_261_120;
 const END_LIMIT_MS = 1_000;
@@ -30,7 +36,7 @@ const RETURN_DELAY_MS = 400;
 const CLIENT_LAG_LIMIT_MS = 200;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : skipWithout("strace");
+const skip = command === null ? "packages/commands/etcd is not built" : skipWithout("strace");
 
 const log = "member/wal/0000000000000000-0000000000000000.wal";
 const store = "member/snap/kvorum.mdb";

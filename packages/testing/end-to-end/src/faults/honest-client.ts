@@ -6,8 +6,7 @@
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { stretched } from "../process/time-limits.ts";
-import { RawClient } from "../raw/client.ts";
+import { RawClient, stretched } from "@kvorum/testkit";
 
 const KEYS = 20;
 const PAUSE_MS = 15;

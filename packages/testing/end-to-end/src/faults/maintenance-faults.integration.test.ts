@@ -9,17 +9,21 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import {
+  etcdMethod,
+  type FaultPlan,
+  HANG_LIMIT_MS,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  SystemCallFaults,
+  skipWithout,
+} from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
 import type { Operation } from "../durability/operation.ts";
-import { MemberProcess } from "../process/member-process.ts";
-import { skipWithout } from "../process/programs.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
 import { endOf, fatalLine } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
-import { type FaultPlan, SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 1_618;
 /** Size of the first WAL segment, which is the most that a member preallocates at startup. */
@@ -27,7 +31,7 @@ const SEGMENT_BYTES = 4_000_000;
 const LARGE_VALUE_BYTES = 1_200_000;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : skipWithout("strace");
+const skip = command === null ? "packages/commands/etcd is not built" : skipWithout("strace");
 
 interface Books {
   readonly ledger: Ledger;

@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { stretched } from "../process/time-limits.ts";
+import { stretched } from "@kvorum/testkit";
 import { AttackedMember } from "./attacked-member.ts";
 import { Attacker, Flag, FrameType, frame, grpcFields, headerBlock, PREFACE } from "./attacker.ts";
 

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { freePorts } from "../process/ports.ts";
+import { freePorts } from "@kvorum/testkit";
 import { gatewayJson, randomMessage } from "./any-message.ts";
 import { AttackedMember } from "./attacked-member.ts";
 import { Attacker, PREFACE } from "./attacker.ts";

@@ -1,8 +1,8 @@
 /** Helpers that check whether a member exits in time and which reason it logs. */
 
 import assert from "node:assert/strict";
-import type { ExitState, MemberProcess } from "../process/member-process.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import type { ExitState, MemberProcess } from "@kvorum/testkit";
+import { HANG_LIMIT_MS } from "@kvorum/testkit";
 
 export interface FatalLine {
   readonly msg: string;

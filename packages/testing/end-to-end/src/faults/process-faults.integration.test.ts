@@ -5,17 +5,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemberProcess } from "../process/member-process.ts";
-import { skipWithout } from "../process/programs.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { RawClient } from "../raw/client.ts";
+import {
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  SystemCallFaults,
+  skipWithout,
+} from "@kvorum/testkit";
 import { Attacker } from "./attacker.ts";
 import { HonestClient } from "./honest-client.ts";
 import { endOf, fatalLine } from "./process-exit.ts";
-import { SystemCallFaults } from "./system-call-faults.ts";
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : false;
+const skip = command === null ? "packages/commands/etcd is not built" : false;
 
 test("while accept() fails, a member serves existing clients, and later accepts again", {
   skip: skip || skipWithout("strace"),

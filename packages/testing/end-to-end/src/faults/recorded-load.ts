@@ -7,11 +7,10 @@
 
 import { bytesToLatin1, type SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import { etcdMethod, HANG_LIMIT_MS, RawClient } from "@kvorum/testkit";
 import type { Ledger } from "../durability/ledger.ts";
 import { valueText } from "../durability/ledger.ts";
 import { makeOperation } from "../durability/operation.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
 
 const ALL_KEYS = Uint8Array.of(0);
 const DELETE = 1;

@@ -9,18 +9,22 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import {
+  type ExitState,
+  freePorts,
+  HANG_LIMIT_MS,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  SystemCallFaults,
+  skipWithout,
+  stretched,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
-import { type ExitState, MemberProcess } from "../process/member-process.ts";
-import { freePorts } from "../process/ports.ts";
-import { skipWithout } from "../process/programs.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
-import { RawClient } from "../raw/client.ts";
 import { endOf } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
-import { SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 90_125;
 /** Time limit for a shutdown that does not have to wait for an open stream. */
@@ -31,7 +35,7 @@ const QUICK_STOP_LIMIT_MS = 3_000;
 const GRACE_MS = 7_000;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : false;
+const skip = command === null ? "packages/commands/etcd is not built" : false;
 
 type Signal = "SIGTERM" | "SIGINT";
 

@@ -9,15 +9,20 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import {
+  etcdMethod,
+  HANG_LIMIT_MS,
+  isHealthy,
+  kvorumServer,
+  MemberProcess,
+  RawClient,
+  SystemCallFaults,
+  skipWithout,
+  stretched,
+} from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
-import { isHealthy, MemberProcess } from "../process/member-process.ts";
-import { skipWithout } from "../process/programs.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
-import { etcdMethod, RawClient } from "../raw/client.ts";
 import { RecordedLoad } from "./recorded-load.ts";
-import { SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 4711;
 const LOG = "member/wal/0000000000000000-0000000000000000.wal";
@@ -29,7 +34,7 @@ const LEASE_TTL_SECONDS = 2;
 const TIMER_SLACK_MS = 5;
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : skipWithout("strace");
+const skip = command === null ? "packages/commands/etcd is not built" : skipWithout("strace");
 
 for (const delayMs of [100, 500]) {
   const name = `log syncs of ${delayMs} ms: no early acknowledgement, and all else goes on`;

@@ -7,10 +7,14 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { until, withCluster } from "../cluster/cluster.ts";
-import type { ClusterMember } from "../cluster/cluster-member.ts";
-import { clusterPrograms, skipWithoutPrograms } from "../cluster/cluster-programs.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import {
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  skipWithoutPrograms,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 import { fatalLine } from "./process-exit.ts";
 
 const skip = skipWithoutPrograms(["kvorum"]);

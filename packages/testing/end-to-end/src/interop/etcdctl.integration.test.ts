@@ -7,8 +7,7 @@ import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { findProgram, skipWithout } from "../process/programs.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import { findProgram, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { ServerFixture } from "./server-fixture.ts";
 
 const fixture = new ServerFixture(skipWithout("etcdctl"));

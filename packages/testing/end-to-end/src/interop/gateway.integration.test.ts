@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { after, before, test } from "node:test";
-import { findProgram, skipWithout } from "../process/programs.ts";
+import { findProgram, skipWithout } from "@kvorum/testkit";
 import { ServerFixture } from "./server-fixture.ts";
 
 type Json = { readonly [field: string]: unknown };

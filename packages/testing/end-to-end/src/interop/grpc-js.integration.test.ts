@@ -17,7 +17,7 @@ import {
   type ServiceError,
 } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import { repositoryRoot } from "../process/shared-files.ts";
+import { repositoryRoot } from "@kvorum/testkit";
 import { ServerFixture } from "./server-fixture.ts";
 
 type Message = { readonly [field: string]: unknown };
@@ -34,7 +34,7 @@ let services: { [name: string]: ServiceClientConstructor };
 
 before(async () => {
   await fixture.start();
-  const directory = join(repositoryRoot, "packages/proto/proto");
+  const directory = join(repositoryRoot, "packages/core/proto/proto");
   const definition = loadSync(["etcdserverpb.proto", "v3lockpb.proto", "v3electionpb.proto"], {
     includeDirs: [directory],
     keepCase: true,

@@ -4,8 +4,7 @@
  * skipped with a reason.
  */
 
-import { MemberProcess } from "../process/member-process.ts";
-import { serverUnderTest } from "../process/server-command.ts";
+import { MemberProcess, serverUnderTest } from "@kvorum/testkit";
 
 export class ServerFixture {
   /** The value of a test's `skip` option. */

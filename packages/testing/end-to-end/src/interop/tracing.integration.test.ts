@@ -15,10 +15,7 @@ import {
   type ServiceClientConstructor,
 } from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
-import { MemberProcess } from "../process/member-process.ts";
-import { freePorts } from "../process/ports.ts";
-import { serverUnderTest } from "../process/server-command.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import { freePorts, MemberProcess, serverUnderTest, TemporaryDirectory } from "@kvorum/testkit";
 
 /**
  * The subset of OpenTelemetry's messages that the tests inspect, with the original field numbers.

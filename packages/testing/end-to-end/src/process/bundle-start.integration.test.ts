@@ -12,8 +12,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { repositoryRoot } from "./shared-files.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
+import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 
 const COMMAND = "etcdctl";
 const NOBODY = 65_534;

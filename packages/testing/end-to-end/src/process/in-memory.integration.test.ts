@@ -7,12 +7,15 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { MemberProcess, StartError } from "./member-process.ts";
-import { freePorts } from "./ports.ts";
-import { kvorumServer } from "./server-command.ts";
-import { repositoryRoot } from "./shared-files.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
-import { HANG_LIMIT_MS } from "./time-limits.ts";
+import {
+  freePorts,
+  HANG_LIMIT_MS,
+  kvorumServer,
+  MemberProcess,
+  repositoryRoot,
+  StartError,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 
 const command = kvorumServer()!;
 

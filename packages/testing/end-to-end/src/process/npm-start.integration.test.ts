@@ -9,12 +9,9 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "./ports.ts";
-import { kvorumServer } from "./server-command.ts";
-import { repositoryRoot } from "./shared-files.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
+import { freePorts, kvorumServer, repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 
-const skip = kvorumServer() === null ? "packages/etcd is not built" : false;
+const skip = kvorumServer() === null ? "packages/commands/etcd is not built" : false;
 
 async function isListening(port: number): Promise<boolean> {
   const socket = connect(port, "127.0.0.1");

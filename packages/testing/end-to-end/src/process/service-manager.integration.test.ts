@@ -7,13 +7,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DatagramReceiver } from "@kvorum/base/testing";
-import { MemberProcess } from "./member-process.ts";
-import { skipWithout } from "./programs.ts";
-import { kvorumServer } from "./server-command.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
+import { kvorumServer, MemberProcess, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const command = kvorumServer();
-const skip = command === null ? "packages/etcd is not built" : skipWithout("python3");
+const skip = command === null ? "packages/commands/etcd is not built" : skipWithout("python3");
 
 test("the main process sends the READY, WATCHDOG and STOPPING notifications", {
   skip,

@@ -9,9 +9,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
-import { skipWithout } from "./programs.ts";
-import { repositoryRoot } from "./shared-files.ts";
-import { TemporaryDirectory } from "./temporary-directory.ts";
+import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const SYSTEMD = "/lib/systemd/systemd";
 /**

@@ -9,9 +9,7 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const NOBODY = "65534";
 

@@ -8,9 +8,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const isRoot = process.getuid?.() === 0 ? false : "needs root: a network of its own";
 const commands = join(repositoryRoot, "bin");

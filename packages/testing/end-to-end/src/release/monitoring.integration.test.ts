@@ -4,14 +4,17 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { until, withCluster } from "../cluster/cluster.ts";
-import { clusterPrograms } from "../cluster/cluster-programs.ts";
-import { freePorts } from "../process/ports.ts";
-import { skipWithout } from "../process/programs.ts";
-import { ServerChild } from "../process/server-child.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import {
+  clusterPrograms,
+  freePorts,
+  HANG_LIMIT_MS,
+  repositoryRoot,
+  ServerChild,
+  skipWithout,
+  TemporaryDirectory,
+  until,
+  withCluster,
+} from "@kvorum/testkit";
 
 const folder = join(repositoryRoot, "deploy/monitoring");
 

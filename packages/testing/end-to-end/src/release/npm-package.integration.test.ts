@@ -19,10 +19,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { withCluster } from "../cluster/cluster.ts";
-import { skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import { repositoryRoot, skipWithout, TemporaryDirectory, withCluster } from "@kvorum/testkit";
 
 /**
  * Package linters, test runners and package managers. Versions are pinned so that a new lint rule
@@ -41,7 +38,7 @@ const TOOLS = [
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
 /** A sample application that uses all entry points. */
-const PROGRAM = join(repositoryRoot, "packages/testkit/testdata/using-kvorum.mts");
+const PROGRAM = join(repositoryRoot, "packages/testing/end-to-end/testdata/using-kvorum.mts");
 
 let directory: TemporaryDirectory;
 before(() => {
@@ -184,7 +181,7 @@ test("npm install -g installs the commands and their man pages", () => {
 
 test("the test server works in node:test, vitest and jest", () => {
   const project = projectWithTools();
-  cpSync(join(repositoryRoot, "packages/testkit/testdata/test-runners"), project, {
+  cpSync(join(repositoryRoot, "packages/testing/end-to-end/testdata/test-runners"), project, {
     recursive: true,
   });
   assert.match(
@@ -202,7 +199,10 @@ const clientTarball = once(() => {
 });
 
 /** A program that passes a client created by the test server to a recipe from kvorum-client. */
-const BOTH_PACKAGES = join(repositoryRoot, "packages/testkit/testdata/both-packages.mts");
+const BOTH_PACKAGES = join(
+  repositoryRoot,
+  "packages/testing/end-to-end/testdata/both-packages.mts",
+);
 
 test("kvorum-client is small, self-contained and can be bundled in both formats", () => {
   const project = emptyProject("client-only");

@@ -1,29 +1,62 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { readdirSync } from "node:fs";
+import { join, relative } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
-const root = fileURLToPath(new URL("../../../..", import.meta.url));
+const root = fileURLToPath(new URL("../../../../..", import.meta.url));
 const script = (name: string): string => join(root, "scripts", name);
 
 test("npm test fails if an argument selects no test", () => {
-  for (const args of [["nosuchpackage"], ["base", "packages/base/src/none.test.ts"], ["--nope"]]) {
+  for (const args of [
+    ["nosuchpackage"],
+    ["base", "packages/core/base/src/none.test.ts"],
+    ["--nope"],
+  ]) {
     const { status, stderr } = spawnSync(process.execPath, [script("test.mjs"), ...args]);
     assert.equal(status, 2, args.join(" "));
     assert.match(String(stderr), /^npm test: .*usage: npm test/s);
   }
 });
 
-test("npm test selects the compiled tests for a file, a directory or a package", async () => {
-  const { selectTests } = await import(pathToFileURL(script("test-selection.mjs")).href);
-  const built = fileURLToPath(import.meta.url);
-  const source = "packages/testkit/src/release/test-command.test.ts";
-  assert.deepEqual(selectTests(root, [source]).files, [built]);
-  for (const target of ["testkit", "packages/testkit/src/release"]) {
-    const { files } = selectTests(root, [target, "--unit"]);
-    assert.ok(files.includes(built) && files.every((file: string) => !/integration/.test(file)));
+const { selectTests } = await import(pathToFileURL(script("test-selection.mjs")).href);
+const selected = (args: string[], changes: string[] = []): string[] =>
+  selectTests(args, { listChanges: () => changes.map((path) => join(root, path)) }).files.map(
+    (file: string) => relative(join(root, "packages"), file),
+  );
+const THIS_TEST = "testing/end-to-end/src/release/test-command.test.ts";
+const SLOW_TEST = "testing/end-to-end/src/cluster/crash.integration.test.ts";
+
+test("npm test selects the tests of a file, a directory or a package", () => {
+  assert.deepEqual(selected([`packages/${THIS_TEST}`]), [THIS_TEST]);
+  for (const target of ["end-to-end", "testing", "packages/testing/end-to-end/src/release"]) {
+    const files = selected([target, "--unit"]);
+    assert.ok(files.includes(THIS_TEST) && files.every((file) => !/integration/.test(file)));
   }
+});
+
+test("npm test runs an integration test of each feature, and the slow tests only with --all", () => {
+  const quick = selected([]);
+  assert.ok(quick.includes(THIS_TEST) && !quick.includes(SLOW_TEST));
+  assert.ok(selected(["--all"]).includes(SLOW_TEST));
+  const features = readdirSync(join(root, "packages/features"));
+  for (const name of features.filter((one) => !["kit", "registry"].includes(one))) {
+    const pattern = RegExp(`/${name}\\b.*integration`);
+    assert.ok(
+      quick.some((file) => pattern.test(file)),
+      name,
+    );
+  }
+});
+
+test("npm test --changed selects the changed packages and their dependents", () => {
+  const files = selected(["--changed"], ["packages/features/audit/src/start.ts"]);
+  assert.ok(files.includes("features/audit/src/audit.integration.test.ts"));
+  assert.ok(files.some((file) => file.startsWith("commands/etcd/")));
+  assert.ok(!files.includes(SLOW_TEST) && !files.some((file) => file.startsWith("core/raft/")));
+  assert.deepEqual(selected(["--changed"], ["scripts/compile.mjs"]), selected([]));
+  assert.deepEqual(selected(["--changed"]), []);
 });
 
 test("a file without a matching test does not count as a passed test", async () => {
@@ -35,9 +68,14 @@ test("a file without a matching test does not count as a passed test", async () 
   const events = [
     passed({ name: "/a/b.mjs", file: "/a/b.mjs" }),
     passed({ name: "filtered", skip: "test name does not match pattern" }),
-    passed({ name: "needs a peer", skip: "etcd is missing" }),
+    passed({ name: "needs a peer", skip: "not on PATH: etcd" }),
     passed({ name: "real", file: "/a/b.mjs" }),
   ];
   const { value } = await countTests(events).next();
-  assert.deepEqual(JSON.parse(value), { passed: 1, failed: 0, skipped: 1 });
+  assert.deepEqual(JSON.parse(value), {
+    passed: 1,
+    failed: 0,
+    skipped: 1,
+    missingPrograms: ["not on PATH: etcd"],
+  });
 });

@@ -2,17 +2,15 @@
  * Writes the current release's data directories as fixtures, which later releases must be able to
  * open:
  *
- *     node packages/testkit/dist/stored-releases/main.js NAME
+ *     node packages/testing/end-to-end/dist/stored-releases/main.js NAME
  */
 
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Credentials } from "@kvorum/client";
-import type { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
+import type { MemberProcess } from "@kvorum/testkit";
+import { kvorumServer, repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import { clientOf, prepareMember, RELEASES_FOLDER, runProgram } from "./stored-release.ts";
@@ -34,7 +32,8 @@ function pack(member: MemberProcess, archive: string, name: string): void {
 
 async function writeRelease(folder: string): Promise<void> {
   const command = kvorumServer();
-  if (command === null) throw new Error("packages/etcd is not built: run npm run build first");
+  if (command === null)
+    throw new Error("packages/commands/etcd is not built: run npm run build first");
   const member = await prepareMember(command);
   try {
     await member.start();

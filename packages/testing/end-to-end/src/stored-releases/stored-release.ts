@@ -11,11 +11,13 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Client, type Credentials, grpcConnector } from "@kvorum/client";
-import { MemberProcess } from "../process/member-process.ts";
-import type { ServerCommand } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
+import type { ServerCommand } from "@kvorum/testkit";
+import { MemberProcess, repositoryRoot } from "@kvorum/testkit";
 
-export const RELEASES_FOLDER: string = join(repositoryRoot, "packages/testkit/fixtures/releases");
+export const RELEASES_FOLDER: string = join(
+  repositoryRoot,
+  "packages/testing/end-to-end/fixtures/releases",
+);
 
 /** The member name used in the fixtures. */
 export const MEMBER_NAME = "rel";

@@ -5,8 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { kvorumServer } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
+import { kvorumServer, repositoryRoot } from "@kvorum/testkit";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import {

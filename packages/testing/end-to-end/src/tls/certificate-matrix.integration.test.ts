@@ -17,9 +17,7 @@ import {
   type RemoteRole,
   writeCaseFiles,
 } from "@kvorum/net/testing";
-import { freePorts } from "../process/ports.ts";
-import { findProgram, skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
+import { findProgram, freePorts, repositoryRoot, skipWithout } from "@kvorum/testkit";
 
 const cases = buildMatrix();
 

@@ -9,17 +9,23 @@ import { connect } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { findProgram, skipWithout } from "../process/programs.ts";
-import { serverUnderTest } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { type CertificateFiles, OpensslCa, replacePair, serialOf } from "./openssl-ca.ts";
+import {
+  type CertificateFiles,
+  findProgram,
+  OpensslCa,
+  replacePair,
+  repositoryRoot,
+  serialOf,
+  serverUnderTest,
+  skipWithout,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { type Output, runProgram } from "./run-program.ts";
 import { startTlsCluster, type TlsMember } from "./tls-cluster.ts";
 
 const server = serverUnderTest();
 const skip = typeof server === "string" ? server : skipWithout("openssl", "etcdctl", "curl");
-const ownEtcdctl = join(repositoryRoot, "packages/etcdctl/dist/main.js");
+const ownEtcdctl = join(repositoryRoot, "packages/commands/etcdctl/dist/main.js");
 
 /** Disposed of after all tests. */
 const cleanups: (() => unknown)[] = [];

@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { extendedKeyUsage, Pki, pairOf, writeCaseFiles } from "@kvorum/net/testing";
-import type { ClusterMember } from "../cluster/cluster-member.ts";
-import { clusterPrograms, skipWithoutPrograms } from "../cluster/cluster-programs.ts";
-import { findProgram, skipWithout } from "../process/programs.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import { clusterPrograms, findProgram, skipWithout, skipWithoutPrograms } from "@kvorum/testkit";
 import { runProgram } from "./run-program.ts";
 import { startTlsCluster } from "./tls-cluster.ts";
 

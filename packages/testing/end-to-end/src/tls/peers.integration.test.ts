@@ -6,16 +6,17 @@ import { after, before, type TestContext, test } from "node:test";
 import { connect } from "node:tls";
 import { utf8ToBytes } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "../cluster/cluster-member.ts";
+import type { ClusterMember } from "@kvorum/testkit";
 import {
+  type CertificateFiles,
   clusterPrograms,
   kindsUnderTest,
+  OpensslCa,
   type ProgramKind,
+  skipWithout,
   skipWithoutPrograms,
-} from "../cluster/cluster-programs.ts";
-import { skipWithout } from "../process/programs.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { type CertificateFiles, OpensslCa } from "./openssl-ca.ts";
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { launchTlsCluster, startTlsCluster, type TlsMember } from "./tls-cluster.ts";
 
 const mixed = kindsUnderTest(["kvorum", "go", "go"]);

@@ -4,9 +4,8 @@
  */
 
 import type { TestContext } from "node:test";
-import { ClusterMember } from "../cluster/cluster-member.ts";
-import { freePorts } from "../process/ports.ts";
-import type { ServerCommand } from "../process/server-command.ts";
+import type { ServerCommand } from "@kvorum/testkit";
+import { ClusterMember, freePorts } from "@kvorum/testkit";
 
 export interface TlsMember {
   readonly member: ClusterMember;

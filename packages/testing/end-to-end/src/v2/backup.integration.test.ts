@@ -10,9 +10,13 @@ import { rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
+import {
+  kvorumServer,
+  MemberProcess,
+  referenceServer,
+  repositoryRoot,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import { send } from "./compare-v2.ts";
 
 const run = promisify(execFile);

@@ -4,7 +4,7 @@
  */
 
 import { test } from "node:test";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
+import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { compareV2 } from "./compare-v2.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);

@@ -5,8 +5,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemberProcess } from "../process/member-process.ts";
-import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";
+import { kvorumServer, MemberProcess, referenceServer, type ServerCommand } from "@kvorum/testkit";
 import { openWatch, send } from "./compare-v2.ts";
 import { indexOf, parseExchanges, runExchanges, shown } from "./exchange-run.ts";
 import { exchangesBySection } from "./exchanges.ts";

@@ -1,13 +1,13 @@
 /**
  * Command-line tool for longer comparisons of the v2 API with Go etcd 3.4:
  *
- *   node packages/testkit/dist/v2/main.js [--seed N] [--seeds N] [--requests N] [--all]
+ *   node packages/testing/end-to-end/dist/v2/main.js [--seed N] [--seeds N] [--requests N] [--all]
  *
  * With --all, each difference is printed and the run continues.
  */
 
 import { parseArgs } from "node:util";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
+import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { compareV2 } from "./compare-v2.ts";
 
 let differencesCount = 0;

@@ -7,9 +7,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
-import { type Cluster, withCluster } from "../cluster/cluster.ts";
-import type { ClusterMember } from "../cluster/cluster-member.ts";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
+import type { ClusterMember } from "@kvorum/testkit";
+import { type Cluster, kvorumServer, referenceServer, withCluster } from "@kvorum/testkit";
 import { send } from "./compare-v2.ts";
 import type { V2Request } from "./request-generator.ts";
 

@@ -14,9 +14,7 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { until } from "../cluster/cluster.ts";
-import { ServerChild } from "../process/server-child.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import { HANG_LIMIT_MS, ServerChild, until } from "@kvorum/testkit";
 
 export interface PatroniPlace {
   readonly name: string;

@@ -6,13 +6,16 @@
 import assert from "node:assert/strict";
 import { chmodSync } from "node:fs";
 import { test } from "node:test";
-import { messageOf, until } from "../cluster/cluster.ts";
-import { MemberProcess } from "../process/member-process.ts";
-import { freePorts } from "../process/ports.ts";
-import { skipWithout } from "../process/programs.ts";
-import { serverUnderTest } from "../process/server-command.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import {
+  freePorts,
+  HANG_LIMIT_MS,
+  MemberProcess,
+  messageOf,
+  serverUnderTest,
+  skipWithout,
+  TemporaryDirectory,
+  until,
+} from "@kvorum/testkit";
 import { PatroniNode, postgresPrograms } from "./patroni-node.ts";
 
 const PEOPLE = "select string_agg(name, ' ' order by name) from people";

@@ -4,13 +4,17 @@
  */
 
 import { test } from "node:test";
-import { until } from "../cluster/cluster.ts";
-import { isHealthy, MemberProcess } from "../process/member-process.ts";
-import { freePorts } from "../process/ports.ts";
-import { ServerChild } from "../process/server-child.ts";
-import { kvorumServer, referenceServer } from "../process/server-command.ts";
-import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import {
+  freePorts,
+  HANG_LIMIT_MS,
+  isHealthy,
+  kvorumServer,
+  MemberProcess,
+  referenceServer,
+  ServerChild,
+  TemporaryDirectory,
+  until,
+} from "@kvorum/testkit";
 import { parseExchanges, runExchanges } from "./exchange-run.ts";
 
 /** Expected exchanges for each proxy mode. The key is created beforehand. */

@@ -5,9 +5,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { repositoryRoot, skipWithout } from "@kvorum/testkit";
 import { ServerFixture } from "../interop/server-fixture.ts";
-import { skipWithout } from "../process/programs.ts";
-import { repositoryRoot } from "../process/shared-files.ts";
 import { send } from "./compare-v2.ts";
 
 const fixture = new ServerFixture(skipWithout("curl", "sh"));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { span } from "@kvorum/server/authorization-oracle";
+import { span } from "@kvorum/server-core/authorization-oracle";
 import { HistoryRecorder } from "@kvorum/testkit";
 import type { AuthState } from "./auth-states.ts";
 import { checkClientPermissions } from "./client-permissions.ts";

@@ -5,8 +5,8 @@
  */
 
 import { SeededRandom } from "@kvorum/base";
-import type { Bootstrap, Member, MemberSettings } from "@kvorum/server/member";
-import { newBootstrap, OutdatedRelease, SERVER_VERSION } from "@kvorum/server/member";
+import type { Bootstrap, Member, MemberSettings } from "@kvorum/server-core/member";
+import { newBootstrap, OutdatedRelease, SERVER_VERSION } from "@kvorum/server-core/member";
 import { StorageError } from "@kvorum/storage";
 import { type CrashKind, MemberDisk } from "../environment/disk.ts";
 import { StoredContent } from "../environment/engine.ts";

@@ -44,7 +44,7 @@ async function run({ lastSeed, durationMs, twiceEvery }: SeedsOptions): Promise<
     simulatedMs += ms;
     operations += figures["done"]!;
     if (violations.length > 0) {
-      const again = `node packages/sim/dist/main.js --seed ${seed} --duration ${durationMs} --trace`;
+      const again = `node packages/testing/sim/dist/main.js --seed ${seed} --duration ${durationMs} --trace`;
       failures.push(`seed ${seed}: ${violations[0]!.slice(0, 500)}\n  ${again}`);
     }
     if (seed % twiceEvery === 0) {

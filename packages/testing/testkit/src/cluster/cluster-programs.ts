@@ -15,7 +15,9 @@ const KVORUM_RUNS_CLUSTERS = true;
 export function clusterProgram(kind: ProgramKind): ServerCommand | string {
   if (kind === "go") return referenceServer() ?? "not on PATH: etcd";
   if (!KVORUM_RUNS_CLUSTERS) return "kvorum does not run clusters of several members yet";
-  return kvorumServer() ?? "packages/etcd is not built (packages/etcd/dist/main.js)";
+  return (
+    kvorumServer() ?? "packages/commands/etcd is not built (packages/commands/etcd/dist/main.js)"
+  );
 }
 
 /**

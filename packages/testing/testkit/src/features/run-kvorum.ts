@@ -1,8 +1,8 @@
 /** Runs a `kvorum` command line inside the test's process. */
 
-import type { Command } from "@kvorum/command-line";
+import { run } from "@kvorum/cli";
+import type { Command } from "@kvorum/command-kit";
 import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
-import { run } from "../run.ts";
 
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;

@@ -2,12 +2,12 @@
 
 import type { TestContext } from "node:test";
 import { freePorts } from "@kvorum/base/system";
+import { extensions as shipped } from "@kvorum/features";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
-import { decideStart, type RunningServer, startServer } from "@kvorum/server";
-import type { Extension } from "@kvorum/server/extension";
+import { decideStart, type RunningServer, startServer } from "@kvorum/server-core";
+import type { Extension } from "@kvorum/server-core/extension";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
-import { extensions as shipped } from "../index.ts";
 
 export interface TestMemberOptions {
   /** Defaults to the extensions that ship with Kvorum. */

@@ -26,9 +26,9 @@ export function referenceServer(): ServerCommand | null {
   return { label: "etcd", argv: [path], isKvorum: false };
 }
 
-/** The command that users run to start Kvorum, or null if `packages/etcd` is not built. */
+/** The command that users run to start Kvorum, or null if `packages/commands/etcd` is not built. */
 export function kvorumServer(): ServerCommand | null {
-  if (!existsSync(join(repositoryRoot, "packages/etcd/dist/main.js"))) return null;
+  if (!existsSync(join(repositoryRoot, "packages/commands/etcd/dist/main.js"))) return null;
   return { label: "kvorum", argv: [join(repositoryRoot, "bin/etcd")], isKvorum: true };
 }
 
@@ -36,7 +36,9 @@ export function kvorumServer(): ServerCommand | null {
 export function serverUnderTest(): ServerCommand | string {
   const wanted = process.env["KVORUM_TEST_SERVER"] ?? "";
   if (wanted === "") {
-    return kvorumServer() ?? "packages/etcd is not built (packages/etcd/dist/main.js)";
+    return (
+      kvorumServer() ?? "packages/commands/etcd is not built (packages/commands/etcd/dist/main.js)"
+    );
   }
   if (wanted === "reference") return referenceServer() ?? "not on PATH: etcd";
   const path = findProgram(wanted);

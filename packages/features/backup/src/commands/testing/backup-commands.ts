@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterBackupStatus } from "@kvorum/backup/control";
 import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
 import { kvorumServer, MemberProcess } from "@kvorum/testkit";
-import { runKvorum } from "../../testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
+import type { ClusterBackupStatus } from "../../writer/status.ts";
 
 const env = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 

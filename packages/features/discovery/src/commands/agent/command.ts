@@ -1,6 +1,6 @@
-import { type Command, text } from "@kvorum/command-line";
-import { prefixFlag } from "../catalog/flags.ts";
-import { list } from "../framework/flags.ts";
+import { type Command, text } from "@kvorum/command-kit";
+import { list } from "@kvorum/feature-kit/command-flags";
+import { prefixFlag } from "../flags.ts";
 
 export const agentCommand: Command = {
   name: "agent",

@@ -18,7 +18,7 @@ import {
 import { ClientError, systemClock } from "@kvorum/client";
 import { type Etcd, type LockHandle, Mutex, type Operation } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
-import { findLayout } from "../catalog/catalog-session.ts";
+import { findLayout } from "../catalog-session.ts";
 import type { ImportConfig } from "./config.ts";
 import { abortWith, type Log, RetryableError, runTerms, Wakeup } from "./retry.ts";
 

@@ -10,7 +10,7 @@ import { freemem, totalmem } from "node:os";
 import { setSuspendAwareTimeout } from "@kvorum/base";
 import { type CheckResult, type HealthState, isNetworkCheck } from "@kvorum/catalog";
 import { systemTimers as timers } from "@kvorum/client";
-import { probeNetwork } from "@kvorum/extensions/probing";
+import { probeNetwork } from "../../probing/network-probe.ts";
 import type { CommandCheck, LocalCheck, UsageCheck } from "./config.ts";
 
 /**

@@ -17,10 +17,10 @@ import {
   ProbeLoop,
 } from "@kvorum/catalog";
 import { pause, systemClock, systemTimers } from "@kvorum/client";
-import { writeHealth } from "@kvorum/extensions/probing";
 import type { Etcd, Lease } from "@kvorum/library";
 import { CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
-import { findLayout } from "../catalog/catalog-session.ts";
+import { writeHealth } from "../../probing/health-writer.ts";
+import { findLayout } from "../catalog-session.ts";
 import type { NodeConfig, ServiceConfig } from "./config.ts";
 import { createProbe } from "./local-probes.ts";
 import { abortWith, type Log, runTerms, Wakeup } from "./retry.ts";

@@ -1,5 +1,5 @@
-import type { Command } from "@kvorum/command-line";
-import { prefixFlag, reasonFlag } from "../catalog/flags.ts";
+import type { Command } from "@kvorum/command-kit";
+import { prefixFlag, reasonFlag } from "../flags.ts";
 
 const load = () => import("./run.ts");
 

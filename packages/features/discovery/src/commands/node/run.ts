@@ -1,7 +1,7 @@
 import { CatalogError, type CatalogNode, nodeReport } from "@kvorum/catalog";
+import type { Session } from "@kvorum/feature-kit/command";
 import { readCatalog } from "@kvorum/library/catalog";
-import { type Catalog, defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
-import type { Session } from "../framework/session.ts";
+import { type Catalog, defineCatalogRun, openCatalog } from "../catalog-session.ts";
 
 export const list = defineCatalogRun(async (session) => {
   const { etcd, layout } = await openCatalog(session);

@@ -1,6 +1,6 @@
-import { bool, type Command, int, text } from "@kvorum/command-line";
-import { prefixFlag, reasonFlag } from "../catalog/flags.ts";
-import { duration, list } from "../framework/flags.ts";
+import { bool, type Command, int, text } from "@kvorum/command-kit";
+import { duration, list } from "@kvorum/feature-kit/command-flags";
+import { prefixFlag, reasonFlag } from "../flags.ts";
 
 const datacenter = text("datacenter", "an imported data center to read instead of the local one");
 const reads = () => import("./read.ts");

@@ -16,11 +16,10 @@ import {
   servicePrefix,
   serviceReport,
 } from "@kvorum/catalog";
-import { CommandError, ExitCode } from "@kvorum/command-line";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
+import type { Block, Session } from "@kvorum/feature-kit/command";
 import { CatalogFollower, readCatalog, unlessDenied } from "@kvorum/library/catalog";
-import { type Catalog, defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
-import type { Block } from "../framework/output.ts";
-import type { Session } from "../framework/session.ts";
+import { type Catalog, defineCatalogRun, openCatalog } from "../catalog-session.ts";
 
 export const list = defineCatalogRun(async (session) => {
   const { etcd, layout } = await openCatalog(session);

@@ -3,10 +3,10 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { checkAddress, type InstanceName, parseDefinition } from "@kvorum/catalog";
-import { badArguments, CommandError, ExitCode, type FlagSet } from "@kvorum/command-line";
+import { badArguments, CommandError, ExitCode, type FlagSet } from "@kvorum/command-kit";
+import type { Session } from "@kvorum/feature-kit/command";
 import { type Registration, type ServiceCheck, ServiceRegistry } from "@kvorum/library";
-import { defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
-import type { Session } from "../framework/session.ts";
+import { defineCatalogRun, openCatalog } from "../catalog-session.ts";
 
 /**
  * If a signal terminates a process, shells report this value plus the signal number as the exit

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startCatalogCluster, until } from "../testing/catalog-cluster.ts";
+import { startCatalogCluster, until } from "../../testing/catalog-cluster.ts";
 
 const CATALOG = { "enable-catalog": true };
 

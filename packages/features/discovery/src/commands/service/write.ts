@@ -13,9 +13,9 @@ import {
   remotePrefix,
   servicePrefix,
 } from "@kvorum/catalog";
+import type { Session } from "@kvorum/feature-kit/command";
 import type { Access, Key, KeyRange } from "@kvorum/library";
-import { type Catalog, defineCatalogRun, openCatalog } from "../catalog/catalog-session.ts";
-import type { Session } from "../framework/session.ts";
+import { type Catalog, defineCatalogRun, openCatalog } from "../catalog-session.ts";
 
 /** @param action - returns a description of the result, such as "drained". */
 function instanceCommand(

@@ -1,13 +1,19 @@
 /** Takes a request through the browser checks, routing, authentication and its route's handler. */
 
 import { type CatalogView, parseAddress } from "@kvorum/catalog";
-import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
-import { type Caller, Calls } from "../../plain-api/data/calls.ts";
-import { auditProblem, auditRequest } from "../../plain-api/http/auditing.ts";
-import { BrowserGuard, setSafetyHeaders } from "../../plain-api/http/browser-guard.ts";
-import { OutputBudget, ResponseOutput } from "../../plain-api/http/output.ts";
-import { percentDecode } from "../../plain-api/http/parameters.ts";
-import { Problem } from "../../plain-api/problems.ts";
+import {
+  auditProblem,
+  auditRequest,
+  BrowserGuard,
+  type Caller,
+  Calls,
+  OutputBudget,
+  Problem,
+  percentDecode,
+  ResponseOutput,
+  setSafetyHeaders,
+} from "@kvorum/feature-kit";
+import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server-core/extension";
 import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
 import { Query } from "./query.ts";

@@ -1,7 +1,6 @@
 /** A route of the Consul API. */
 
-import type { Calls } from "../../plain-api/data/calls.ts";
-import type { OutputBudget } from "../../plain-api/http/output.ts";
+import type { Calls, OutputBudget } from "@kvorum/feature-kit";
 import type { Query } from "./query.ts";
 
 export interface Route {

@@ -3,13 +3,9 @@
  * token.
  */
 
-import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
-import type { Caller } from "../../plain-api/data/calls.ts";
-import {
-  certificateIdentity,
-  originOf,
-  verifyUserPassword,
-} from "../../plain-api/http/credentials.ts";
+import type { Caller } from "@kvorum/feature-kit";
+import { certificateIdentity, originOf, verifyUserPassword } from "@kvorum/feature-kit";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import type { Query } from "./query.ts";
 
 /**

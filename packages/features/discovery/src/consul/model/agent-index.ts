@@ -5,7 +5,7 @@
  */
 
 import type { CatalogView, Instance } from "@kvorum/catalog";
-import { MultiMap } from "../../catalog/multi-map.ts";
+import { MultiMap } from "../../member/multi-map.ts";
 
 /** The `extra` of a definition that was registered through this API. */
 export const CONSUL_EXTRA = { consul: true } as const;

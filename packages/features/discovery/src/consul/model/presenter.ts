@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import { type HealthState, type Instance, type NodeFacts, nodeKey } from "@kvorum/catalog";
-import type { VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
+import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { isConsulInstance, serviceIdOf } from "./agent-index.ts";
 
 const NO_FACTS: NodeFacts = { node: null, nodeDrain: null };

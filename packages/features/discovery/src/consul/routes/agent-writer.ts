@@ -15,11 +15,10 @@ import {
   listingKey,
   parseDefinition,
 } from "@kvorum/catalog";
+import { clientOfCaller, Problem } from "@kvorum/feature-kit";
 import type { Etcd } from "@kvorum/library";
 import { CatalogWriter } from "@kvorum/library/catalog";
-import type { VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
-import { clientOfCaller } from "../../local-client/local-client.ts";
-import { Problem } from "../../plain-api/problems.ts";
+import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest } from "../http/route.ts";
 import { MAX_WRITE_ATTEMPTS } from "../limits.ts";

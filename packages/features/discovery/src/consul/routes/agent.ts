@@ -1,7 +1,7 @@
 /** `/v1/agent/`. Every member acts as the agent of the client's host. */
 
 import { HEALTH_STATES, type Instance } from "@kvorum/catalog";
-import { parseJsonBody } from "../../plain-api/http/json-body.ts";
+import { parseJsonBody } from "@kvorum/feature-kit";
 import { httpError } from "../errors.ts";
 import {
   type ConsulRequest,

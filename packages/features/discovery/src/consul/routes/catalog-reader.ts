@@ -5,8 +5,8 @@
 
 import type { CatalogView, Datacenter, Services } from "@kvorum/catalog";
 import type { CatalogFollower } from "@kvorum/library/catalog";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import { catchUp, VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { catchUp, VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import type { ConsulRequest, Reply } from "../http/route.ts";

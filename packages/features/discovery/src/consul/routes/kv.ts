@@ -1,19 +1,21 @@
 /** `/v1/kv/`. The Consul key `a/b` is the etcd key `consul/a/b`, and its indexes are revisions. */
 
 import { kv, watchMethod } from "@kvorum/client";
-import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server/extension";
-import type { Calls } from "../../plain-api/data/calls.ts";
+import type { Calls } from "@kvorum/feature-kit";
 import {
+  checkReadable,
   type Interval,
   intersect,
   keyAfter,
   ofKey,
   ofPrefix,
+  openView,
+  Problem,
+  permittedParts,
   toRequest,
-} from "../../plain-api/data/ranges.ts";
-import { checkReadable, openView, permittedParts } from "../../plain-api/data/read-view.ts";
-import { Problem } from "../../plain-api/problems.ts";
+} from "@kvorum/feature-kit";
+import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
-import { startTestMember, until } from "../../testing/test-member.ts";
+import { startTestMember, until } from "@kvorum/testkit/features";
 
 export interface Sent {
   readonly body?: string | Uint8Array | object | undefined;

@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { FakeTime } from "@kvorum/base/testing";
-import { until } from "../../testing/test-member.ts";
+import { until } from "@kvorum/testkit/features";
 import { MAX_TCP_CONNECTIONS_PER_CLIENT, TCP_IDLE_MS } from "../limits.ts";
 import { frame } from "../testing/messages.ts";
 import { listenTcp, TcpConnections, type TcpListenerOptions } from "./tcp-listener.ts";

@@ -1,7 +1,7 @@
 /** Indexes the catalog the way DNS looks it up: by name in lower case, and by address. */
 
 import type { CatalogChange, CatalogView, Instance } from "@kvorum/catalog";
-import { MultiMap } from "../../catalog/multi-map.ts";
+import { MultiMap } from "../../member/multi-map.ts";
 import { addressHex, addressRecord, addressType, isLabel } from "../wire/records.ts";
 
 export interface NodeEntry {

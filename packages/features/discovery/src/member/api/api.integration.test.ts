@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { basic, enableAuth, startWithApi, until } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { basic, startWithApi } from "../../testing/plain-client.ts";
-import { enableAuth, until } from "../../testing/test-member.ts";
 
 async function start(t: TestContext) {
   const member = await startWithApi(t, { flags: ["--enable-catalog"] });

@@ -1,5 +1,5 @@
+import type { ApiFeature } from "@kvorum/feature-kit";
 import type { CatalogFollower } from "@kvorum/library/catalog";
-import type { ApiFeature } from "../../plain-api/feature.ts";
 import { readRoutes } from "./read-routes.ts";
 import { problems, schemas } from "./schemas.ts";
 import { writeRoutes } from "./write-routes.ts";

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import type { Parameter } from "../../plain-api/http/parameters.ts";
-import { badRequest } from "../../plain-api/problems.ts";
+import type { Parameter } from "@kvorum/feature-kit";
+import { badRequest } from "@kvorum/feature-kit";
 
 export function text(description: string): Parameter<string> {
   return {

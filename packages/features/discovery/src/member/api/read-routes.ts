@@ -8,16 +8,16 @@ import {
   nodeReport,
   serviceReport,
 } from "@kvorum/catalog";
-import type { CatalogFollower } from "@kvorum/library/catalog";
-import * as parameter from "../../plain-api/http/parameters.ts";
 import {
   type ApiRequest,
   jsonReply,
   jsonResponse,
+  parameter,
   type Route,
   route,
-} from "../../plain-api/http/route.ts";
-import * as schema from "../../plain-api/routes/schemas.ts";
+  schema,
+} from "@kvorum/feature-kit";
+import type { CatalogFollower } from "@kvorum/library/catalog";
 import { text, textOf } from "./parameters.ts";
 import { textMap } from "./schemas.ts";
 import { VisibleCatalog } from "./visible-catalog.ts";

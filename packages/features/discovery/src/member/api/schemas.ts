@@ -10,9 +10,8 @@ import {
   MAX_WEIGHT,
   MIN_INTERVAL_MS,
 } from "@kvorum/catalog";
-import type { JsonSchema } from "../../plain-api/http/parameters.ts";
-import type { ProblemType } from "../../plain-api/problems.ts";
-import * as schema from "../../plain-api/routes/schemas.ts";
+import type { JsonSchema, ProblemType } from "@kvorum/feature-kit";
+import { schema } from "@kvorum/feature-kit";
 
 const { array, boolean, integer, nullable, object, strictObject, string } = schema;
 

@@ -10,16 +10,18 @@ import {
   listingOnly,
   nodeKey,
 } from "@kvorum/catalog";
-import type { CatalogFollower } from "@kvorum/library/catalog";
-import type { Calls } from "../../plain-api/data/calls.ts";
-import { contains, ofRequest, union } from "../../plain-api/data/ranges.ts";
+import type { Calls } from "@kvorum/feature-kit";
 import {
   accessOf,
   type Consistency,
+  contains,
   isStaleRead,
   linearize,
-} from "../../plain-api/data/read-view.ts";
-import { Problem } from "../../plain-api/problems.ts";
+  ofRequest,
+  Problem,
+  union,
+} from "@kvorum/feature-kit";
+import type { CatalogFollower } from "@kvorum/library/catalog";
 import { problems } from "./schemas.ts";
 
 /** How long a request waits for the view to load or to catch up. */

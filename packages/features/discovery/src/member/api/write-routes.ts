@@ -4,21 +4,24 @@
 
 import { HEALTH_STATES, type InstanceName, isCatalogError, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
-import { CatalogWriter } from "@kvorum/library/catalog";
-import { clientOfCaller } from "../../local-client/local-client.ts";
-import type { Calls } from "../../plain-api/data/calls.ts";
-import { accessOf, linearize } from "../../plain-api/data/read-view.ts";
-import { parseJsonBody } from "../../plain-api/http/json-body.ts";
-import * as parameter from "../../plain-api/http/parameters.ts";
+import type { Calls } from "@kvorum/feature-kit";
 import {
+  accessOf,
+  badRequest,
+  clientOfCaller,
   jsonReply,
   jsonResponse,
+  linearize,
+  Problem,
+  parameter,
+  parseJsonBody,
+  problemOfCall,
   type Reply,
   type Route,
   route,
-} from "../../plain-api/http/route.ts";
-import { badRequest, Problem, problemOfCall } from "../../plain-api/problems.ts";
-import * as schema from "../../plain-api/routes/schemas.ts";
+  schema,
+} from "@kvorum/feature-kit";
+import { CatalogWriter } from "@kvorum/library/catalog";
 import { text, textOf } from "./parameters.ts";
 import { problems } from "./schemas.ts";
 

@@ -4,8 +4,8 @@ import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { connect } from "node:tls";
 import { EndpointError, parseEndpoint, type TlsOptions } from "@kvorum/client";
-import type { CertificateEvidence } from "@kvorum/diagnosis";
 import { pemCertificates } from "@kvorum/net";
+import type { CertificateEvidence } from "../../evidence/evidence.ts";
 
 const USAGES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };
 const ANY_USAGE = "2.5.29.37.0";

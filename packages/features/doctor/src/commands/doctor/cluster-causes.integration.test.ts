@@ -18,8 +18,8 @@ import {
   repositoryRoot,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../testing/doctor.ts";
-import { runKvorum } from "../testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
+import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../../testing/doctor.ts";
 
 const kvorum = kvorumServer()!;
 const go = referenceServer();

@@ -1,15 +1,15 @@
 /** Collects evidence from a cluster through its client ports. It works with Go members too. */
 
 import { EndpointError, parseEndpoint, pause } from "@kvorum/client";
+import type { Session } from "@kvorum/feature-kit/command";
 import {
   type Evidence,
   isLoopback,
   type ListedMember,
   type MemberEvidence,
-  sampleWrites,
   unreachedMember,
-} from "@kvorum/diagnosis";
-import type { Session } from "../framework/session.ts";
+} from "../../evidence/evidence.ts";
+import { sampleWrites } from "../../evidence/write-sample.ts";
 import { localCertificates, presentedCertificate } from "./certificates.ts";
 import { MemberProbe, type Reading } from "./member-probe.ts";
 

@@ -1,5 +1,5 @@
-import { bool, type Command, int, text } from "@kvorum/command-line";
-import { duration } from "../framework/flags.ts";
+import { bool, type Command, int, text } from "@kvorum/command-kit";
+import { duration } from "@kvorum/feature-kit/command-flags";
 
 export const doctorCommand: Command = {
   name: "doctor",

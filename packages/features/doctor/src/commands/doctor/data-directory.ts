@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
-import type { DataDirectoryEvidence } from "@kvorum/diagnosis";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   BBOLT_FILE,
@@ -12,6 +11,7 @@ import {
   StorageError,
   Wal,
 } from "@kvorum/storage";
+import type { DataDirectoryEvidence } from "../../evidence/evidence.ts";
 
 export function examineDataDirectory(path: string, walDirectory: string): DataDirectoryEvidence {
   const fileSystem = new NodeFileSystem();

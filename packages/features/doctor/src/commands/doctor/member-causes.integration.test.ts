@@ -22,8 +22,8 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../testing/doctor.ts";
-import { runKvorum } from "../testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
+import { connect, doctor, during, expectFinding, TIMEOUTS, times } from "../../testing/doctor.ts";
 
 const MEGABYTE = "x".repeat(1_000_000);
 

@@ -4,19 +4,18 @@
  */
 
 import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
+import { type Connection, withSystemCas } from "@kvorum/etcdctl/session";
+import { readMetrics, readSettings } from "@kvorum/feature-kit";
+import type { Session } from "@kvorum/feature-kit/command";
+import type { Etcd } from "@kvorum/library";
+import { HttpClient } from "@kvorum/net";
+import type { etcdserverpb } from "@kvorum/proto";
 import {
   type ListedMember,
   listedMembers,
   type MemberEvidence,
-  readMetrics,
-  readSettings,
   type Values,
-} from "@kvorum/diagnosis";
-import { type Connection, withSystemCas } from "@kvorum/etcdctl/session";
-import type { Etcd } from "@kvorum/library";
-import { HttpClient } from "@kvorum/net";
-import type { etcdserverpb } from "@kvorum/proto";
-import type { Session } from "../framework/session.ts";
+} from "../../evidence/evidence.ts";
 
 export type Reading = Pick<
   MemberEvidence,

@@ -3,11 +3,12 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { KVORUM_VERSION } from "@kvorum/base";
 import { EndpointError } from "@kvorum/client";
-import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
-import { type Diagnosis, diagnose, type Evidence, withoutKeys } from "@kvorum/diagnosis";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { errnoText } from "@kvorum/etcdctl/session";
-import { type Block, jsonText } from "../framework/output.ts";
-import { defineRun, type Session } from "../framework/session.ts";
+import { type Block, defineRun, jsonText, type Session } from "@kvorum/feature-kit/command";
+import { type Diagnosis, diagnose } from "../../diagnose.ts";
+import type { Evidence } from "../../evidence/evidence.ts";
+import { withoutKeys } from "../../evidence/write-sample.ts";
 import { type ClusterEvidence, collect } from "./collect.ts";
 
 const EXIT_CODES = { ok: 0, warning: 1, critical: 2, unreachable: 3 } as const;

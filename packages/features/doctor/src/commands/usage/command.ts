@@ -1,4 +1,4 @@
-import { type Command, int } from "@kvorum/command-line";
+import { type Command, int } from "@kvorum/command-kit";
 
 export const usageCommand: Command = {
   name: "usage",

@@ -4,8 +4,8 @@
  */
 
 import { bytesToLatin1, concatBytes } from "@kvorum/base";
-import type { Progress } from "@kvorum/command-line";
-import { type Usage, UsageTally } from "@kvorum/diagnosis";
+import type { Progress } from "@kvorum/command-kit";
+import { type Usage, UsageTally } from "@kvorum/feature-kit";
 import type { Etcd } from "@kvorum/library";
 import { mvccpb } from "@kvorum/proto";
 

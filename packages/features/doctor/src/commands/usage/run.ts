@@ -3,11 +3,10 @@
 import { isUtf8 } from "node:buffer";
 import { formatSize, GrpcStatus, latin1ToBytes } from "@kvorum/base";
 import { ClientError } from "@kvorum/client";
-import { badArguments } from "@kvorum/command-line";
-import { type KeyUsage, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/diagnosis";
-import { adminMethod } from "../framework/admin-call.ts";
-import type { Block } from "../framework/output.ts";
-import { defineRun, type Session } from "../framework/session.ts";
+import { badArguments } from "@kvorum/command-kit";
+import { type KeyUsage, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/feature-kit";
+import type { Block } from "@kvorum/feature-kit/command";
+import { adminMethod, defineRun, type Session } from "@kvorum/feature-kit/command";
 import { scanInPages } from "./paged-scan.ts";
 
 export const run = defineRun(async (session) => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kvorumServer, MemberProcess, referenceServer } from "@kvorum/testkit";
-import { connect, TIMEOUTS, times } from "../testing/doctor.ts";
-import { runKvorum } from "../testing/run-kvorum.ts";
+import { runKvorum } from "@kvorum/testkit/features";
+import { connect, TIMEOUTS, times } from "../../testing/doctor.ts";
 
 for (const [label, command, flags, hasHistory] of [
   ["Kvorum", kvorumServer(), [], true],

@@ -1,0 +1,3 @@
+/** Runs `kvorum` subcommands inside another process, for tests. */
+
+export { run } from "./run.ts";

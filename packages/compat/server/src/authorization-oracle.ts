@@ -1,0 +1,1 @@
+export * from "@kvorum/server-core/authorization-oracle";

@@ -1,0 +1,2 @@
+export * from "@kvorum/server-core";
+export { startServer } from "./start-server.ts";

@@ -1,0 +1,1 @@
+export { webConsole } from "./member/extension.ts";

@@ -1,0 +1,2 @@
+export { doctorCommand } from "./doctor/command.ts";
+export { usageCommand } from "./usage/command.ts";

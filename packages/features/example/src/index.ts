@@ -1,0 +1,1 @@
+export { example } from "./extension.ts";

@@ -1,0 +1,1 @@
+export { memberCommand } from "./command.ts";

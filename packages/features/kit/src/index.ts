@@ -1,0 +1,104 @@
+/** The code that features share inside a member. `./command` has the counterpart for subcommands. */
+
+export { type Caller, Calls } from "./calls/calls.ts";
+export {
+  asBuffer,
+  bytesField,
+  bytesListField,
+  type ChangeOptions,
+  changeJson,
+  deletionJson,
+  type EntryOptions,
+  entryJson,
+  entryOptions,
+  type JsonObject,
+  leaseText,
+  parseLeaseId,
+  quoteKey,
+  withLists,
+} from "./calls/encoding.ts";
+export {
+  ALL_KEYS,
+  contains,
+  type Interval,
+  intersect,
+  type KeyAndRangeEnd,
+  keyAfter,
+  ofKey,
+  ofPrefix,
+  ofRequest,
+  select,
+  toRequest,
+  union,
+} from "./calls/ranges.ts";
+export {
+  accessOf,
+  type Consistency,
+  checkReadable,
+  countKeys,
+  isStaleRead,
+  linearize,
+  openView,
+  permittedParts,
+  requireRoot,
+  withHorizon,
+} from "./calls/read-view.ts";
+export { type ApiFeature, addApiFeature, featuresOf } from "./http/api-feature.ts";
+export { auditProblem, auditRequest } from "./http/auditing.ts";
+export { BrowserGuard, setSafetyHeaders } from "./http/browser-guard.ts";
+export { certificateIdentity, identify, originOf, verifyUserPassword } from "./http/credentials.ts";
+export { AUDIT_TOPIC, type HttpAuditor, type HttpSender } from "./http/http-auditor.ts";
+export { JsonFields, parseJsonBody } from "./http/json-body.ts";
+export { OutputBudget, ResponseOutput } from "./http/output.ts";
+export * as parameter from "./http/parameters.ts";
+export {
+  type JsonSchema,
+  malformedEscape,
+  type Parameter,
+  type Parameters,
+  percentDecode,
+} from "./http/parameters.ts";
+export {
+  type ApiRequest,
+  jsonReply,
+  jsonResponse,
+  type Reply,
+  type Route,
+  route,
+} from "./http/route.ts";
+export { type Match, queryVariant, Router } from "./http/router.ts";
+export * as schema from "./http/schemas.ts";
+export { Slots } from "./http/slots.ts";
+export { API_PREFIX, OUTPUT_STALL_MS } from "./limits.ts";
+export { isLocalCallError } from "./local-client/local-channel.ts";
+export { clientOfCaller, localClient } from "./local-client/local-client.ts";
+export { fetchMetrics } from "./metrics/fetch-metrics.ts";
+export {
+  type MetricsReading,
+  readMetrics,
+  readSettings,
+  type Values,
+} from "./metrics/read-metrics.ts";
+export {
+  isPlainApiEnabled,
+  PLAIN_API_GROUP,
+  type PlainApiFlags,
+  plainApiFlags,
+} from "./plain-api-flags.ts";
+export {
+  badRequest,
+  findProblemType,
+  isProblem,
+  Problem,
+  type ProblemType,
+  problemOfCall,
+} from "./problems.ts";
+export {
+  type KeyUsage,
+  prefixOf,
+  USAGE_CALL,
+  USAGE_LIMITS,
+  type Usage,
+  UsageTally,
+} from "./usage/tally.ts";
+export { scanUsage } from "./usage/usage-scan.ts";

@@ -1,0 +1,1 @@
+export { plainApi } from "./extension.ts";

@@ -1,0 +1,12 @@
+/** `@kvorum/testkit/features`: members and commands that run inside the process of a feature test. */
+
+export {
+  basic,
+  PlainClient,
+  type Received,
+  type Sent,
+  type StreamEvent,
+  startWithApi,
+} from "./plain-client.ts";
+export { runKvorum } from "./run-kvorum.ts";
+export { clusterFlags, decide, enableAuth, startTestMember, until } from "./test-member.ts";

@@ -1,0 +1,98 @@
+// The rules for imports between packages, and between the folders of the two largest packages.
+// Packages are named by their path below packages/.
+
+const core = (...names) => names.map((name) => `core/${name}`);
+
+/** The core packages other than `member` and `server`, which are built from them. */
+const coreParts = core(
+  ..."base proto raft store locks storage net http2 peer telemetry".split(" "),
+);
+const wholeCore = [...coreParts, "core/member", "core/server"];
+const clients = ["client/transport", "client/library"];
+const CATALOG = "features/discovery/catalog";
+const commandBase = [...core("base", "proto", "net", "http2"), "client/transport", "commands/kit"];
+
+/** A feature imports the kit, and never another feature. */
+const feature = (...more) => ({
+  imports: [...wholeCore, ...clients, "features/kit", "commands/kit", ...more],
+});
+const features = {
+  "features/audit": feature(),
+  "features/backup": feature("commands/etcdutl"),
+  "features/console": { ...feature(), browser: true },
+  "features/discovery": feature(CATALOG),
+  "features/doctor": feature("commands/etcdctl"),
+  "features/example": feature(),
+  "features/join": feature(),
+  "features/plain-api": feature(),
+  "features/pprof": feature(),
+  "features/space": feature(),
+  "features/tracing": feature(),
+};
+
+/**
+ * The packages that each package's product code may import. Tests may import any package.
+ * - `pure` packages must not import `node:` modules or use clocks or randomness.
+ * - `testOnly` packages are not part of a release.
+ * - A `browser` package runs in a browser, except for its folder `member`.
+ */
+export const layers = {
+  "core/base": { pure: true, imports: [] },
+  "core/proto": { pure: true, imports: core("base") },
+  "core/raft": { pure: true, imports: core("base", "proto") },
+  "core/store": { pure: true, imports: core("base", "proto") },
+  "core/locks": { pure: true, imports: core("base", "proto") },
+  "core/storage": { imports: core("base", "proto") },
+  "core/net": { imports: core("base") },
+  "core/telemetry": { imports: core("base") },
+  "core/http2": { imports: core("base", "net") },
+  "core/peer": { imports: core("base", "proto", "net") },
+  "core/member": {
+    imports: core("base", "proto", "raft", "store", "storage", "peer", "telemetry"),
+  },
+  "core/server": { imports: [...coreParts, "core/member"] },
+
+  "client/transport": { imports: core("base", "proto", "locks", "net", "http2") },
+  "client/library": {
+    imports: [...core("base", "proto", "locks", "net"), "client/transport", CATALOG],
+  },
+
+  [CATALOG]: { pure: true, imports: core("base") },
+  "features/kit": { imports: [...wholeCore, ...clients, "commands/kit", "commands/etcdctl"] },
+  ...features,
+  "features/registry": { imports: ["core/server", ...Object.keys(features)] },
+
+  "commands/kit": { imports: core("base", "proto") },
+  "commands/proxy": { imports: [...commandBase, "core/telemetry"] },
+  "commands/etcdutl": { imports: [...commandBase, "core/store", "core/storage"] },
+  "commands/etcdctl": { imports: [...commandBase, "commands/etcdutl"] },
+  "commands/etcd": {
+    imports: [
+      ...wholeCore,
+      ...commandBase,
+      "commands/proxy",
+      "features/registry",
+      "features/pprof",
+    ],
+  },
+  "commands/kvorum": { imports: ["commands/kit", "features/kit", ...Object.keys(features)] },
+
+  "compat/server": { imports: [...wholeCore, "features/pprof", "features/tracing"] },
+
+  "testing/test-server": { imports: [...wholeCore, "client/library", "features/registry"] },
+  "testing/testkit": { testOnly: true },
+  "testing/sim": { testOnly: true },
+  "testing/bench": { testOnly: true },
+  "testing/end-to-end": { testOnly: true },
+};
+
+/**
+ * The folders of a package, lowest layer first. A file may import from its own folder and from
+ * earlier folders. Top-level files wire the folders together. They may import from any folder, and
+ * no folder may import a top-level file.
+ */
+export const folderLayers = {
+  "core/member": "common disk log snapshots peers leadership background reads leases cluster",
+  "core/server": `process config memory metrics auth tls cluster listeners services http gateway v2
+    member extensions command`,
+};

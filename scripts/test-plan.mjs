@@ -1,0 +1,62 @@
+// Lists of integration tests that the test runner treats specially. Each name is a path below
+// packages/, without `.integration.test.ts`.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { packagesFolder } from "./workspaces.mjs";
+
+export const isIntegrationTest = (file) => file.endsWith(".integration.test.ts");
+
+/** Returns the source file of a name in one of the lists. */
+export function testFile(name) {
+  const file = join(packagesFolder, `${name}.integration.test.ts`);
+  if (!existsSync(file)) throw new Error(`scripts/test-plan.mjs lists ${name}, which is missing`);
+  return file;
+}
+
+/** The integration tests of a plain `npm test`: one for each feature and command. */
+export const QUICK = [
+  "commands/etcdctl/src/txn-input",
+  "commands/kvorum/src/run",
+  "core/server/src/server",
+  "features/audit/src/processes",
+  "features/backup/src/commands/undelete-keys",
+  "features/console/src/member/console",
+  "features/console/src/size-budget",
+  "features/discovery/src/commands/service/service",
+  "features/discovery/src/consul/kv",
+  "features/discovery/src/dns/dns",
+  "features/doctor/src/member/doctor-route",
+  "features/example/src/example",
+  "features/join/src/commands/remove",
+  "features/plain-api/src/keys",
+  "features/pprof/src/pprof",
+  "features/space/src/space",
+  "testing/end-to-end/src/interop/grpc-js",
+  "testing/end-to-end/src/interop/tracing",
+  "testing/end-to-end/src/stored-releases/stored-releases",
+  "testing/test-server/src/manual",
+  "testing/test-server/src/public-api",
+];
+
+/** Tests that do not depend on real time. They run at a lower priority, in this order. */
+export const BACKGROUND = [
+  "testing/sim/src/run/many-seeds",
+  "testing/end-to-end/src/release/npm-package",
+  "testing/end-to-end/src/faults/bad-requests",
+  "testing/end-to-end/src/v2/differential",
+  "commands/etcdctl/src/v2/commands",
+  "testing/end-to-end/src/differential/differential",
+  "core/server/src/gateway-golden",
+];
+
+/** Tests that take over a minute. They start first, in this order. */
+export const LONGEST = [
+  "testing/end-to-end/src/durability/durability",
+  "testing/bench/src/comparison",
+  "testing/end-to-end/src/cluster/crash",
+  "testing/end-to-end/src/cluster/mixed",
+  "testing/end-to-end/src/cluster/network-faults",
+  "testing/bench/src/scenarios/scenarios",
+  "commands/etcdutl/src/take-over",
+];
