@@ -38,9 +38,5 @@ test("the public declarations match the reviewed snapshot", () => {
     .map((file) => `==== ${file}\n${promises(file)}\n`)
     .join("\n");
   if (process.env["KVORUM_REWRITE"] === "1") writeFileSync(recorded, today);
-  assert.equal(
-    today,
-    readFileSync(recorded, "utf8"),
-    "see the comment at the top of this file",
-  );
+  assert.equal(today, readFileSync(recorded, "utf8"), "see the comment at the top of this file");
 });
