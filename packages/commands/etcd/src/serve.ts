@@ -19,7 +19,7 @@ import {
 import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
-import type { SurplusMember } from "./discovery/url-members.ts";
+import { SurplusMember } from "./discovery/surplus-member.ts";
 import { optimizeEarly } from "./process/compilation.ts";
 import { processEnvironment } from "./process/environment.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
@@ -94,7 +94,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
       },
     }).finally(stopExtending);
   } catch (error) {
-    if (isSurplus(error)) {
+    if (error instanceof SurplusMember) {
       log.info("discovery: cluster is full; continuing as a proxy");
       await runProxy({ ...config, initialCluster: error.initialCluster }, log);
       return;
@@ -147,14 +147,6 @@ async function endRemoved(config: ServerConfig, log: Logger): Promise<never> {
   await afterRemoval(extensions, config, log);
   log.flush();
   process.exit(0);
-}
-
-/**
- * Whether `error` is a `SurplusMember`. Checks the error's name, because the module that defines
- * the class is loaded only for discovery.
- */
-function isSurplus(error: unknown): error is SurplusMember {
-  return error instanceof Error && error.name === "SurplusMember";
 }
 
 async function runProxy(config: ServerConfig, log: Logger): Promise<void> {

@@ -1,6 +1,6 @@
 import { ValueError } from "@kvorum/base";
 import { pause } from "@kvorum/client";
-import { AUDIT_TOPIC, addApiFeature } from "@kvorum/feature-kit";
+import { addApiFeature, HTTP_AUDITOR } from "@kvorum/feature-kit";
 import { type ExtensionHost, parseRotation } from "@kvorum/server-core/extension";
 import {
   counter,
@@ -77,7 +77,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
       : observeCall(auditor, clock, request),
   );
   host.onApplied(appliedListener(auditor, flags["audit-applied"]));
-  host.provide(AUDIT_TOPIC, httpAuditor(auditor, clock));
+  host.provide(HTTP_AUDITOR, httpAuditor(auditor, clock));
   if (isStrict) {
     host.addReadinessCheck(() =>
       auditor.isUnavailable ? "the audit log cannot be written" : null,

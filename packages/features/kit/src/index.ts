@@ -44,10 +44,16 @@ export {
   withHorizon,
 } from "./calls/read-view.ts";
 export { type ApiFeature, addApiFeature, featuresOf } from "./http/api-feature.ts";
-export { auditProblem, auditRequest } from "./http/auditing.ts";
-export { BrowserGuard, setSafetyHeaders } from "./http/browser-guard.ts";
+export { setSafetyHeaders } from "./http/browser-guard.ts";
 export { certificateIdentity, identify, originOf, verifyUserPassword } from "./http/credentials.ts";
-export { AUDIT_TOPIC, type HttpAuditor, type HttpSender } from "./http/http-auditor.ts";
+export {
+  Dispatcher,
+  type HttpProtocol,
+  type HttpRequest,
+  type Operation,
+  type Served,
+} from "./http/dispatcher.ts";
+export { HTTP_AUDITOR, type HttpAuditor, type HttpSender } from "./http/http-auditor.ts";
 export { JsonFields, parseJsonBody } from "./http/json-body.ts";
 export { OutputBudget, ResponseOutput } from "./http/output.ts";
 export * as parameter from "./http/parameters.ts";
@@ -70,7 +76,6 @@ export { type Match, queryVariant, Router } from "./http/router.ts";
 export * as schema from "./http/schemas.ts";
 export { Slots } from "./http/slots.ts";
 export { API_PREFIX, OUTPUT_STALL_MS } from "./limits.ts";
-export { isLocalCallError } from "./local-client/local-channel.ts";
 export { clientOfCaller, localClient } from "./local-client/local-client.ts";
 export { fetchMetrics } from "./metrics/fetch-metrics.ts";
 export {

@@ -65,11 +65,6 @@ export interface ProblemOptions {
 }
 
 export class Problem extends Error {
-  /** Checks the error's name, because the bundle of each feature has its own copy of this class. */
-  static override [Symbol.hasInstance](value: unknown): value is Problem {
-    return value instanceof Error && value.name === "Problem";
-  }
-
   override readonly name = "Problem";
   readonly type: ProblemType;
   readonly code: string;

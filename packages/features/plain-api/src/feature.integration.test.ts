@@ -1,15 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kv } from "@kvorum/client";
-import type * as problems from "@kvorum/feature-kit";
-import { addApiFeature, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
+import { addApiFeature, jsonReply, jsonResponse, Problem, route, schema } from "@kvorum/feature-kit";
 import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
 import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { plainApi } from "./extension.ts";
-
-/** A second copy of the module, as in an extension's bundle. */
-const { Problem }: typeof problems = await import(`${import.meta.resolve("./problems.js")}?copy`);
 
 const NO_SHELF = { code: "NoShelf", status: 404, title: "Shelf not found", advice: "Add a book." };
 

@@ -1,7 +1,7 @@
 import type { PlainApiFlags } from "@kvorum/feature-kit";
-import { API_PREFIX } from "@kvorum/feature-kit";
+import { API_PREFIX, Dispatcher, type Reply } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
-import { Dispatcher, rejectEarly } from "./http/dispatcher.ts";
+import { PlainProtocol, rejectEarly } from "./http/protocol.ts";
 import { MAX_UNSENT_BYTES } from "./limits.ts";
 import { routesOf } from "./routes/index.ts";
 
@@ -10,9 +10,12 @@ export function start(host: ExtensionHost<PlainApiFlags>, maxUnsentBytes = MAX_U
   const isReadOnly = host.flags["plain-api-read-only"];
   // The dispatcher is created on the first request, by which time every extension has added its
   // routes.
-  let dispatcher: Dispatcher | undefined;
+  let dispatcher: Dispatcher<Reply | null> | undefined;
   const handle = (exchange: HttpExchange, _path: string, query: string): Promise<void> => {
-    dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly, maxUnsentBytes });
+    dispatcher ??= new Dispatcher(
+      host,
+      new PlainProtocol(host, routesOf(host), { isReadOnly, maxUnsentBytes }),
+    );
     return dispatcher.handle(exchange, query);
   };
   // Use a raw route, because normalizing a path such as `/keys//a` would change the key, and

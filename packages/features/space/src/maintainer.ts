@@ -4,9 +4,10 @@
  */
 
 import { kv, type Method, maintenance, pause } from "@kvorum/client";
-import { isLocalCallError, scanUsage } from "@kvorum/feature-kit";
+import { scanUsage } from "@kvorum/feature-kit";
 import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { LocalCallError } from "@kvorum/server-core/extension";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
 import type { Flags } from "./flags.ts";
 import { HistoryWindow } from "./history-window.ts";
@@ -125,7 +126,8 @@ export class Maintainer {
         await this.#call(kv.compact, { revision });
       } catch (error) {
         // Another member has compacted at least as far.
-        if (!isLocalCallError(error) || error.message !== errorTable.Compacted.text) throw error;
+        if (!(error instanceof LocalCallError) || error.message !== errorTable.Compacted.text)
+          throw error;
       }
     });
   }
@@ -190,7 +192,7 @@ export class Maintainer {
       await work();
       log.info("automatic maintenance finished", { ...fields, ...this.#sizeFields() });
     } catch (error) {
-      if (!isLocalCallError(error)) throw error;
+      if (!(error instanceof LocalCallError)) throw error;
       succeeded = false;
       log.warn("automatic maintenance failed", { ...fields, error: error.message });
     }

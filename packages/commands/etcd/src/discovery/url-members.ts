@@ -14,6 +14,7 @@ import type { DiscoveredCluster, ServerConfig } from "@kvorum/server-core";
 import { newBootstrap } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
+import { SurplusMember } from "./surplus-member.ts";
 
 type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;
 
@@ -22,19 +23,6 @@ class DiscoveryError extends Error {
 
   constructor(message: string) {
     super(`discovery: ${message}`);
-  }
-}
-
-/**
- * Thrown if the cluster is already full, so that this process can become a proxy for the cluster.
- */
-export class SurplusMember extends Error {
-  override readonly name = "SurplusMember";
-  readonly initialCluster: string;
-
-  constructor(initialCluster: string) {
-    super("discovery: cluster is full");
-    this.initialCluster = initialCluster;
   }
 }
 

@@ -40,6 +40,7 @@ import { interceptHandler } from "./intercepted-exchange.ts";
 import { Interception, InterceptorChain } from "./interceptor-chain.ts";
 import { type LocalCaller, ReplicaView } from "./replica-view.ts";
 import { settingsOf } from "./settings.ts";
+import type { SharedKey } from "./shared-key.ts";
 import { StatusExchange } from "./status-exchange.ts";
 import { Supervisor } from "./supervisor.ts";
 
@@ -78,7 +79,7 @@ export class ExtensionRuntime {
   readonly #stopping = new AbortController();
   /** The extension that opened each local call. */
   readonly #apis = new WeakMap<Peer, string>();
-  readonly #provided = new Map<string, readonly unknown[]>();
+  readonly #provided = new Map<object, readonly unknown[]>();
   readonly #ready: Promise<void>;
   #needsPhases = false;
   #setReady = (): void => {};
@@ -185,7 +186,8 @@ export class ExtensionRuntime {
       assert(this.#attached !== null, `extension ${name} used the member before it was ready`);
       return this.#attached;
     };
-    const provided = (topic: string) => this.#provided.get(topic) ?? [];
+    const provided = <Value>(key: SharedKey<Value>) =>
+      (this.#provided.get(key) ?? []) as readonly Value[];
     const onAttach = (register: Registration): void => {
       assert(this.#attached === null, `extension ${name} registered a handler after startup`);
       this.#onAttach.push(register);
@@ -225,9 +227,9 @@ export class ExtensionRuntime {
       runSliced: (job) => supervisor.runSliced(job),
       reportFailure: (source, error) => supervisor.report(source, error),
       onStop: (cleanup) => supervisor.onStop(cleanup),
-      provide: (topic, value) => {
-        assert(this.#attached === null, `extension ${name} provided ${topic} after startup`);
-        this.#provided.set(topic, [...provided(topic), value]);
+      provide: (key, value) => {
+        assert(this.#attached === null, `extension ${name} provided ${key.name} after startup`);
+        this.#provided.set(key, [...provided(key), value]);
       },
       provided,
       openCall: (path, caller) => this.#openCall(name, attached(), path, caller),

@@ -20,6 +20,7 @@ import type { LocalStream } from "../services/local-call.ts";
 import type { AdminCallHandler } from "./admin-calls.ts";
 import type { Interceptor } from "./interceptor.ts";
 import type { LocalCaller, ReplicaView } from "./replica-view.ts";
+import type { SharedKey } from "./shared-key.ts";
 import type { MemberReport } from "./status-exchange.ts";
 
 /** Describes an extension. This part is always loaded, so it must be small. */
@@ -123,12 +124,12 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   /** Registers cleanup that runs after the last client request and before the member stops. */
   onStop(cleanup: () => void | Promise<void>): void;
   /** Offers a value to the other extensions of this member. Call it from `start`. */
-  provide(topic: string, value: unknown): void;
+  provide<Value>(key: SharedKey<Value>, value: Value): void;
   /**
-   * Returns the values that were provided for `topic`. The list is complete once `ready` has
+   * Returns the values that were provided for `key`. The list is complete once `ready` has
    * resolved.
    */
-  provided(topic: string): readonly unknown[];
+  provided<Value>(key: SharedKey<Value>): readonly Value[];
 
   /**
    * Opens a gRPC call to this member without a socket. The call passes the same interceptors and

@@ -16,7 +16,7 @@ export { isGet, plainError } from "../http/plain-response.ts";
 export { cleanPath, parseTarget, pathBytesOf } from "../http/request-path.ts";
 export type { RouteHandler } from "../http/route-table.ts";
 export { processHeap } from "../memory/process-heap.ts";
-export type { LocalCallError, LocalStream } from "../services/local-call.ts";
+export { LocalCallError, type LocalStream } from "../services/local-call.ts";
 export { Form, FormError } from "../v2/form.ts";
 export type {
   Extension,
@@ -34,4 +34,5 @@ export type {
 } from "./interceptor.ts";
 export type { LocalCaller, ReplicaView, UserAccess } from "./replica-view.ts";
 export { flagsOf } from "./settings.ts";
+export { SharedKey } from "./shared-key.ts";
 export type { MemberReport, PublishedStatus } from "./status-exchange.ts";

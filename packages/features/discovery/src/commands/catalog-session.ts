@@ -1,6 +1,6 @@
 /** Code shared by `kvorum service`, `kvorum node` and `kvorum agent`. */
 
-import { type CatalogLayout, DEFAULT_LAYOUT, isCatalogError, layoutProblem } from "@kvorum/catalog";
+import { CatalogError, type CatalogLayout, DEFAULT_LAYOUT, layoutProblem } from "@kvorum/catalog";
 import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-kit";
 import { defineRun, type Session, type SessionOptions } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
@@ -21,7 +21,7 @@ export function defineCatalogRun(
     try {
       return (await body(session)) ?? undefined;
     } catch (error) {
-      if (!isCatalogError(error)) throw error;
+      if (!(error instanceof CatalogError)) throw error;
       const exitCode = error.code === "Invalid" ? ExitCode.BadArguments : ExitCode.Error;
       throw new CommandError(exitCode, error.message, error);
     }

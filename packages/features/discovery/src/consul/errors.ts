@@ -1,6 +1,6 @@
 /** Errors as Consul sends them: a status and one line of plain text. */
 
-import { isCatalogError } from "@kvorum/catalog";
+import { CatalogError } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
 import { Problem, problemOfCall } from "@kvorum/feature-kit";
 
@@ -19,7 +19,7 @@ const catalogStatuses = { Invalid: 400, NotFound: 404, Conflict: 409, NoChecker:
 
 /** Returns null for an unexpected error. */
 export function toProblem(error: unknown): Problem | null {
-  if (isCatalogError(error)) return httpError(catalogStatuses[error.code], error.message);
+  if (error instanceof CatalogError) return httpError(catalogStatuses[error.code], error.message);
   if (error instanceof ClientError) return problemOfCall(error.status, error.description, "write");
   return error instanceof Problem ? error : null;
 }

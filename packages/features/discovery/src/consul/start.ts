@@ -1,10 +1,11 @@
+import { Dispatcher } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
 import { declareListenerPort } from "../member/listener-ports.ts";
 import { sharedCatalog } from "../member/shared-catalog.ts";
 import type { Flags } from "./flags.ts";
 import { BlockingQueries } from "./http/blocking.ts";
-import { Dispatcher } from "./http/dispatcher.ts";
+import { ConsulProtocol } from "./http/protocol.ts";
 import { AgentIndex } from "./model/agent-index.ts";
 import { agentRoutes } from "./routes/agent.ts";
 import { catalogRoutes } from "./routes/catalog.ts";
@@ -21,7 +22,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   metrics.waiting.readFrom(() => blocking.count);
   const reader = new CatalogReader(host, sharedCatalog(host), blocking);
   const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
-  const dispatcher = new Dispatcher(host, {
+  const protocol = new ConsulProtocol(host, {
     routes: [
       ...agentRoutes(reader, index),
       ...catalogRoutes(reader),
@@ -31,6 +32,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     view: reader.view,
     onResponse: (status) => metrics.responses.child(String(status)).increment(),
   });
+  const dispatcher = new Dispatcher(host, protocol);
   for (const { port } of host.flags["listen-consul-urls"]) declareListenerPort(host, Number(port));
   await host.serveHttpOn(host.flags["listen-consul-urls"], (exchange, _path, query) =>
     dispatcher.handle(exchange, query),

@@ -1,14 +1,15 @@
 /** The ports of other extensions' listeners, which the probe allow list treats as member ports. */
 
 import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { SharedKey } from "@kvorum/server-core/extension";
 
-const TOPIC = "catalog/listener-port";
+const LISTENER_PORT = new SharedKey<number>("listener port");
 
 /** Call it from `start`. */
 export function declareListenerPort(host: Pick<ExtensionHost, "provide">, port: number): void {
-  host.provide(TOPIC, port);
+  host.provide(LISTENER_PORT, port);
 }
 
 export function listenerPorts(host: Pick<ExtensionHost, "provided">): readonly number[] {
-  return host.provided(TOPIC) as readonly number[];
+  return host.provided(LISTENER_PORT);
 }

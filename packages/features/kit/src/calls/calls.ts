@@ -10,8 +10,8 @@ import type {
   LocalCaller,
   LocalStream,
 } from "@kvorum/server-core/extension";
+import { LocalCallError } from "@kvorum/server-core/extension";
 import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
-import { isLocalCallError } from "../local-client/local-channel.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 
 export interface Caller extends Pick<LocalCaller, "address" | "identity" | "metadata"> {
@@ -128,7 +128,7 @@ export class Calls {
   }
 
   #convert(error: unknown, kind: "read" | "write"): unknown {
-    if (!isLocalCallError(error)) return error;
+    if (!(error instanceof LocalCallError)) return error;
     if (this.#canceled !== null) return this.#canceled;
     if (!error.isResponseTooLarge) return problemOfCall(error.status, error.message, kind);
     const outcome = kind === "read" ? "did not happen" : "may have happened";

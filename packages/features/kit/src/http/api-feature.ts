@@ -1,6 +1,7 @@
 /** Lets other extensions add routes to the plain API. See packages/features/kit/README.md. */
 
 import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { SharedKey } from "@kvorum/server-core/extension";
 import type { ProblemType } from "../problems.ts";
 import type { JsonSchema } from "./parameters.ts";
 import type { Route } from "./route.ts";
@@ -15,16 +16,16 @@ export interface ApiFeature {
   readonly problems?: readonly ProblemType[];
 }
 
-const TOPIC = "plain-api/feature";
+const API_FEATURE = new SharedKey<ApiFeature>("plain API feature");
 
 /**
  * Adds a feature to the plain API. Call this from the extension's `start`. It has no effect if the
  * plain API is disabled.
  */
 export function addApiFeature(host: Pick<ExtensionHost, "provide">, feature: ApiFeature): void {
-  host.provide(TOPIC, feature);
+  host.provide(API_FEATURE, feature);
 }
 
 export function featuresOf(host: Pick<ExtensionHost, "provided">): readonly ApiFeature[] {
-  return host.provided(TOPIC) as readonly ApiFeature[];
+  return host.provided(API_FEATURE);
 }

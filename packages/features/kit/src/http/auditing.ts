@@ -11,10 +11,8 @@ import { type AuditedAction, httpAuditorOf } from "./http-auditor.ts";
  */
 export async function auditProblem(
   host: ExtensionHost,
-  exchange: HttpExchange,
+  { api, exchange, caller }: { api: string; exchange: HttpExchange; caller: Caller | null },
   problem: Problem,
-  caller: Caller | null,
-  api = "plain-api",
 ): Promise<void> {
   const auditor = httpAuditorOf(host);
   if (auditor === undefined || !isHttpDenial(problem)) return;

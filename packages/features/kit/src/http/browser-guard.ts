@@ -11,9 +11,11 @@ import { Problem } from "../problems.ts";
 /** Suffixes that no attacker can register in public DNS. */
 const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
 
-const ALLOWED_HEADERS = "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID";
-const EXPOSED_HEADERS =
-  "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
+/** The headers that a page from an origin in `--cors` may send and read, separated by commas. */
+export interface CorsHeaders {
+  readonly allowed: string;
+  readonly exposed: string;
+}
 
 /**
  * A browser must never render a stored value, and responses with stored values must never be
@@ -27,13 +29,15 @@ export function setSafetyHeaders(exchange: HttpExchange): void {
 
 export class BrowserGuard {
   readonly #host: Pick<ExtensionHost, "replica">;
+  readonly #headers: CorsHeaders;
   readonly #origins: ReadonlySet<string>;
   readonly #hostNames: ReadonlySet<string>;
   #lastAllowedHost: string | null = null;
 
-  constructor(host: Pick<ExtensionHost, "config" | "replica">) {
+  constructor(host: Pick<ExtensionHost, "config" | "replica">, headers: CorsHeaders) {
     const { advertiseClientUrls, corsOrigins, hostWhitelist, listenClientUrls } = host.config;
     this.#host = host;
+    this.#headers = headers;
     this.#origins = new Set(corsOrigins.filter((origin) => origin !== "*"));
     const ownNames = [...advertiseClientUrls, ...listenClientUrls].map((url) => url.hostname);
     this.#hostNames = new Set([...hostWhitelist, ...ownNames].map((name) => name.toLowerCase()));
@@ -46,9 +50,9 @@ export class BrowserGuard {
     if (this.#origins.size > 0) exchange.setHeader("Vary", "Origin");
     if (isNamedOrigin) {
       exchange.setHeader("Access-Control-Allow-Origin", origin);
-      exchange.setHeader("Access-Control-Allow-Headers", ALLOWED_HEADERS);
+      exchange.setHeader("Access-Control-Allow-Headers", this.#headers.allowed);
       exchange.setHeader("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE");
-      exchange.setHeader("Access-Control-Expose-Headers", EXPOSED_HEADERS);
+      exchange.setHeader("Access-Control-Expose-Headers", this.#headers.exposed);
     }
     const host = (exchange.header("host") ?? "").toLowerCase();
     this.#checkHost(exchange, host);

@@ -4,6 +4,7 @@
  */
 
 import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server-core/extension";
+import { SharedKey } from "@kvorum/server-core/extension";
 import type { ByteText } from "@kvorum/store";
 import type { Outcome } from "../problems.ts";
 
@@ -35,9 +36,9 @@ export interface HttpAuditor {
   ): ((httpStatus: number, outcome?: Outcome) => void) | null;
 }
 
-export const AUDIT_TOPIC = "audit/http";
+export const HTTP_AUDITOR = new SharedKey<HttpAuditor>("HTTP auditor");
 
 /** Returns undefined if the audit log is disabled. */
 export function httpAuditorOf(host: Pick<ExtensionHost, "provided">): HttpAuditor | undefined {
-  return host.provided(AUDIT_TOPIC)[0] as HttpAuditor | undefined;
+  return host.provided(HTTP_AUDITOR)[0];
 }

@@ -2,7 +2,8 @@
 
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
-import type { ExtensionHost, LocalCallError, LocalCaller } from "@kvorum/server-core/extension";
+import type { ExtensionHost, LocalCaller } from "@kvorum/server-core/extension";
+import { LocalCallError } from "@kvorum/server-core/extension";
 
 interface CallOptions {
   readonly metadata: CallMetadata;
@@ -79,7 +80,7 @@ export class LocalChannel implements Channel {
           yield* call.responses();
           if (cancellation !== null) throw cancellation;
         } catch (error) {
-          throw isLocalCallError(error) ? failure(error.status, error.message) : error;
+          throw error instanceof LocalCallError ? failure(error.status, error.message) : error;
         } finally {
           release();
           call.cancel("canceled");
@@ -99,12 +100,4 @@ export class LocalChannel implements Channel {
 
 function failure(status: number, message: string): CallFailure {
   return new CallFailure({ status, message, isSent: true });
-}
-
-/**
- * Whether `error` is a `LocalCallError`. Checks the error's name, because an extension's bundle has
- * its own copy of every class.
- */
-export function isLocalCallError(error: unknown): error is LocalCallError {
-  return error instanceof Error && error.name === "LocalCallError";
 }

@@ -15,14 +15,6 @@ export class CatalogError extends Error {
   }
 }
 
-/**
- * Whether `error` is a CatalogError. Compares the error's name, because each bundle has its own
- * copy of the class.
- */
-export function isCatalogError(error: unknown): error is CatalogError {
-  return error instanceof Error && error.name === "CatalogError";
-}
-
 export function invalid(message: string): CatalogError {
   return new CatalogError("Invalid", message);
 }

@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { parseDuration } from "@kvorum/base";
 import {
   type AgentCheck,
+  CatalogError,
   checkAddress,
   checkName,
   checkText,
@@ -13,7 +14,6 @@ import {
   formatAddress,
   type InstanceName,
   invalid,
-  isCatalogError,
   isObject,
   MAX_CHECKS,
   type NetworkCheck,
@@ -161,7 +161,7 @@ function readService(item: unknown, path: string, node: { name: string; address:
     );
     return { service, id, definition: parseDefinition(input, true), checks: new Map(probed) };
   } catch (error) {
-    throw isCatalogError(error) ? invalid(`${path}.${error.message}`) : error;
+    throw error instanceof CatalogError ? invalid(`${path}.${error.message}`) : error;
   }
 }
 

@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { hostname, networkInterfaces } from "node:os";
 import { decodeTextFile } from "@kvorum/base";
-import { isCatalogError } from "@kvorum/catalog";
+import { CatalogError } from "@kvorum/catalog";
 import type { ReadTls } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
@@ -54,7 +54,8 @@ function readFile<Result>(path: string, parse: (bytes: Buffer) => Result): Resul
     return parse(readFileSync(path));
   } catch (error) {
     const { code, name, message } = error as NodeJS.ErrnoException;
-    if (code === undefined && name !== "ValueError" && !isCatalogError(error)) throw error;
+    if (code === undefined && name !== "ValueError" && !(error instanceof CatalogError))
+      throw error;
     const problem = code === "ENOENT" ? "no such file" : message;
     throw new CommandError(ExitCode.Error, `${path}: ${problem}`, error);
   }

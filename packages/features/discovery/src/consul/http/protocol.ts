@@ -1,104 +1,58 @@
-/** Takes a request through the browser checks, routing, authentication and its route's handler. */
+/** The routing and the response format of the Consul API. */
 
 import { type CatalogView, parseAddress } from "@kvorum/catalog";
 import {
-  auditProblem,
-  auditRequest,
-  BrowserGuard,
-  type Caller,
-  Calls,
-  OutputBudget,
-  Problem,
+  type HttpProtocol,
+  type HttpRequest,
+  type Operation,
+  type Problem,
   percentDecode,
-  ResponseOutput,
-  setSafetyHeaders,
 } from "@kvorum/feature-kit";
-import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server-core/extension";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
 import { Query } from "./query.ts";
 import type { Reply, Route } from "./route.ts";
 import { identify } from "./token.ts";
 
-const NO_BODY = Buffer.alloc(0);
 const TEXT = "text/plain; charset=utf-8";
 /** The maximum length of request text that is quoted in a log entry. */
 const MAX_LOGGED_LENGTH = 512;
 
-export interface DispatcherOptions {
+/** Collapses repeated slashes. Consul redirects such a path to the collapsed path. */
+const pathOf = ({ target }: HttpExchange): string =>
+  /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(target)![1]!.replace(/\/+/g, "/");
+
+export interface ConsulProtocolOptions {
   readonly routes: readonly Route[];
   readonly view: CatalogView;
   readonly onResponse: (status: number) => void;
 }
 
-/** Filled in once the request is authenticated, so that a later denial can name the user. */
-interface Sender {
-  caller: Caller | null;
-}
-
-export class Dispatcher {
+export class ConsulProtocol implements HttpProtocol<Reply> {
+  readonly name = "consul";
+  readonly corsHeaders = {
+    allowed: "Authorization, Content-Type, X-Consul-Token",
+    exposed: "X-Consul-Index, X-Consul-KnownLeader, X-Consul-LastContact",
+  };
+  readonly maxUnsentBytes = MAX_UNSENT_BYTES;
+  readonly toProblem = toProblem;
   readonly #host: ExtensionHost;
-  readonly #options: DispatcherOptions;
-  readonly #guard: BrowserGuard;
-  readonly #bodies: BodyReading;
-  readonly #budget: OutputBudget;
+  readonly #options: ConsulProtocolOptions;
 
-  constructor(host: ExtensionHost, options: DispatcherOptions) {
+  constructor(host: ExtensionHost, options: ConsulProtocolOptions) {
     this.#host = host;
     this.#options = options;
-    this.#guard = new BrowserGuard(host);
-    this.#bodies = new BodyReading(host.timers);
-    this.#budget = new OutputBudget(host.timers, MAX_UNSENT_BYTES);
   }
 
-  async handle(exchange: HttpExchange, queryString: string): Promise<void> {
-    setSafetyHeaders(exchange);
-    const output = new ResponseOutput(exchange, this.#budget);
-    // Collapse repeated slashes. Consul redirects such a path to the collapsed path.
-    const path = /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(exchange.target)![1]!.replace(/\/+/g, "/");
-    const query = new Query(queryString);
-    const sender: Sender = { caller: null };
-    let reply: Reply;
-    try {
-      this.#checkBrowser(exchange);
-      reply =
-        exchange.method === "OPTIONS"
-          ? { status: 204, body: "" }
-          : await this.#serve(exchange, path, query, sender);
-    } catch (error) {
-      const problem = toProblem(error);
-      if (problem === null) throw error;
-      if (problem.code === "Canceled") return;
-      await auditProblem(this.#host, exchange, problem, sender.caller, "consul");
-      const failure = describe(problem);
-      // Log the rejection, because some clients discard error responses. The query is omitted,
-      // because it may contain a token.
-      this.#host.log.warn("rejected a request", {
-        request: `${exchange.method} ${path}`.slice(0, MAX_LOGGED_LENGTH),
-        "remote-address": exchange.remoteAddress,
-        status: failure.status,
-        error: failure.message.slice(0, MAX_LOGGED_LENGTH),
-      });
-      reply = { status: failure.status, body: Buffer.from(failure.message) };
-    }
-    this.#send(exchange, output, reply, query.has("pretty"));
+  respondToOptions(request: HttpRequest): void {
+    this.respond(request, { status: 204, body: "" });
   }
 
-  #checkBrowser(exchange: HttpExchange): void {
-    this.#guard.check(exchange);
-    if (exchange.header("origin") === undefined) return;
-    exchange.setHeader(
-      "Access-Control-Allow-Headers",
-      "Authorization, Content-Type, X-Consul-Token",
-    );
-    exchange.setHeader(
-      "Access-Control-Expose-Headers",
-      "X-Consul-Index, X-Consul-KnownLeader, X-Consul-LastContact",
-    );
-  }
-
-  async #serve(exchange: HttpExchange, path: string, query: Query, sender: Sender): Promise<Reply> {
+  match({ exchange, queryString, output }: HttpRequest): Operation<Reply> {
     const host = this.#host;
+    const path = pathOf(exchange);
+    const query = new Query(queryString);
     const route = this.#findRoute(exchange, path);
     query.rejectOthers(route.parameters ?? []);
     for (const name of ["x-consul-namespace", "x-consul-partition"]) {
@@ -106,42 +60,26 @@ export class Dispatcher {
         throw unsupported(`The header ${name}`);
     }
     this.#checkDatacenter(route, query.get("dc") ?? "");
-    const isBlocking = route.method === "GET" && query.has("index");
-    exchange.respondsAfterHalfClose = !isBlocking;
-    const body =
-      route.maxBodyBytes === undefined
-        ? NO_BODY
-        : await this.#readBody(exchange, route.maxBodyBytes);
-    const caller = await identify(host, exchange, query);
-    sender.caller = caller;
-    const calls = new Calls(host, caller);
-    const abort = new AbortController();
-    const cancel = (code: "Canceled" | "Stopped"): void => {
-      calls.cancel(new Problem(code));
-      abort.abort();
-    };
-    const stop = (): void => cancel("Stopped");
-    exchange.onGone(() => cancel("Canceled"));
-    if (isBlocking) host.stopping.addEventListener("abort", stop);
-    if (isBlocking && host.stopping.aborted) stop();
-    const handle = () =>
-      route.handle({
-        target: percentDecode(path.slice(`/v1/${route.path}`.length)),
-        query,
-        body,
-        clientHost: clientHostOf(exchange),
-        isAnonymous: host.replica.isAuthEnabled && caller.identity === undefined,
-        calls,
-        budget: this.#budget,
-        signal: abort.signal,
-      });
-    try {
+    return {
+      isPublic: false,
+      needsRoot: false,
+      isLongLived: route.method === "GET" && query.has("index"),
+      maxBodyBytes: route.maxBodyBytes,
+      identify: () => identify(host, exchange, query),
       // Writes and KV reads are audited as the calls that they make. Other reads make no call.
-      if (route.method !== "GET" || route.path === "kv/") return await handle();
-      return await auditRequest({ api: "consul", exchange, calls }, { verb: "read" }, handle);
-    } finally {
-      host.stopping.removeEventListener("abort", stop);
-    }
+      audit: () => (route.method === "GET" && route.path !== "kv/" ? { verb: "read" } : null),
+      handle: (calls, body) =>
+        route.handle({
+          target: percentDecode(path.slice(`/v1/${route.path}`.length)),
+          query,
+          body,
+          clientHost: clientHostOf(exchange),
+          isAnonymous: host.replica.isAuthEnabled && calls.caller.identity === undefined,
+          calls,
+          budget: output.budget,
+          signal: calls.signal,
+        }),
+    };
   }
 
   #findRoute(exchange: HttpExchange, path: string): Route {
@@ -168,21 +106,26 @@ export class Dispatcher {
     );
   }
 
-  /** Reads the request body. The promise stays pending if the client disconnects or stalls. */
-  async #readBody(exchange: HttpExchange, maxBytes: number): Promise<Buffer> {
-    const body = await new Promise<Buffer | null>((resolve) =>
-      this.#bodies.read(exchange, resolve, maxBytes),
-    );
-    if (body === null) throw httpError(413, `Request body too large, max size: ${maxBytes} bytes`);
-    return body;
+  bodyTooLarge(maxBytes: number): Problem {
+    return httpError(413, `Request body too large, max size: ${maxBytes} bytes`);
   }
 
-  #send(
-    exchange: HttpExchange,
-    output: ResponseOutput,
-    { body, index, status }: Reply,
-    isPretty: boolean,
-  ): void {
+  fail(request: HttpRequest, problem: Problem): void {
+    if (problem.code === "Canceled") return;
+    const { exchange } = request;
+    const { status, message } = describe(problem);
+    // Log the rejection, because some clients discard error responses. The query is omitted,
+    // because it may contain a token.
+    this.#host.log.warn("rejected a request", {
+      request: `${exchange.method} ${pathOf(exchange)}`.slice(0, MAX_LOGGED_LENGTH),
+      "remote-address": exchange.remoteAddress,
+      status,
+      error: message.slice(0, MAX_LOGGED_LENGTH),
+    });
+    this.respond(request, { status, body: Buffer.from(message) });
+  }
+
+  respond({ exchange, queryString, output }: HttpRequest, { body, index, status }: Reply): void {
     if (index !== undefined) {
       const { replica } = this.#host;
       const { leaderId } = replica.status();
@@ -193,10 +136,8 @@ export class Dispatcher {
     }
     const isJson = typeof body === "string" && body !== "";
     if (body !== "") exchange.setHeader("Content-Type", isJson ? "application/json" : TEXT);
-    output.respond(
-      status,
-      isJson && isPretty ? `${JSON.stringify(JSON.parse(body), null, 4)}\n` : body,
-    );
+    const isPretty = isJson && new Query(queryString).has("pretty");
+    output.respond(status, isPretty ? `${JSON.stringify(JSON.parse(body), null, 4)}\n` : body);
     this.#options.onResponse(status);
   }
 }

@@ -5,13 +5,13 @@
  */
 
 import {
+  CatalogError,
   type CheckResult,
   checkName,
   type Definition,
   definitionKey,
   type Instance,
   type InstanceName,
-  isCatalogError,
   listingKey,
   parseDefinition,
 } from "@kvorum/catalog";
@@ -123,7 +123,7 @@ export class AgentWriter {
       try {
         return await attempt(catalog);
       } catch (error) {
-        const isConflict = isCatalogError(error) && error.code === "Conflict";
+        const isConflict = error instanceof CatalogError && error.code === "Conflict";
         if (!isConflict || count === MAX_WRITE_ATTEMPTS) throw error;
       }
     }

@@ -2,7 +2,7 @@
  * The routes that change the catalog. Every call is made with the identity of the request's caller.
  */
 
-import { HEALTH_STATES, type InstanceName, isCatalogError, parseDefinition } from "@kvorum/catalog";
+import { CatalogError, HEALTH_STATES, type InstanceName, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
 import type { Calls } from "@kvorum/feature-kit";
 import {
@@ -39,7 +39,7 @@ function nameOf([service, id]: readonly Buffer[]): InstanceName {
 
 function toProblem(error: unknown): unknown {
   if (error instanceof ClientError) return problemOfCall(error.status, error.description, "write");
-  if (!isCatalogError(error)) return error;
+  if (!(error instanceof CatalogError)) return error;
   const { code, message } = error;
   return code === "Invalid" ? badRequest(message) : new Problem(problems[code], message);
 }

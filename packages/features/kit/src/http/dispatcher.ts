@@ -1,0 +1,153 @@
+/**
+ * Takes a request to a feature's HTTP API through the steps that all such APIs share: the browser
+ * checks, the body limit, authentication, cancellation and the audit log. An `HttpProtocol` supplies
+ * the routing and the format of the responses.
+ */
+
+import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server-core/extension";
+import { type Caller, Calls } from "../calls/calls.ts";
+import { requireRoot } from "../calls/read-view.ts";
+import { Problem } from "../problems.ts";
+import { auditProblem, auditRequest } from "./auditing.ts";
+import { BrowserGuard, type CorsHeaders, setSafetyHeaders } from "./browser-guard.ts";
+import type { AuditedAction } from "./http-auditor.ts";
+import { OutputBudget, ResponseOutput } from "./output.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+type AnyReply = { readonly status: number } | null;
+
+export interface HttpProtocol<Reply extends AnyReply> {
+  /** The `api` of audit records. */
+  readonly name: string;
+  readonly corsHeaders: CorsHeaders;
+  /** The limit on the unsent response bytes of all clients together. */
+  readonly maxUnsentBytes: number;
+  /** Responds to an OPTIONS request. */
+  respondToOptions(request: HttpRequest): void;
+  /** Finds the route and parses the query. @throws Problem */
+  match(request: HttpRequest): Operation<Reply>;
+  bodyTooLarge(maxBytes: number): Problem;
+  /** Converts an exception of a handler. Returns null if it is unexpected. */
+  toProblem(error: unknown, calls: Calls | null): Problem | null;
+  respond(request: HttpRequest, reply: NonNullable<Reply>, served: Served<Reply>): void;
+  fail(request: HttpRequest, problem: Problem, served: Served<Reply>): void;
+}
+
+export interface HttpRequest {
+  readonly exchange: HttpExchange;
+  /** Not yet percent-decoded. */
+  readonly queryString: string;
+  readonly output: ResponseOutput;
+}
+
+/** A route, bound to the path and the query of one request. */
+export interface Operation<Reply extends AnyReply> {
+  /** The route ignores credentials. */
+  readonly isPublic: boolean;
+  /** While auth is on, the caller must have the root role. */
+  readonly needsRoot: boolean;
+  /**
+   * The response may wait indefinitely. It is canceled at shutdown, or when the client closes its
+   * side of the connection.
+   */
+  readonly isLongLived: boolean;
+  /** The response is an event stream, so transient problems are sent as events. */
+  readonly isEventStream?: boolean;
+  /** Undefined if the route ignores the body. */
+  readonly maxBodyBytes: number | undefined;
+  /** @throws Problem if the credentials are invalid. */
+  identify(): Promise<Caller>;
+  /** Describes the request for the audit log. Returns null if the request's calls represent it. */
+  audit(calls: Calls, body: Buffer): AuditedAction | null;
+  /** Returns null if the handler has already sent the response. */
+  handle(calls: Calls, body: Buffer): Promise<Reply> | Reply;
+}
+
+/** How far a request got. Each field is null if the request failed before that step. */
+export interface Served<Reply extends AnyReply> {
+  operation: Operation<Reply> | null;
+  calls: Calls | null;
+}
+
+export class Dispatcher<Reply extends AnyReply> {
+  readonly #host: ExtensionHost;
+  readonly #protocol: HttpProtocol<Reply>;
+  readonly #guard: BrowserGuard;
+  readonly #bodies: BodyReading;
+  readonly #budget: OutputBudget;
+  readonly #longLived = new Set<Calls>();
+
+  constructor(host: ExtensionHost, protocol: HttpProtocol<Reply>) {
+    this.#host = host;
+    this.#protocol = protocol;
+    this.#guard = new BrowserGuard(host, protocol.corsHeaders);
+    this.#bodies = new BodyReading(host.timers);
+    this.#budget = new OutputBudget(host.timers, protocol.maxUnsentBytes);
+    host.stopping.addEventListener("abort", () => {
+      for (const calls of this.#longLived) calls.cancel(new Problem("Stopped"));
+    });
+  }
+
+  async handle(exchange: HttpExchange, queryString: string): Promise<void> {
+    const protocol = this.#protocol;
+    const request = { exchange, queryString, output: new ResponseOutput(exchange, this.#budget) };
+    const served: Served<Reply> = { operation: null, calls: null };
+    setSafetyHeaders(exchange);
+    try {
+      this.#guard.check(exchange);
+      if (exchange.method === "OPTIONS") return protocol.respondToOptions(request);
+      const operation = (served.operation = protocol.match(request));
+      exchange.respondsAfterHalfClose = !operation.isLongLived;
+      const { maxBodyBytes } = operation;
+      const body =
+        maxBodyBytes === undefined ? NO_BODY : await this.#readBody(exchange, maxBodyBytes);
+      const caller = operation.isPublic
+        ? { address: exchange.remoteAddress }
+        : await operation.identify();
+      served.calls = new Calls(this.#host, caller);
+      const reply = await this.#run(exchange, operation, served.calls, body);
+      if (reply === null) return;
+      request.output.release();
+      protocol.respond(request, reply, served);
+    } catch (error) {
+      request.output.release();
+      const problem = protocol.toProblem(error, served.calls);
+      if (problem === null) throw error;
+      const caller = served.calls?.caller ?? null;
+      await auditProblem(this.#host, { api: protocol.name, exchange, caller }, problem);
+      protocol.fail(request, problem, served);
+    }
+  }
+
+  async #run(exchange: HttpExchange, operation: Operation<Reply>, calls: Calls, body: Buffer) {
+    exchange.onGone(() => calls.cancel(new Problem("Canceled")));
+    if (operation.isLongLived) {
+      if (this.#host.stopping.aborted) throw new Problem("Stopped");
+      this.#longLived.add(calls);
+    }
+    try {
+      if (operation.needsRoot) await requireRoot(calls);
+      const action = operation.audit(calls, body);
+      const handle = () => operation.handle(calls, body);
+      if (action === null) return await handle();
+      return await auditRequest({ api: this.#protocol.name, exchange, calls }, action, handle);
+    } finally {
+      this.#longLived.delete(calls);
+    }
+  }
+
+  /**
+   * Reads the request body. The promise stays pending if the client disconnects or stalls.
+   * @throws Problem
+   */
+  async #readBody(exchange: HttpExchange, maxBytes: number): Promise<Buffer> {
+    const body = await new Promise<Buffer | null>((resolve, reject) => {
+      const evicted = () =>
+        reject(new Problem("TooManyRequests", "too many uploads are incomplete"));
+      this.#bodies.read(exchange, resolve, maxBytes, evicted);
+    });
+    if (body === null) throw this.#protocol.bodyTooLarge(maxBytes);
+    return body;
+  }
+}
