@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { decide, startTestMember, until } from "@kvorum/testkit/features";
 
 test("the example extension counts requests and changes", async (t) => {
   const { etcd, url } = await startTestMember(t, { flags: ["--example-watch-prefix=app/"] });
@@ -21,4 +21,10 @@ test("the example extension counts requests and changes", async (t) => {
 test("the example extension is off by default", async (t) => {
   const { url } = await startTestMember(t);
   assert.equal((await fetch(`${url}/example/stats`)).status, 404);
+});
+
+test("--help omits the example's flag", () => {
+  const help = decide({ flags: ["--help"] }).output.join("");
+  assert.match(help, /--enable-catalog/);
+  assert.doesNotMatch(help, /example-watch-prefix|Example extension/);
 });

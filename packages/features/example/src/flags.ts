@@ -1,12 +1,13 @@
 import { flag } from "@kvorum/server-core/extension";
 
-export const flags = {
-  "example-watch-prefix": flag(
-    "Example extension",
-    "text",
-    "",
-    "Count requests and the changes under this key prefix, and serve the counts at /example/stats.",
-  ),
-};
+const watchPrefix = flag(
+  "Example extension",
+  "text",
+  "",
+  "Count requests and the changes under this key prefix, and serve the counts at /example/stats.",
+);
+
+// Only this template hides its flag.
+export const flags = { "example-watch-prefix": { ...watchPrefix, isHidden: true } };
 
 export type Flags = typeof flags;

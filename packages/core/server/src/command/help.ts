@@ -1,7 +1,7 @@
 /** The --help output: a short usage message for stderr and the list of all flags for stdout. */
 
 import type { FlagKind } from "../config/flag-kinds.ts";
-import { environmentName, type FlagTable, serverFlags } from "../config/flags.ts";
+import { environmentName, type FlagSpec, type FlagTable, serverFlags } from "../config/flags.ts";
 import { formatDurationMs } from "../config/go-values.ts";
 import { joinUrls, type ServerUrl } from "../config/server-url.ts";
 
@@ -50,7 +50,8 @@ export function flagsByGroup(
   extensionFlags: FlagTable = {},
 ): ReadonlyMap<string, readonly FlagDescription[]> {
   const groups = new Map<string, FlagDescription[]>();
-  for (const [name, spec] of Object.entries({ ...serverFlags, ...extensionFlags })) {
+  for (const [name, spec] of Object.entries<FlagSpec>({ ...serverFlags, ...extensionFlags })) {
+    if (spec.isHidden === true) continue;
     const { group, kind, initial, help, deprecated } = spec;
     const description = {
       name,

@@ -29,6 +29,8 @@ export interface FlagSpec<K extends FlagKind = FlagKind> {
   readonly help: string;
   /** The warning logged when the flag is set, or null if it is not deprecated. */
   readonly deprecated: string | null;
+  /** The flag works, but --help and the manual omit it. */
+  readonly isHidden?: boolean;
 }
 
 /** The flags of an extension, by name. */
