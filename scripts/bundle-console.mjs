@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { target } from "./bundle-options.mjs";
 import { licenseOf } from "./licenses.mjs";
-import { packagesFolder, root } from "./workspaces.mjs";
+import { packagesFolder, root, SOURCE_CONDITION } from "./workspaces.mjs";
 
 export const consoleSource = join(packagesFolder, "features", "console", "src");
 const folder = join(target, "console");
@@ -20,6 +20,7 @@ export async function bundleConsole() {
     outdir: folder,
     entryNames: "[name]-[hash]",
     bundle: true,
+    conditions: [SOURCE_CONDITION, "module"],
     splitting: true,
     format: "esm",
     // The oldest browser versions that support popovers and the CSS function light-dark().

@@ -1,6 +1,6 @@
 /** Keys and ranges, and their translation to absolute byte ranges within a namespace. */
 
-import { concatBytes, EMPTY_BYTES, equalBytes, utf8ToBytes } from "@kvorum/base";
+import { concatBytes, EMPTY_BYTES, equalBytes, keyAfterPrefix, utf8ToBytes } from "@kvorum/base";
 import { wrongType } from "./codecs.ts";
 
 /** A key: a string, which is stored as UTF-8, or bytes. Keys are ordered byte by byte. */
@@ -193,11 +193,5 @@ export function keyText(key: Uint8Array): string | null {
 }
 
 function prefixRange(prefix: Uint8Array): ByteRange {
-  if (prefix.length === 0) return { key: OPEN, rangeEnd: OPEN };
-  let last = prefix.length - 1;
-  while (last >= 0 && prefix[last] === 0xff) last--;
-  if (last < 0) return { key: prefix, rangeEnd: OPEN };
-  const rangeEnd = Uint8Array.from(prefix.subarray(0, last + 1));
-  rangeEnd[last]!++;
-  return { key: prefix, rangeEnd };
+  return { key: prefix.length === 0 ? OPEN : prefix, rangeEnd: keyAfterPrefix(prefix) ?? OPEN };
 }

@@ -9,18 +9,3 @@ export const WHOLE_KEYSPACE: { readonly key: Uint8Array; readonly rangeEnd: Uint
   key: Uint8Array.of(0),
   rangeEnd: OPEN_END,
 };
-
-/**
- * Returns the smallest key greater than every key with this prefix, or OPEN_END if no such key
- * exists.
- */
-export function prefixEnd(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    if (prefix[i]! < 0xff) {
-      const end = prefix.slice(0, i + 1);
-      end[i]!++;
-      return end;
-    }
-  }
-  return OPEN_END;
-}

@@ -3,10 +3,10 @@
  * the same flags and validation.
  */
 
-import { parseInt64, quoteText, textToBytes, ValueError } from "@kvorum/base";
+import { parseInt64, prefixEnd, quoteText, textToBytes, ValueError } from "@kvorum/base";
 import { badArguments, badFeature, type FlagSet, type Terminal } from "@kvorum/command-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
-import { OPEN_END, prefixEnd, WHOLE_KEYSPACE } from "./key-range.ts";
+import { OPEN_END, WHOLE_KEYSPACE } from "./key-range.ts";
 
 /** How long `del` waits before deleting a range, so that the user can cancel. */
 const DELETE_DELAY_MS = 2000;

@@ -27,6 +27,7 @@ export {
 } from "./go-values.ts";
 export { GrpcStatus } from "./grpc-status.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
+export { keyAfterPrefix, prefixEnd } from "./prefix-end.ts";
 export { KVORUM_COMMIT, KVORUM_VERSION } from "./release.ts";
 export { BUDGET_MS, type EventLoop, type Priority, Scheduler, type Task } from "./scheduler.ts";
 export { SeededRandom } from "./seeded-random.ts";

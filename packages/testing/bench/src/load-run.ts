@@ -3,7 +3,7 @@
  * response fails the whole run, so that an incorrect response never counts as throughput.
  */
 
-import { SeededRandom } from "@kvorum/base";
+import { prefixEnd, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { type CallSink, type CallTemplate, RawConnection } from "@kvorum/testkit";
 import { LatencyHistogram } from "./latency-histogram.ts";
@@ -386,7 +386,7 @@ async function runWatch(plan: WatchPlan): Promise<LoadResult> {
     const create = etcdserverpb.encodeWatchRequest({
       createRequest: {
         key: Buffer.from(plan.keyPrefix, "latin1"),
-        rangeEnd: prefixEnd(plan.keyPrefix),
+        rangeEnd: prefixEnd(Buffer.from(plan.keyPrefix, "latin1")),
       },
     });
     for (const connection of connections.slice(1)) {
@@ -432,12 +432,6 @@ async function runWatch(plan: WatchPlan): Promise<LoadResult> {
     state.closing = true;
     closeAll(connections);
   }
-}
-
-function prefixEnd(prefix: string): Uint8Array {
-  const bytes = new Uint8Array(Buffer.from(prefix, "latin1"));
-  bytes[bytes.length - 1] = bytes[bytes.length - 1]! + 1;
-  return bytes;
 }
 
 interface CpuTimes {

@@ -71,7 +71,6 @@ export {
   defaultWorkloadPrefix,
   isPlainPage,
   listKeyPrefix,
-  prefixEnd,
   WorkloadClient,
   type WorkloadOptions,
   type WorkloadProfile,

@@ -9,6 +9,7 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
+import { prefixEnd } from "@kvorum/base";
 import {
   Client,
   ClientError,
@@ -157,7 +158,7 @@ class TokenDiscovery {
     const { kvs, header } = await this.#client.unary(kv.range, {
       key: bytes(prefix),
       // `0` is the byte that follows `/`.
-      rangeEnd: bytes(`${prefix.slice(0, -1)}0`),
+      rangeEnd: prefixEnd(bytes(prefix)),
     });
     const registered = [...kvs]
       .sort((a, b) => a.createRevision - b.createRevision)

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { textToBytes } from "@kvorum/base";
+import { prefixEnd, textToBytes } from "@kvorum/base";
 import { type Client, kv, maintenance } from "@kvorum/client";
 import {
   badFeature,
@@ -9,7 +9,7 @@ import {
   ExitCode,
   invalidInput,
 } from "@kvorum/command-kit";
-import { prefixEnd, WHOLE_KEYSPACE } from "../key-range.ts";
+import { WHOLE_KEYSPACE } from "../key-range.ts";
 import { errorLines, LoadRecorder, perfLines, progressText } from "../load-report.ts";
 import { type Session, withSession } from "../session.ts";
 

@@ -1,4 +1,4 @@
-import { bytesToLatin1, latin1ToBytes, textToBytes } from "@kvorum/base";
+import { bytesToLatin1, latin1ToBytes, prefixEnd, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
 import {
   badArguments,
@@ -9,7 +9,7 @@ import {
   type FlagSet,
 } from "@kvorum/command-kit";
 import { errorTable, type Init, type mvccpb, type etcdserverpb as pb } from "@kvorum/proto";
-import { prefixEnd, WHOLE_KEYSPACE } from "../key-range.ts";
+import { WHOLE_KEYSPACE } from "../key-range.ts";
 import {
   openClient,
   reachServer,

@@ -1,8 +1,8 @@
-import { concatBytes, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
+import { concatBytes, prefixEnd, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
 import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
-import { OPEN_END, prefixEnd } from "../key-range.ts";
+import { OPEN_END } from "../key-range.ts";
 import { doneRendering, headerFields } from "../render/header.ts";
 import { isOpen, roleRendering, shownKey } from "../render/role.ts";
 import { withClient } from "../session.ts";

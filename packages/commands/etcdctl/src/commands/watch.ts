@@ -1,4 +1,4 @@
-import { quoteBytes, textToBytes } from "@kvorum/base";
+import { prefixEnd, quoteBytes, textToBytes } from "@kvorum/base";
 import { ClientError, type Watch, WatchConnection, type WatchRequest } from "@kvorum/client";
 import {
   badArguments,
@@ -12,7 +12,7 @@ import {
 import { errorTable, type etcdserverpb as pb } from "@kvorum/proto";
 import { childEnvironment, childProblem } from "../child.ts";
 import { watchFlags } from "../flag-specs.ts";
-import { OPEN_END, prefixEnd } from "../key-range.ts";
+import { OPEN_END } from "../key-range.ts";
 import { eventTypeName, watchRendering } from "../render/watch.ts";
 import { type Session, withSession } from "../session.ts";
 import {

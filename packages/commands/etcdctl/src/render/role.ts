@@ -1,9 +1,15 @@
 /** Renders roles and their permissions. */
 
-import { compareBytes, concatBytes, equalBytes, quoteBytes, utf8ToBytes } from "@kvorum/base";
+import {
+  compareBytes,
+  concatBytes,
+  equalBytes,
+  prefixEnd,
+  quoteBytes,
+  utf8ToBytes,
+} from "@kvorum/base";
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
-import { prefixEnd } from "../key-range.ts";
 import { type FieldsOptions, headerFields } from "./header.ts";
 
 export function roleRendering(

@@ -3,7 +3,7 @@
  * from every key in responses. Without a prefix, messages are unchanged.
  */
 
-import { concatBytes, EMPTY_BYTES, equalBytes } from "@kvorum/base";
+import { concatBytes, EMPTY_BYTES, equalBytes, prefixEnd } from "@kvorum/base";
 import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
 
 type Transform = (bytes: Uint8Array) => Uint8Array;
@@ -25,7 +25,7 @@ export class Namespace {
 
   constructor(prefix: Uint8Array) {
     this.#prefix = prefix;
-    this.#end = endOf(prefix);
+    this.#end = prefix.length === 0 ? EMPTY_BYTES : prefixEnd(prefix);
   }
 
   get isEmpty(): boolean {
@@ -276,16 +276,4 @@ export class Namespace {
       if (responseTxn !== null) this.#txnResponse(responseTxn);
     }
   }
-}
-
-const ALL_KEYS = Uint8Array.of(0);
-
-function endOf(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    if (prefix[i] === 0xff) continue;
-    const end = prefix.slice(0, i + 1);
-    end[i]!++;
-    return end;
-  }
-  return prefix.length === 0 ? EMPTY_BYTES : ALL_KEYS;
 }

@@ -1,5 +1,6 @@
 /** Decides which requests are logged, and whether their records include a digest of the values. */
 
+import { bytesToLatin1, latin1ToBytes, prefixEnd } from "@kvorum/base";
 import type { Principal } from "@kvorum/server-core/extension";
 import type { ByteText } from "@kvorum/store";
 import { type AuditEvent, forEachAccess, type KeyAccess, type Verb } from "../event.ts";
@@ -80,16 +81,11 @@ function matchesKeys({ prefixes, level }: Rule, { key, rangeEnd }: KeyAccess): b
       return level !== "none" && key < prefix && (isUnbounded || rangeEnd > prefix);
     }
     if (level !== "none" || rangeEnd === "" || prefix === "") return true;
-    return !isUnbounded && rangeEnd <= prefixEnd(prefix);
+    return !isUnbounded && rangeEnd <= rangeEndOf(prefix);
   });
 }
 
-/**
- * Returns the smallest key greater than all keys with this prefix, or "\0" if no such key exists.
- */
-export function prefixEnd(prefix: ByteText): ByteText {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === "\xff") length--;
-  if (length === 0) return "\0";
-  return prefix.slice(0, length - 1) + String.fromCharCode(prefix.charCodeAt(length - 1) + 1);
+/** Returns the `range_end` that selects `prefix`. */
+export function rangeEndOf(prefix: ByteText): ByteText {
+  return bytesToLatin1(prefixEnd(latin1ToBytes(prefix)));
 }

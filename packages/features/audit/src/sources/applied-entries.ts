@@ -18,7 +18,7 @@ import {
 import type { Auditor } from "../auditor.ts";
 import { AuditEvent } from "../event.ts";
 import { hexId } from "../output/format.ts";
-import { prefixEnd } from "../policy/policy.ts";
+import { rangeEndOf } from "../policy/policy.ts";
 import { methodSpec } from "./v3-requests.ts";
 import { readResponse, setError } from "./v3-results.ts";
 
@@ -134,7 +134,7 @@ function describeV2(
     return event;
   }
   event.key = path.slice(USER_ROOT.length) || "/";
-  if (request.Recursive) event.rangeEnd = prefixEnd(`${event.key.replace(/\/$/, "")}/`);
+  if (request.Recursive) event.rangeEnd = rangeEndOf(`${event.key.replace(/\/$/, "")}/`);
   if (method !== "DELETE") auditor.digest(event, event, request.Val ?? EMPTY_BYTES);
   return event;
 }

@@ -17,7 +17,7 @@ import {
 import type { ByteText } from "@kvorum/store";
 import type { Auditor } from "../auditor.ts";
 import type { AuditEvent } from "../event.ts";
-import { prefixEnd } from "../policy/policy.ts";
+import { rangeEndOf } from "../policy/policy.ts";
 import { basicUser, clientEvent, statusOfHttp, UNAVAILABLE_MESSAGE } from "./client-event.ts";
 
 const KEYS = "/v2/keys";
@@ -85,7 +85,7 @@ function describe(request: InterceptedRequest, query: ByteText): AuditEvent {
     if (isSet("recursive")) {
       // The keys in a directory share its path as a prefix, so policies and searches can treat the
       // directory as a range.
-      event.rangeEnd = prefixEnd(event.key.endsWith("/") ? event.key : `${event.key}/`);
+      event.rangeEnd = rangeEndOf(event.key.endsWith("/") ? event.key : `${event.key}/`);
       event.params = { recursive: true };
     }
     return event;

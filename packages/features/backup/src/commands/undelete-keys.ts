@@ -3,7 +3,7 @@
  * back in guarded transactions.
  */
 
-import { concatBytes, equalBytes } from "@kvorum/base";
+import { concatBytes, equalBytes, prefixEnd } from "@kvorum/base";
 import { type Client, kv } from "@kvorum/client";
 import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 
@@ -55,13 +55,6 @@ export async function* compareKeys(client: Client, read: PastReader, selection: 
     if (!more) return;
     start = concatBytes([kvs.at(-1)!.key, zero]);
   }
-}
-
-function prefixEnd(prefix: Uint8Array): Uint8Array {
-  const last = prefix.findLastIndex((byte) => byte < 0xff);
-  return last < 0
-    ? new Uint8Array(1)
-    : Uint8Array.from([...prefix.subarray(0, last), prefix[last]! + 1]);
 }
 
 function actionFor(

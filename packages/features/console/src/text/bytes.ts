@@ -3,6 +3,8 @@
  * is decoded, and any other byte 0xNN becomes the lone surrogate U+DCNN, which UTF-8 cannot produce.
  */
 
+import { keyAfterPrefix } from "@kvorum/base/prefix-end";
+
 const ESCAPE_BASE = 0xdc00;
 const ESCAPED_BYTE = /[\udc80-\udcff]/u;
 const encoder = new TextEncoder();
@@ -54,11 +56,8 @@ export function compareKeys(a: string, b: string): number {
 
 /** The smallest key after all keys that start with `prefix`, or undefined if there is none. */
 export function prefixEnd(prefix: string): string | undefined {
-  const bytes = toBytes(prefix);
-  const last = bytes.findLastIndex((byte) => byte !== 0xff);
-  if (last < 0) return undefined;
-  bytes[last]!++;
-  return fromBytes(bytes.subarray(0, last + 1));
+  const end = keyAfterPrefix(toBytes(prefix));
+  return end === null ? undefined : fromBytes(end);
 }
 
 /** Encodes a query value. Slashes stay readable. */

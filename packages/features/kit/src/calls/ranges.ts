@@ -1,6 +1,6 @@
 /** Intervals of keys, and their conversion to the `key` and `range_end` fields of the v3 API. */
 
-import { compareBytes, concatBytes } from "@kvorum/base";
+import { compareBytes, concatBytes, keyAfterPrefix } from "@kvorum/base";
 
 /** The keys from `start` (inclusive) to `end` (exclusive). An `end` of null is unbounded. */
 export interface Interval {
@@ -24,10 +24,7 @@ export const keyAfter = (key: Uint8Array): Uint8Array => concatBytes([key, ZERO]
 export const ofKey = (key: Uint8Array): Interval => ({ start: key, end: keyAfter(key) });
 
 export function ofPrefix(prefix: Uint8Array): Interval {
-  const last = prefix.findLastIndex((byte) => byte !== 0xff);
-  const end =
-    last < 0 ? null : concatBytes([prefix.subarray(0, last), Uint8Array.of(prefix[last]! + 1)]);
-  return { start: prefix.length === 0 ? ZERO : prefix, end };
+  return { start: prefix.length === 0 ? ZERO : prefix, end: keyAfterPrefix(prefix) };
 }
 
 export function ofRequest({ key, rangeEnd }: KeyAndRangeEnd): Interval {

@@ -4,6 +4,7 @@
  */
 
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
+import { prefixEnd } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { LoadError } from "../load-run.ts";
 
@@ -22,9 +23,7 @@ export interface PrefixRead {
 
 export function prefixRange(prefix: string): { key: Buffer; rangeEnd: Buffer } {
   const key = Buffer.from(prefix);
-  const rangeEnd = Buffer.from(key);
-  rangeEnd[rangeEnd.length - 1]!++;
-  return { key, rangeEnd };
+  return { key, rangeEnd: Buffer.from(prefixEnd(key)) };
 }
 
 export class CountingClient {

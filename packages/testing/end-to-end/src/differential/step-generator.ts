@@ -12,7 +12,7 @@
  * - invalid sort targets (etcd 3.4 panics)
  */
 
-import { concatBytes, EMPTY_BYTES, SeededRandom } from "@kvorum/base";
+import { concatBytes, EMPTY_BYTES, prefixEnd, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type Init, Writer } from "@kvorum/proto";
 import type { Step } from "./step.ts";
 
@@ -497,17 +497,6 @@ function makeKeys(random: SeededRandom): Uint8Array[] {
   keys.push(Uint8Array.of(0xff, 0xfe), Uint8Array.of(0xc3, 0x28), new Uint8Array(400).fill(0x71));
   for (let i = 0; i < 10; i++) keys.push(random.bytes(1 + random.below(6)));
   return keys;
-}
-
-function prefixEnd(prefix: Uint8Array): Uint8Array {
-  for (let i = prefix.length - 1; i >= 0; i--) {
-    if (prefix[i]! < 0xff) {
-      const end: Uint8Array = prefix.slice(0, i + 1);
-      end[i] = end[i]! + 1;
-      return end;
-    }
-  }
-  return Uint8Array.of(0);
 }
 
 function varintField(field: number, value: bigint): Uint8Array {

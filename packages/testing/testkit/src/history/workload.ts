@@ -10,7 +10,7 @@
  * response.
  */
 
-import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, type Random } from "@kvorum/base";
+import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, prefixEnd, type Random } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import type { Call, Operation } from "./history.ts";
 
@@ -76,13 +76,6 @@ const VALUE = 3;
 const LEASE = 4;
 const PAGE_KEYS = 3;
 const FILLER = "abcdefghijklmnopqrstuvwxyz".repeat(40);
-
-/** Returns the exclusive range end for `prefix`, whose last character must be below 0xff. */
-export function prefixEnd(prefix: string): Uint8Array {
-  const end = latin1ToBytes(prefix);
-  end[end.length - 1]!++;
-  return end;
-}
 
 export class WorkloadClient {
   readonly profile: WorkloadProfile;
@@ -202,7 +195,14 @@ export class WorkloadClient {
   #listWatch(): WorkloadStep {
     if (this.#page !== null) {
       const { key, revision } = this.#page;
-      return step(range({ key, rangeEnd: prefixEnd(this.#prefix), limit: PAGE_KEYS, revision }));
+      return step(
+        range({
+          key,
+          rangeEnd: prefixEnd(latin1ToBytes(this.#prefix)),
+          limit: PAGE_KEYS,
+          revision,
+        }),
+      );
     }
     if (this.#watchFrom !== null) {
       const from = this.#watchFrom;
@@ -214,7 +214,7 @@ export class WorkloadClient {
       return step(
         range({
           key: latin1ToBytes(this.#prefix),
-          rangeEnd: prefixEnd(this.#prefix),
+          rangeEnd: prefixEnd(latin1ToBytes(this.#prefix)),
           limit: PAGE_KEYS,
         }),
       );
@@ -584,12 +584,12 @@ export class WorkloadClient {
       return { key: latin1ToBytes(this.#key()), rangeEnd: EMPTY_BYTES };
     }
     if (this.#chance(1, 2)) {
-      return { key: latin1ToBytes(this.#prefix), rangeEnd: prefixEnd(this.#prefix) };
+      return { key: latin1ToBytes(this.#prefix), rangeEnd: prefixEnd(latin1ToBytes(this.#prefix)) };
     }
     const [a, b] = [this.#key(), this.#key()];
     return a < b
       ? { key: latin1ToBytes(a), rangeEnd: latin1ToBytes(b) }
-      : { key: latin1ToBytes(b), rangeEnd: prefixEnd(a) };
+      : { key: latin1ToBytes(b), rangeEnd: prefixEnd(latin1ToBytes(a)) };
   }
 
   #chance(numerator: number, denominator: number): boolean {
