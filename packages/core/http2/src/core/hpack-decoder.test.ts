@@ -176,23 +176,23 @@ for (const [section, blocks] of [
   });
 }
 
-test("2.3.3: an index beyond both tables is an error", () => {
+test("RFC 7541 section 2.3.3: an index beyond both tables is an error", () => {
   assert.equal(failure(hex("be")), ErrorCode.COMPRESSION_ERROR);
   assert.equal(failure(hex("7e 00 00")), ErrorCode.COMPRESSION_ERROR, "as the name of a literal");
 });
 
-test("4.2: a size update after the first field is an error", () => {
+test("RFC 7541 section 4.2: a size update after the first field is an error", () => {
   assert.equal(failure(hex("82 20")), ErrorCode.COMPRESSION_ERROR);
 });
 
-test("4.2: two size updates at the beginning of a block are allowed", () => {
+test("RFC 7541 section 4.2: two size updates at the beginning of a block are allowed", () => {
   const hpack = decoder();
   decode(hpack, hex("400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572"));
   assert.deepEqual(decode(hpack, hex("20 3f e11f 82")), [":method: GET"]);
   assert.equal(hpack.dynamicEntriesCount, 0, "the update to 0 evicted everything");
 });
 
-test("4.4: an entry larger than the table empties it", () => {
+test("RFC 7541 section 4.4: an entry larger than the table empties it", () => {
   const hpack = decoder({ maxTableBytes: 64 });
   decode(hpack, concatBytes([hex("40 01 61 01 62")]));
   assert.equal(hpack.dynamicEntriesCount, 1);
@@ -202,28 +202,28 @@ test("4.4: an entry larger than the table empties it", () => {
   assert.equal(hpack.dynamicTableBytes, 0);
 });
 
-test("5.1: an integer with too many continuation bytes is an error", () => {
+test("RFC 7541 section 5.1: an integer with too many continuation bytes is an error", () => {
   assert.equal(failure(hex("ff 80 80 80 80 00")), ErrorCode.COMPRESSION_ERROR);
   assert.equal(failure(hex("3f ff ff ff ff ff ff 01")), ErrorCode.COMPRESSION_ERROR);
 });
 
-test("5.1 and 5.2: a block that ends inside an integer or a string is an error", () => {
+test("RFC 7541 section 5.1 and 5.2: a block that ends inside an integer or a string is an error", () => {
   for (const cut of ["ff", "ff 80", "40", "40 0a 63", "40 01 61", "40 01 61 05 62", "3f"]) {
     assert.equal(failure(hex(cut)), ErrorCode.COMPRESSION_ERROR, cut);
   }
 });
 
-test("5.2: bad Huffman code or padding is an error", () => {
+test("RFC 7541 section 5.2: bad Huffman code or padding is an error", () => {
   assert.equal(failure(hex("00 84 ff ff ff fc 00")), ErrorCode.COMPRESSION_ERROR, "EOS");
   assert.equal(failure(hex("00 81 ff 00")), ErrorCode.COMPRESSION_ERROR, "padding of eight bits");
   assert.equal(failure(hex("00 81 18 00")), ErrorCode.COMPRESSION_ERROR, "padding with zeros");
 });
 
-test("6.1: index 0 is an error", () => {
+test("RFC 7541 section 6.1: index 0 is an error", () => {
   assert.equal(failure(hex("80")), ErrorCode.COMPRESSION_ERROR);
 });
 
-test("6.3: a size update is an error only if it exceeds our limit", () => {
+test("RFC 7541 section 6.3: a size update is an error only if it exceeds our limit", () => {
   assert.equal(failure(hex("3f e2 1f")), ErrorCode.COMPRESSION_ERROR, "4097");
   assert.deepEqual(decode(decoder(), hex("3f e1 1f 82")), [":method: GET"], "4096");
 });

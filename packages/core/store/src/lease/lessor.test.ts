@@ -73,7 +73,7 @@ function rejects(code: string): (error: unknown) => boolean {
   return (error) => error instanceof RequestError && error.code === code;
 }
 
-test("grant() raises a TTL below the minimum and rejects one above the limit (63)", () => {
+test("grant() raises a TTL below the minimum and rejects one above the limit", () => {
   const f = new Fixture();
   assert.equal(f.grant(1n, 0), 2);
   assert.equal(f.grant(2n, -5), 2);
@@ -83,7 +83,7 @@ test("grant() raises a TTL below the minimum and rejects one above the limit (63
   assert.equal(f.lessor.exists(5n), false);
 });
 
-test("grant() rejects ID 0 and duplicate IDs, and accepts negative IDs (64)", () => {
+test("grant() rejects ID 0 and duplicate IDs, and accepts negative IDs", () => {
   const f = new Fixture();
   f.grant(-7n, 10);
   assert.equal(f.lessor.exists(-7n), true);
@@ -267,7 +267,7 @@ test("renew() restarts the full TTL on the primary", () => {
   assert.equal(f.lessor.counters.renewedTotal, 1);
 });
 
-test("renew() distinguishes unknown leases (65), expired leases and non-primary members", () => {
+test("renew() distinguishes unknown leases, expired leases and non-primary members", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   assert.equal(f.lessor.renew(2n, f.nowMs), "unknown");
@@ -298,7 +298,7 @@ test("whenSettled() fires when the revoke is applied or the member loses leaders
   assert.equal(calls.length, 5);
 });
 
-test("timeToLive() rounds down, and returns null for unknown leases (66)", () => {
+test("timeToLive() rounds down, and returns null for unknown leases", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   assert.equal(f.lessor.timeToLive(2n, f.nowMs), null);
@@ -366,7 +366,7 @@ test("nothing expires on a member that is not primary", () => {
   assert.deepEqual(f.takeExpired(), []);
 });
 
-test("promote() restarts every lease's TTL and adds an election timeout (69)", () => {
+test("promote() restarts every lease's TTL and adds an election timeout", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.nowMs += 9000;

@@ -66,7 +66,7 @@ test("checkLastVoter() requires one remaining voter, regardless of its state", (
   assert.equal(code(checkLastVoter(view("S").members, 9n)), "ok");
 });
 
-test("checkRemoveMember() requires a started and active quorum to remain (71)", () => {
+test("checkRemoveMember() requires a started and active quorum to remain", () => {
   const rows: [letters: string, id: bigint, verdict: string][] = [
     ["S", 1n, "NotEnoughStarted"],
     ["SS", 2n, "ok"],

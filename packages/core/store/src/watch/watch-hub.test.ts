@@ -158,7 +158,7 @@ test("filters drop puts or deletes, and empty responses are not sent (checklist 
   f.assertSeen(past, ["DELETE k@3"]);
 });
 
-test("2500 revisions of history are delivered in batches of at most 1000 whole revisions (54)", () => {
+test("2500 revisions of history are delivered in batches of at most 1000 whole revisions", () => {
   const f = new Fixture();
   for (let i = 0; i < 2500; i++) f.write(["k1", `${i}`], ["k2", `${i}`]);
   const watcher = f.watchPrefix("k", { startRevision: 2 });
@@ -195,7 +195,7 @@ test("a watcher that is catching up does not miss concurrent writes", () => {
   assert.deepEqual(events.slice(-2), ["PUT k@1502=during", "PUT k@1503=after"]);
 });
 
-test("a watcher with a future start revision gets no older events or progress notifications (59)", () => {
+test("a watcher with a future start revision gets no older events or progress notifications", () => {
   const f = new Fixture();
   const next = f.watch("k", { startRevision: 2 });
   const later = f.watch("k", { startRevision: 4 });
@@ -224,7 +224,7 @@ test("starting at the current revision requires catch-up, but starting at 0 does
   f.assertSeen(now, []);
 });
 
-test("a compacted start revision is reported by catchUp(), not by watch() (48)", () => {
+test("a compacted start revision is reported by catchUp(), not by watch()", () => {
   const f = new Fixture();
   for (const value of ["1", "2", "3"]) f.write(["k", value]);
   f.history.compact(3);
@@ -240,7 +240,7 @@ test("a compacted start revision is reported by catchUp(), not by watch() (48)",
   assert.equal(f.hub.counters.watchersCount, 1);
 });
 
-test("a watch from the compact revision sees a delete at that revision (44)", () => {
+test("a watch from the compact revision sees a delete at that revision", () => {
   const f = new Fixture();
   f.write(["k", "1"]);
   f.write(["k", null]);

@@ -75,7 +75,7 @@ test("a transaction is delivered as one batch, in operation order (checklist 37)
   assert.equal(sink.batchesOf(watcher).length, 1);
 });
 
-test("revoking a lease deletes its keys in one revision, in key order (67)", () => {
+test("revoking a lease deletes its keys in one revision, in key order", () => {
   const harness = new StoreHarness();
   const sink = new ModelSink();
   harness.grant(7n);

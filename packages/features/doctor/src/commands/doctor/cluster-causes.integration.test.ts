@@ -81,13 +81,13 @@ for (const [label, program] of [
 }
 
 describe("doctor on a cluster", { concurrency: 2 }, () => {
-  test("7: a slow network", async (t) => {
+  test("a slow network", async (t) => {
     const { cluster, url } = await start(t, { relaySeed: 1 });
     cluster.relays[2]!.setDelay({ baseMs: 120, jitterMs: 0 });
     await expectFinding("network", /network from m[12] to m3 is slow/, url);
   });
 
-  test("6, 10, 11: leftovers, a stopped member, a wiped member and a lost quorum", async (t) => {
+  test("leftovers, a stopped member, a wiped member and a lost quorum", async (t) => {
     const { cluster, url } = await start(t, { programs: [kvorum, go ?? kvorum, kvorum] });
     const [, second, third] = cluster.members as [
       unknown,
@@ -131,7 +131,7 @@ describe("doctor on a cluster", { concurrency: 2 }, () => {
     assert.match(lost.evidence, /1 of 3 voters respond, and a quorum is 2/);
   });
 
-  test("11, 15: members that were restored from different snapshots, and an unstarted voter", async (t) => {
+  test("members that were restored from different snapshots, and an unstarted voter", async (t) => {
     using directory = TemporaryDirectory.create({ name: "doctor" });
     const snapshots = await times(2, async (i) => {
       const server = await startEtcd();

@@ -46,7 +46,7 @@ for (const [label, command] of [
     skip: command === null && "needs Go etcd",
     concurrency: 2,
   }, () => {
-    test("1: a slow disk", { skip: skipWithout("strace") }, async (t) => {
+    test("a slow disk", { skip: skipWithout("strace") }, async (t) => {
       const { member, url, etcd } = await start(t, command);
       await using _faults = await SystemCallFaults.attach(member.pid!, {
         calls: "fdatasync",
@@ -59,7 +59,7 @@ for (const [label, command] of [
       assert.match(evidence, /p99 of WAL fsync/);
     });
 
-    test("2: an exhausted quota, which the suggested commands fix", async (t) => {
+    test("an exhausted quota, which the suggested commands fix", async (t) => {
       const { url, etcd } = await start(t, command, ["--quota-backend-bytes=8000000"]);
       await assert.rejects(async () => {
         for (;;) await etcd.put("a", MEGABYTE);
@@ -71,7 +71,7 @@ for (const [label, command] of [
       await etcd.put("a", MEGABYTE);
     });
 
-    test("3, 4: no compaction, and a runaway writer whose key stays out of the bundle", async (t) => {
+    test("no compaction, and a runaway writer whose key stays out of the bundle", async (t) => {
       const { url, etcd } = await start(t, command);
       using directory = TemporaryDirectory.create({ name: "doctor" });
       const key = "hot'; rm -rf private\u001b[2J";
@@ -103,7 +103,7 @@ for (const [label, command] of [
       });
     });
 
-    test("5, 12: large reads, and fragmentation", async (t) => {
+    test("large reads, and fragmentation", async (t) => {
       const { url, etcd } = await start(t, command);
       for (let round = 0; round < 12; round++)
         await times(10, (i) => etcd.put(`big/${round}/${i}`, MEGABYTE));
@@ -121,7 +121,7 @@ for (const [label, command] of [
       );
     });
 
-    test("13, 14: leaked watchers, a lease storm and a login storm", async (t) => {
+    test("leaked watchers, a lease storm and a login storm", async (t) => {
       const { url, etcd } = await start(t, command, ["--bcrypt-cost=4"]);
       const watches = new WatchConnection(etcd.client, { requireLeader: false });
       t.after(() => watches.close());
@@ -146,7 +146,7 @@ for (const [label, command] of [
       await during(logIn, () => expectFinding("storms", /Clients log in/, url, "--user=root:pw"));
     });
 
-    test("9: a certificate that expires soon, has the wrong name or an unknown CA", {
+    test("a certificate that expires soon, has the wrong name or an unknown CA", {
       skip: skipWithout("openssl"),
     }, async (t) => {
       using directory = TemporaryDirectory.create({ name: "doctor" });
@@ -179,7 +179,7 @@ for (const [label, command] of [
   });
 }
 
-test("8: a member that is starved of CPU", { skip: skipWithout("taskset") }, async (t) => {
+test("a member that is starved of CPU", { skip: skipWithout("taskset") }, async (t) => {
   const { member, url, etcd } = await start(t, kvorumServer());
   const cpu = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))![1]!;
   execFileSync("taskset", ["-a", "-p", "-c", cpu, String(member.pid)]);
