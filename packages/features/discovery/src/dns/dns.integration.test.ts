@@ -7,7 +7,8 @@ import { SeededRandom } from "@kvorum/base";
 import { ServiceRegistry } from "@kvorum/library";
 import { clusterFlags, decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
 import { startWithDns } from "./testing/dns-member.ts";
-import { frame, queryOf } from "./testing/messages.ts";
+import { queryOf } from "./testing/messages.ts";
+import { frame } from "./transport/listener.ts";
 
 test("invalid flags prevent startup with a message that names the flag", () => {
   const listen = "--listen-dns-urls=dns://127.0.0.1:0";

@@ -2,8 +2,10 @@
 
 /** The size of a UDP response to a client without EDNS0 (RFC 1035, 4.2.1). */
 export const MIN_UDP_BYTES = 512;
-/** The largest UDP response. It avoids IP fragmentation on any IPv6 path. */
-export const MAX_UDP_BYTES = 1232;
+/** The buffer size in the OPT record of a response. It avoids IP fragmentation on any IPv6 path. */
+export const ADVERTISED_UDP_BYTES = 1232;
+/** The largest payload of a UDP datagram over IPv4. */
+export const MAX_UDP_BYTES = 65_507;
 /** The largest message size that fits in the length prefix of DNS over TCP. */
 export const MAX_TCP_BYTES = 65_535;
 /** A query larger than this is rejected with FORMERR before it is parsed. */
@@ -15,6 +17,13 @@ export const MAX_QUERY_BYTES = 4096;
 export const MAX_QUERY_RECORDS = 3;
 /** Maximum number of CNAME records that are followed for one response. */
 export const MAX_CNAME_HOPS = 8;
+
+/** How long to wait for one upstream server before trying the next. */
+export const UPSTREAM_TIMEOUT_MS = 2000;
+/** Each forwarded query holds a socket. Further queries get SERVFAIL. */
+export const MAX_FORWARDED_QUERIES = 256;
+/** The limit for one client, so that it cannot occupy every socket. */
+export const MAX_FORWARDED_QUERIES_PER_CLIENT = 192;
 
 /** UDP responses are dropped while this many bytes are in the socket's send queue. */
 export const MAX_UDP_QUEUE_BYTES = 1 << 20;

@@ -80,6 +80,41 @@ test("dig resolves services, and retries a truncated response over TCP", {
   assert.match(await dig(port, "example.com"), /status: REFUSED/);
 });
 
+test("HAProxy uses all 100 instances of a service, by A and by SRV records", {
+  skip: skipWithout("haproxy"),
+}, async (t) => {
+  const member = await startWithServices(t);
+  const [port] = await freePorts(1);
+  // No server has a health check and no request reaches a backend, so HAProxy dials no instance.
+  const haproxy = startPeer(
+    t,
+    "haproxy",
+    ["-db", "-f"],
+    `
+global
+  maxconn 100
+defaults
+  mode http
+  timeout connect 5s
+  timeout client 5s
+  timeout server 5s
+resolvers kvorum
+  nameserver member 127.0.0.1:${member.port}
+  accepted_payload_size 8192
+frontend counts
+  bind 127.0.0.1:${port}
+  http-request return status 200 content-type text/plain lf-string "%[nbsrv(a)] %[nbsrv(srv)]"
+backend a
+  server-template a 110 big.service.kvorum.internal:80 resolvers kvorum resolve-prefer ipv4 init-addr none
+backend srv
+  server-template srv 110 _big._tcp.service.kvorum.internal resolvers kvorum init-addr none
+`,
+  );
+  await haproxy.eventually(async () =>
+    assert.equal(await (await fetch(`http://127.0.0.1:${port}`)).text(), "100 100"),
+  );
+});
+
 test("Unbound resolves services with strict query minimization and case randomization", {
   skip: skipWithout("dig", "unbound"),
 }, async (t) => {

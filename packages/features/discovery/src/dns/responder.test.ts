@@ -40,7 +40,7 @@ test("addresses are shuffled for each response", () => {
   assert.equal(new Set(firsts).size, 5);
 });
 
-test("UDP is limited to 512 bytes, or 1232 with EDNS0, and an incomplete answer sets TC", () => {
+test("UDP is limited to 512 bytes, or the configured size with EDNS0, and an incomplete answer sets TC", () => {
   const dns = withInstances(100);
   for (const [edns, limit] of [
     [undefined, 512],
@@ -183,7 +183,8 @@ test(`any message yields no response or a well-formed one within the size limit 
 
 test(`no name exists below an NXDOMAIN, as resolvers that minimize queries assume (seed ${seed})`, () => {
   const dns = new DnsFixture();
-  dns.set("services/web/1", { address: "10.0.0.7:80", tags: ["v2"], node: "web" });
+  dns.set("services/web/1", { address: "10.0.0.7:80", tags: ["v2", "ns.dc"], node: "web" });
+  dns.set("services/web/2", { address: "10.0.0.8:80", node: "v2.ns" });
   const words = "web _web _tcp _v2 v2 service query node addr dc dc1 ns 0a000007".split(" ");
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...words), { minLength: 1, maxLength: 4 }), (parent) => {

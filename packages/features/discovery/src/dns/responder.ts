@@ -1,15 +1,21 @@
 /**
- * Builds the response to a DNS query. The responder is authoritative-only, serves from memory and
- * performs no I/O.
+ * Builds the response to a DNS query. Names in the zones are served from memory. Other names are
+ * forwarded if there is a recursor.
  */
 
-import { MAX_CNAME_HOPS, MAX_TCP_BYTES, MAX_UDP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
-import { HEADER_BYTES, parseQuery, type Query, type Question } from "./wire/query.ts";
+import { MAX_CNAME_HOPS, MAX_TCP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
+import { resolveAddresses, type Upstream } from "./recursor.ts";
+import type { Protocol, Response } from "./transport/listener.ts";
+import {
+  HEADER_BYTES,
+  isRecursionDesired,
+  parseQuery,
+  type Query,
+  type Question,
+} from "./wire/query.ts";
 import type { DnsRecord } from "./wire/records.ts";
-import { type Rcode, ResponseWriter } from "./wire/response-writer.ts";
+import { isTruncated, type Rcode, ResponseWriter, rcodeOf } from "./wire/response-writer.ts";
 import type { RecordSets, Zone } from "./zones/zone.ts";
-
-export type Protocol = "udp" | "tcp";
 
 /** An ANY query returns the first existing record set in this order (RFC 8482, 4.1). */
 const ANY_ORDER = ["SOA", "A", "AAAA", "CNAME", "SRV", "TXT", "PTR"];
@@ -23,6 +29,8 @@ export interface ResponderOptions {
    * address, and null for other names.
    */
   reverse(labels: readonly string[]): RecordSets | "SERVFAIL" | null;
+  readonly maxUdpBytes: number;
+  readonly recursor: Upstream | null;
   isAllowed(clientAddress: string): boolean;
   /** Whether the data may be served. If not, names in the zones yield SERVFAIL. */
   isFresh(): boolean;
@@ -31,6 +39,24 @@ export interface ResponderOptions {
   onResponse(protocol: Protocol, rcode: Rcode, isTruncated: boolean): void;
   /** Receives an exception from a zone, which is a bug. The response is SERVFAIL. */
   onError(error: unknown): void;
+}
+
+/** A query, with the details of its transport. */
+interface Request {
+  readonly query: Query;
+  readonly protocol: Protocol;
+  readonly client: string;
+  readonly maxBytes: number;
+  /** Null unless the client may use a recursor. */
+  readonly recursor: Upstream | null;
+}
+
+/** The answer section: a chain of CNAME records, and the records of the name that it leads to. */
+interface Answer {
+  readonly aliases: readonly DnsRecord[];
+  readonly records: DnsRecord[];
+  /** The target of the last alias, if it is outside the zones. */
+  readonly externalName?: string;
 }
 
 export class Responder {
@@ -43,75 +69,129 @@ export class Responder {
     this.#zones = options.zones.toSorted((a, b) => b.apex.labels.length - a.apex.labels.length);
   }
 
-  /** Returns null if the message gets no reply. */
-  respond(message: Buffer, protocol: Protocol, clientAddress: string): Buffer | null {
+  respond(message: Buffer, protocol: Protocol, client: string): Response {
     const query = parseQuery(message);
     if (query === null) return null;
-    const maxBytes = maxResponseBytes(query, protocol);
-    let writer = new ResponseWriter(query, maxBytes);
-    let rcode: Rcode;
+    const options = this.#options;
+    const offeredBytes = Math.max(query.edns?.udpPayloadBytes ?? 0, MIN_UDP_BYTES);
+    const maxBytes =
+      protocol === "tcp" ? MAX_TCP_BYTES : Math.min(offeredBytes, options.maxUdpBytes);
+    const isAllowed = options.isAllowed(client);
+    const recursor = isAllowed ? options.recursor : null;
+    const request = { query, protocol, client, maxBytes, recursor };
+    if (!isAllowed) return this.#finish(request, "REFUSED");
+    if (query.error !== null) return this.#finish(request, query.error);
     try {
-      rcode = this.#options.isAllowed(clientAddress)
-        ? (query.error ?? this.#resolve(query.question, writer))
-        : "REFUSED";
+      const response = this.#resolve(request, query.question);
+      return response instanceof Promise
+        ? response.catch((error: unknown) => this.#fail(request, error))
+        : response;
     } catch (error) {
-      this.#options.onError(error);
-      writer = new ResponseWriter(query, maxBytes);
-      rcode = "SERVFAIL";
+      return this.#fail(request, error);
     }
-    // Clear the TC bit, because a client has no fallback from TCP, and resolvers discard a TCP
-    // response that has TC set.
-    if (protocol === "tcp") writer.isTruncated = false;
-    this.#options.onResponse(protocol, rcode, writer.isTruncated);
-    return writer.finish(rcode);
   }
 
-  #resolve(question: Question, writer: ResponseWriter): Rcode {
+  #resolve(request: Request, question: Question): Buffer | Promise<Buffer> {
     const { isInternetClass, labels, type } = question;
-    if (!isInternetClass || type === "AXFR" || type === "IXFR") return "REFUSED";
+    if (!isInternetClass || type === "AXFR" || type === "IXFR")
+      return this.#finish(request, "REFUSED");
+    const recursor = isRecursionDesired(request.query) ? request.recursor : null;
     const zone = this.#zoneOf(labels);
     const found = zone === undefined ? this.#options.reverse(labels) : lookup(zone, labels);
-    if (found === null) return "REFUSED";
-    if (found === "SERVFAIL" || !this.#options.isFresh()) return "SERVFAIL";
+    if (found === null)
+      return recursor === null ? this.#finish(request, "REFUSED") : this.#relay(request, recursor);
+    if (found === "SERVFAIL" || !this.#options.isFresh()) return this.#finish(request, "SERVFAIL");
+    if (found === "NXDOMAIN") return this.#deny(request, "NXDOMAIN", zone, labels);
+    const answer = this.#follow(found, question);
+    const { aliases, externalName } = answer;
+    if (aliases.length + answer.records.length === 0)
+      return this.#deny(request, "NOERROR", zone, labels);
+    if (externalName === undefined || recursor === null) return this.#answer(request, answer);
+    return resolveAddresses(recursor, externalName, type as "A" | "AAAA", request.client).then(
+      (records) =>
+        records === null
+          ? this.#finish(request, "SERVFAIL")
+          : this.#answer(request, { aliases, records }),
+    );
+  }
+
+  /** Follows CNAME records within the zones. */
+  #follow(first: RecordSets, { labels, type }: Question): Answer {
+    const aliases: DnsRecord[] = [];
+    for (let sets = first; aliases.length < MAX_CNAME_HOPS; ) {
+      const records = setOf(sets, type);
+      if (records !== null) return { aliases, records };
+      const alias = CNAME_QUERY_TYPES.includes(type) ? sets.get("CNAME")?.[0] : undefined;
+      if (alias === undefined) break;
+      const { name } = alias.target!;
+      const isLoop = name === labels.join(".") || aliases.some((one) => one.target!.name === name);
+      aliases.push(alias);
+      if (isLoop) break;
+      const targetLabels = name.split(".");
+      const zone = this.#zoneOf(targetLabels);
+      if (zone === undefined) return { aliases, records: [], externalName: name };
+      const found = lookup(zone, targetLabels);
+      if (typeof found === "string") break;
+      sets = found;
+    }
+    return { aliases, records: [] };
+  }
+
+  async #relay(request: Request, recursor: Upstream): Promise<Buffer> {
+    const { query, protocol, client, maxBytes } = request;
+    const response = await recursor.forward(query, protocol, client);
+    if (response === null) return this.#finish(request, "SERVFAIL");
+    if (response.length > maxBytes) {
+      const writer = new ResponseWriter(query, maxBytes);
+      writer.isTruncated = true;
+      return this.#finish(request, rcodeOf(response), writer);
+    }
+    this.#options.onResponse(protocol, rcodeOf(response), isTruncated(response));
+    return response;
+  }
+
+  #answer(request: Request, { aliases, records }: Answer): Buffer {
+    const writer = new ResponseWriter(request.query, request.maxBytes);
     writer.isAuthoritative = true;
-    if (found !== "NXDOMAIN" && this.#writeAnswer(found, question, writer)) return "NOERROR";
+    let owner = QUESTION_NAME_OFFSET;
+    for (const alias of aliases) {
+      const offset = writer.add("answer", owner, alias);
+      writer.isTruncated = offset < 0;
+      if (writer.isTruncated) break;
+      owner = offset + alias.target!.offset;
+    }
+    if (!writer.isTruncated) this.#writeShuffled(records, owner, writer);
+    return this.#finish(request, "NOERROR", writer);
+  }
+
+  /** Responds with NXDOMAIN or NODATA, and the zone's SOA record. */
+  #deny(request: Request, rcode: Rcode, zone: Zone | undefined, labels: readonly string[]): Buffer {
+    const writer = new ResponseWriter(request.query, request.maxBytes);
+    writer.isAuthoritative = true;
     if (zone !== undefined) {
       const below = labels.slice(0, -zone.apex.labels.length);
       const apex = below.reduce((offset, label) => offset + 1 + label.length, QUESTION_NAME_OFFSET);
-      if (writer.add("authority", apex, zone.apex.soa) < 0) writer.isTruncated = true;
+      writer.isTruncated = writer.add("authority", apex, zone.apex.soa) < 0;
     }
-    return found === "NXDOMAIN" ? "NXDOMAIN" : "NOERROR";
+    return this.#finish(request, rcode, writer);
   }
 
-  /** Follows CNAME records within the zones. Returns false if the name has no matching record. */
-  #writeAnswer(first: RecordSets, { labels, type }: Question, writer: ResponseWriter): boolean {
-    let sets = first;
-    let owner = QUESTION_NAME_OFFSET;
-    const visited: string[] = [];
-    while (visited.length < MAX_CNAME_HOPS) {
-      const records = setOf(sets, type);
-      if (records !== null) {
-        this.#writeShuffled(records, owner, writer);
-        return true;
-      }
-      const alias = CNAME_QUERY_TYPES.includes(type) ? sets.get("CNAME")?.[0] : undefined;
-      if (alias === undefined) break;
-      const offset = writer.add("answer", owner, alias);
-      if (offset < 0) {
-        writer.isTruncated = true;
-        return true;
-      }
-      const target = alias.target!;
-      const isLoop = target.name === labels.join(".") || visited.includes(target.name);
-      visited.push(target.name);
-      const targetLabels = target.name.split(".");
-      const zone = isLoop ? undefined : this.#zoneOf(targetLabels);
-      const found = zone === undefined ? "NXDOMAIN" : lookup(zone, targetLabels);
-      if (typeof found === "string") break;
-      sets = found;
-      owner = offset + target.offset;
-    }
-    return visited.length > 0;
+  #fail(request: Request, error: unknown): Buffer {
+    this.#options.onError(error);
+    return this.#finish(request, "SERVFAIL");
+  }
+
+  #finish(
+    { query, protocol, maxBytes, recursor }: Request,
+    rcode: Rcode,
+    writer = new ResponseWriter(query, maxBytes),
+  ): Buffer {
+    // Clear the TC bit, because a client has no fallback from TCP, and resolvers discard a TCP
+    // response that has TC set.
+    if (protocol === "tcp") writer.isTruncated = false;
+    writer.isRecursionAvailable = recursor !== null;
+    this.#options.onResponse(protocol, rcode, writer.isTruncated);
+    return writer.finish(rcode);
   }
 
   /**
@@ -158,9 +238,4 @@ function setOf(sets: RecordSets, type: string): DnsRecord[] | null {
     if (records !== undefined && records.length > 0) return records;
   }
   return null;
-}
-
-function maxResponseBytes({ edns }: Query, protocol: Protocol): number {
-  if (protocol === "tcp") return MAX_TCP_BYTES;
-  return Math.min(Math.max(edns?.udpPayloadBytes ?? 0, MIN_UDP_BYTES), MAX_UDP_BYTES);
 }

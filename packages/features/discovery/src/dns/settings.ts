@@ -2,8 +2,10 @@
 
 import { isIP } from "node:net";
 import { ValueError } from "@kvorum/base";
+import { type HostPort, parseAddress } from "@kvorum/catalog";
 import type { ExtensionSettings } from "@kvorum/server-core/extension";
 import type { Flags } from "./flags.ts";
+import { MAX_UDP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
 
 const DEFAULT_DOMAIN = "kvorum.internal";
 /** Loopback, and the private ranges of RFC 1918 and RFC 4193. */
@@ -39,6 +41,8 @@ export interface DnsSettings {
   readonly ttlSeconds: number;
   /** 0 means no limit. */
   readonly maxStaleMs: number;
+  readonly maxUdpBytes: number;
+  readonly recursors: readonly HostPort[];
 }
 
 /** @throws ValueError that names the flag. */
@@ -55,8 +59,13 @@ export function parseSettings({ flags }: Pick<ExtensionSettings<Flags>, "flags">
     throw new ValueError("--dns-ttl must be a whole number of seconds, such as 5s");
   }
   if (flags["dns-max-stale"] < 0) throw new ValueError("--dns-max-stale must not be negative");
+  const maxUdpBytes = flags["dns-max-udp-bytes"];
+  if (maxUdpBytes < MIN_UDP_BYTES || maxUdpBytes > MAX_UDP_BYTES)
+    throw new ValueError(`--dns-max-udp-bytes must be from ${MIN_UDP_BYTES} to ${MAX_UDP_BYTES}`);
   return {
     addresses: flags["listen-dns-urls"].map(parseListenUrl),
+    maxUdpBytes,
+    recursors: flags["dns-recursor"].map(parseRecursor),
     domains,
     skydnsZones,
     allowed: or(flags["dns-allow"], DEFAULT_NETWORKS).map(parseNetwork),
@@ -76,6 +85,15 @@ function parseListenUrl(text: string): ListenAddress {
   }
   const protocols = (["udp", "tcp"] as const).filter((one) => scheme === "dns" || scheme === one);
   return { protocols, host, port: Number(port) };
+}
+
+function parseRecursor(text: string): HostPort {
+  const address = parseAddress(text.trim());
+  if (address !== null && isIP(address.host) !== 0)
+    return { host: address.host, port: address.port || 53 };
+  throw new ValueError(
+    `invalid --dns-recursor "${text}": expected an IP address with an optional port, such as 10.0.0.2:53`,
+  );
 }
 
 function parseZones(flag: string, texts: readonly string[]): string[] {

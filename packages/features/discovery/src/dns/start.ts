@@ -9,6 +9,7 @@ import { SKYDNS_HEAP_FRACTION } from "./limits.ts";
 import { Responder } from "./responder.ts";
 import { type DnsSettings, parseSettings } from "./settings.ts";
 import { SkydnsFeed } from "./skydns-feed.ts";
+import { Forwarder } from "./transport/forwarder.ts";
 import { listen } from "./transport/listen.ts";
 import { TcpConnections } from "./transport/tcp-listener.ts";
 import { CatalogIndex } from "./zones/catalog-index.ts";
@@ -44,7 +45,12 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
 
   const isAllowed = clientFilter(settings.allowed);
   const { maxStaleMs } = settings;
+  const recursor =
+    settings.recursors.length === 0 ? null : new Forwarder(settings.recursors, host.timers);
+  host.onStop(() => recursor?.close());
   const responder = new Responder({
+    recursor,
+    maxUdpBytes: settings.maxUdpBytes,
     zones: [...domains, ...skydnsZones],
     reverse(labels) {
       const address = addressOfReverseName(labels);

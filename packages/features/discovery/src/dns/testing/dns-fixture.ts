@@ -3,7 +3,8 @@
 import { SeededRandom } from "@kvorum/base";
 import { CatalogView, DEFAULT_LAYOUT } from "@kvorum/catalog";
 import { clientFilter } from "../client-filter.ts";
-import { type Protocol, Responder } from "../responder.ts";
+import { Responder } from "../responder.ts";
+import type { Protocol } from "../transport/listener.ts";
 import { CatalogIndex } from "../zones/catalog-index.ts";
 import { CatalogZone } from "../zones/catalog-zone.ts";
 import { addressOfReverseName } from "../zones/reverse-name.ts";
@@ -23,6 +24,8 @@ export class DnsFixture {
     this.skydns = new SkydnsZone({ ...apex, name: "sky.test" });
     const random = new SeededRandom(1);
     this.responder = new Responder({
+      maxUdpBytes: 1232,
+      recursor: null,
       zones: [zone, this.skydns],
       reverse(labels) {
         const address = addressOfReverseName(labels);
@@ -53,7 +56,7 @@ export class DnsFixture {
   }
 
   send(message: Buffer, protocol: Protocol = "udp", client = "10.0.0.1"): Buffer | null {
-    return this.responder.respond(message, protocol, client);
+    return this.responder.respond(message, protocol, client) as Buffer | null;
   }
 
   query(line: string, options: { edns?: number; protocol?: Protocol } = {}): Response {

@@ -43,7 +43,3 @@ export function recordText(record: Answer): string {
       return `${record.type} ${[record.data as string | Buffer[]].flat().join()}`;
   }
 }
-
-export function frame(message: Buffer): Buffer {
-  return Buffer.concat([Uint8Array.of(message.length >> 8, message.length), message]);
-}

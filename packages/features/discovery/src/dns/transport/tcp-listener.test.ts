@@ -6,7 +6,7 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { FakeTime } from "@kvorum/base/testing";
 import { until } from "@kvorum/testkit/features";
 import { MAX_TCP_CONNECTIONS_PER_CLIENT, TCP_IDLE_MS } from "../limits.ts";
-import { frame } from "../testing/messages.ts";
+import { frame } from "./listener.ts";
 import { listenTcp, TcpConnections, type TcpListenerOptions } from "./tcp-listener.ts";
 
 /** By default, the server echoes each message that is not empty. */

@@ -8,9 +8,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { MAX_TCP_CONNECTIONS, MAX_TCP_CONNECTIONS_PER_CLIENT, TCP_IDLE_MS } from "../limits.ts";
-import type { Listener, ListenerOptions } from "./listener.ts";
-
-const LENGTH_BYTES = 2;
+import { frame, LENGTH_BYTES, type Listener, type ListenerOptions } from "./listener.ts";
 
 export interface TcpListenerOptions extends ListenerOptions {
   readonly connections: TcpConnections;
@@ -106,6 +104,14 @@ function serve(socket: Socket, client: string, options: TcpListenerOptions): voi
     return message;
   }
 
+  function send(response: Buffer): void {
+    if (socket.destroyed) return;
+    socket.write(frame(response));
+    connections.markUsed(socket, client);
+    idleTimer.cancel();
+    idleTimer = startIdleTimer();
+  }
+
   function* respondToAll(): Generator<void, void> {
     while (!socket.destroyed && !socket.writableNeedDrain) {
       const message = nextMessage();
@@ -117,12 +123,15 @@ function serve(socket: Socket, client: string, options: TcpListenerOptions): voi
         socket.destroy();
         break;
       }
-      const frame = Buffer.allocUnsafe(LENGTH_BYTES + response.length);
-      frame.set(response, frame.writeUInt16BE(response.length));
-      socket.write(frame);
-      connections.markUsed(socket, client);
-      idleTimer.cancel();
-      idleTimer = startIdleTimer();
+      if (response instanceof Promise) {
+        void response.then((forwarded) => {
+          send(forwarded);
+          isResponding = false;
+          resume();
+        });
+        return;
+      }
+      send(response);
       yield;
     }
     isResponding = false;

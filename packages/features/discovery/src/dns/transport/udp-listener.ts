@@ -3,7 +3,7 @@
  * block the event loop.
  */
 
-import { createSocket } from "node:dgram";
+import { createSocket, type RemoteInfo } from "node:dgram";
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { MAX_UDP_QUEUE_BYTES, UDP_RECEIVE_BUFFER_BYTES } from "../limits.ts";
@@ -22,12 +22,18 @@ export async function listenUdp({
     // Every destination is an IP address. The default lookup would defer each send.
     lookup: (address, _options, callback) => callback(null, address, family),
   });
+  let isClosed = false;
+  const send = (response: Buffer, client: RemoteInfo): void => {
+    if (!isClosed) socket.send(response, client.port, client.address);
+  };
   socket.on("message", (query, client) => {
     // No reply can be sent to port 0.
     const canSend = client.port !== 0 && socket.getSendQueueSize() < MAX_UDP_QUEUE_BYTES;
     const response = canSend ? respond(query, client.address) : null;
     if (response === null) onDropped();
-    else socket.send(response, client.port, client.address);
+    else if (response instanceof Promise)
+      void response.then((forwarded) => send(forwarded, client));
+    else send(response, client);
   });
   const listening = once(socket, "listening");
   socket.bind(port, host);
@@ -46,6 +52,9 @@ export async function listenUdp({
   }
   return {
     port: socket.address().port,
-    close: () => new Promise((resolve) => socket.close(resolve)),
+    close() {
+      isClosed = true;
+      return new Promise((resolve) => socket.close(resolve));
+    },
   };
 }

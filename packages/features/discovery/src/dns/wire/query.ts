@@ -10,6 +10,7 @@ export const HEADER_BYTES = 12;
 const MAX_LABEL_BYTES = 63;
 const TYPE_AND_CLASS_BYTES = 4;
 const QR_BIT = 0x80;
+const RD_BIT = 0x01;
 const OPCODE_BITS = 0x78;
 
 export interface Question {
@@ -54,6 +55,8 @@ export function parseQuery(message: Buffer): Query | null {
   }
   return { message, edns, question, error: null };
 }
+
+export const isRecursionDesired = ({ message }: Query): boolean => (message[2]! & RD_BIT) !== 0;
 
 /**
  * Checks the limits before decoding, because decoding many records with chains of compression

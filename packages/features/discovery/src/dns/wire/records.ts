@@ -35,11 +35,20 @@ export interface Target {
 
 export const isLabel = (text: string): boolean => /^[\w-]{1,63}$/.test(text);
 
+/** Whether `text` is one or more labels, separated by dots. */
+export const isDottedName = (text: string): boolean =>
+  text.length <= MAX_NAME_LENGTH && text.split(".").every(isLabel);
+
+/** Returns the names above `name`, such as `b.c` and `c` for `a.b.c`. */
+export function parentNames(name: string): string[] {
+  const labels = name.split(".");
+  return labels.slice(1).map((_, index) => labels.slice(index + 1).join("."));
+}
+
 /** Returns `text` in lower case without a trailing dot, or null if it is not a domain name. */
 export function normalizeName(text: string): string | null {
   const name = text.endsWith(".") ? text.slice(0, -1) : text;
-  const isValid = name.length <= MAX_NAME_LENGTH && name.split(".").every(isLabel);
-  return isValid ? name.toLowerCase() : null;
+  return isDottedName(name) ? name.toLowerCase() : null;
 }
 
 /** Returns null if `host` is not an IP address that is meaningful on another host. */

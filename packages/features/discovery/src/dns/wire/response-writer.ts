@@ -4,7 +4,7 @@
  * accept only an exact match.
  */
 
-import { MAX_TCP_BYTES, MAX_UDP_BYTES } from "../limits.ts";
+import { ADVERTISED_UDP_BYTES, MAX_TCP_BYTES } from "../limits.ts";
 import { HEADER_BYTES, type Query } from "./query.ts";
 import type { DnsRecord } from "./records.ts";
 
@@ -20,6 +20,14 @@ export const rcodes = {
 
 export type Rcode = keyof typeof rcodes;
 
+/** Returns the response code in the header of a message. Unknown codes are reported as SERVFAIL. */
+export function rcodeOf(response: Buffer): Rcode {
+  const names = Object.keys(rcodes) as Rcode[];
+  return names.find((name) => rcodes[name] === (response[3]! & 0xf)) ?? "SERVFAIL";
+}
+
+export const isTruncated = (response: Buffer): boolean => (response.readUInt16BE(2) & TC) !== 0;
+
 /** The position of each section's record count in the header. */
 const countOffsets = { answer: 6, authority: 8, additional: 10 } as const;
 
@@ -28,6 +36,7 @@ export type Section = keyof typeof countOffsets;
 const QR = 0x8000;
 const AA = 0x0400;
 const TC = 0x0200;
+const RA = 0x0080;
 /** The header bits that are copied from the query: the opcode, RD and CD. */
 const COPIED_FLAGS = 0x7910;
 const POINTER = 0xc000;
@@ -42,6 +51,7 @@ const buffer = Buffer.alloc(MAX_TCP_BYTES);
 export class ResponseWriter {
   isAuthoritative = false;
   isTruncated = false;
+  isRecursionAvailable = false;
   readonly #query: Query;
   readonly #limit: number;
   #length: number;
@@ -73,13 +83,14 @@ export class ResponseWriter {
     const { edns, message } = this.#query;
     const code = rcodes[rcode];
     const flags = QR | (this.isAuthoritative ? AA : 0) | (this.isTruncated ? TC : 0) | (code & 0xf);
-    buffer.writeUInt16BE(flags | (message.readUInt16BE(2) & COPIED_FLAGS), 2);
+    const copied = message.readUInt16BE(2) & COPIED_FLAGS;
+    buffer.writeUInt16BE(flags | (this.isRecursionAvailable ? RA : 0) | copied, 2);
     if (edns !== null) {
       const start = this.#length;
       this.#length += OPT_BYTES;
       buffer.fill(0, start, this.#length);
       buffer.writeUInt16BE(OPT_TYPE, start + 1);
-      buffer.writeUInt16BE(MAX_UDP_BYTES, start + 3);
+      buffer.writeUInt16BE(ADVERTISED_UDP_BYTES, start + 3);
       buffer.writeUInt8(code >> 4, start + 5);
       buffer.writeUInt16BE(edns.acceptsDnssec ? OPT_DO : 0, start + 7);
       this.#count("additional");

@@ -2,7 +2,14 @@
 
 import type { CatalogChange, CatalogView, Instance } from "@kvorum/catalog";
 import { MultiMap } from "../../member/multi-map.ts";
-import { addressHex, addressRecord, addressType, isLabel } from "../wire/records.ts";
+import {
+  addressHex,
+  addressRecord,
+  addressType,
+  isDottedName,
+  isLabel,
+  parentNames,
+} from "../wire/records.ts";
 
 export interface NodeEntry {
   readonly address: string;
@@ -14,6 +21,8 @@ export class CatalogIndex {
   readonly #byService = new MultiMap<Instance>();
   readonly #byNode = new MultiMap<Instance>();
   readonly #byAddress = new MultiMap<Instance>();
+  /** The agents and instances whose dotted node names are below a name. */
+  readonly #byNodeParent = new MultiMap<Instance | string>();
   readonly #agentsByName = new MultiMap<string>();
   readonly #agentsByAddress = new MultiMap<string>();
   /** The address under which each agent is indexed. */
@@ -36,12 +45,19 @@ export class CatalogIndex {
     return this.#byService.get(`${datacenter}/${service}`);
   }
 
-  /** A node without an agent has the address of one of its listed instances. */
+  /**
+   * A node without an agent has the address of its oldest listed instance, so that a later
+   * registration cannot redirect the name.
+   */
   node(datacenter: string, name: string): NodeEntry | null {
     const [agent] = datacenter === this.view.layout.datacenter ? this.#agentsByName.get(name) : [];
     if (agent !== undefined) return this.view.nodeFacts(agent).node;
-    const [instance] = this.#byNode.get(`${datacenter}/${name}`);
+    const instance = oldest(this.#byNode.get(`${datacenter}/${name}`));
     return instance === undefined ? null : { address: instance.host, metadata: {} };
+  }
+
+  hasNodeBelow(datacenter: string, name: string): boolean {
+    return this.#byNodeParent.get(`${datacenter}/${name}`).size > 0;
   }
 
   /**
@@ -53,7 +69,7 @@ export class CatalogIndex {
     const local = this.view.layout.datacenter;
     const [agent] = this.#agentsByAddress.get(key);
     if (agent !== undefined) return `${agent.toLowerCase()}.node.${local}`;
-    const [instance] = this.#byAddress.get(key);
+    const instance = oldest(this.#byAddress.get(key));
     if (instance === undefined) return null;
     const { datacenter } = instance;
     const node = instance.node.toLowerCase();
@@ -68,7 +84,7 @@ export class CatalogIndex {
       if (previous?.isListed) this.#updateInstance(previous, false);
       if (current?.isListed) this.#updateInstance(current, true);
     }
-    for (const name of nodes.filter(isLabel)) {
+    for (const name of nodes.filter(isNodeName)) {
       const previous = this.#agentAddresses.get(name);
       if (previous !== undefined) this.#updateAgent(name, previous, false);
       const current = this.view.nodeFacts(name).node;
@@ -79,8 +95,10 @@ export class CatalogIndex {
   #updateInstance(instance: Instance, isPresent: boolean): void {
     const { datacenter, host, node } = instance;
     this.#byAddress.update(addressKey(host), instance, isPresent);
-    if (isLabel(node))
+    if (isNodeName(node)) {
       this.#byNode.update(`${datacenter}/${node.toLowerCase()}`, instance, isPresent);
+      this.#updateParents(datacenter, node, instance, isPresent);
+    }
     if (!isLabel(instance.service)) return;
     const service = instance.service.toLowerCase();
     this.#byService.update(`${datacenter}/${service}`, instance, isPresent);
@@ -89,10 +107,27 @@ export class CatalogIndex {
 
   #updateAgent(name: string, address: string, isPresent: boolean): void {
     this.#agentsByName.update(name.toLowerCase(), name, isPresent);
+    this.#updateParents(this.view.layout.datacenter, name, name, isPresent);
     this.#agentsByAddress.update(addressKey(address), name, isPresent);
     if (isPresent) this.#agentAddresses.set(name, address);
     else this.#agentAddresses.delete(name);
   }
+
+  #updateParents(datacenter: string, node: string, owner: Instance | string, isPresent: boolean) {
+    for (const parent of parentNames(node.toLowerCase()))
+      this.#byNodeParent.update(`${datacenter}/${parent}`, owner, isPresent);
+  }
+}
+
+/** The limit leaves space for `.node.<dc>.<domain>`. An IP address has an `addr` name instead. */
+const isNodeName = (name: string): boolean =>
+  name.length <= 63 && isDottedName(name) && addressType(name) === null;
+
+function oldest(instances: Iterable<Instance>): Instance | undefined {
+  let first: Instance | undefined;
+  for (const instance of instances)
+    if (first === undefined || instance.createRevision < first.createRevision) first = instance;
+  return first;
 }
 
 /** An IPv6 address has many spellings, which must all yield the same key. */

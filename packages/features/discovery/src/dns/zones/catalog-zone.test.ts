@@ -57,7 +57,7 @@ test("a missing name is NXDOMAIN, a missing type or an empty non-terminal is NOD
   const dns = fixture();
   const names = {
     NXDOMAIN: [
-      ...["db.service", "v3.web.service", "a.b.web.service", "web", "web.service.dc9", "dc9.dc"],
+      ...["db.service", "v3.web.service", "a.c.web.service", "web", "web.service.dc9", "dc9.dc"],
       ...[
         "_db._tcp.service",
         "_web._v3",
@@ -220,4 +220,28 @@ test("an unloaded or stale view yields SERVFAIL, never NXDOMAIN", () => {
   dns.isFresh = false;
   assert.equal(dns.lookUp("web.service.consul"), "SERVFAIL");
   assert.equal(dns.lookUp("db.service.consul"), "SERVFAIL");
+});
+
+test("tags and node names may contain dots, and their parent names exist", () => {
+  const dns = new DnsFixture();
+  dns.set("services/web/1", { address: "10.0.0.1:80", tags: ["V1.2.3"], node: "n1.example.org" });
+  dns.set("services/web/2", { address: "10.0.0.2:80", tags: ["3"] });
+  for (const name of ["v1.2.3.web.service", "v1.2.3.web.query", "n1.example.org.node.dc1"])
+    assert.deepEqual(dns.lookUp(`${name}.consul`), ["A 10.0.0.1"], name);
+  assert.deepEqual(dns.lookUp("3.web.service.consul"), ["A 10.0.0.2"]);
+  for (const name of ["2.3.web.service", "2.3.web.query", "example.org.node"])
+    assert.equal(dns.lookUp(`${name}.consul`), "NODATA", name);
+  dns.set("services/web/1", null);
+  for (const name of ["2.3.web.service", "example.org.node"])
+    assert.equal(dns.lookUp(`${name}.consul`), "NXDOMAIN", name);
+});
+
+test("a later instance cannot redirect the name of a node that has no agent", () => {
+  const dns = new DnsFixture();
+  dns.set("services/db/1", { address: "10.0.0.1:80", node: "n1" });
+  dns.set("services/web/1", { address: "10.0.0.2:80", node: "n1" });
+  const valueBytes = Buffer.from('{"address":"10.0.0.1:81","node":"n1"}');
+  const entry = { valueBytes, revision: 9, createRevision: 2, lease: null };
+  dns.view.apply([{ key: "services/db/1", entry }], 9);
+  assert.deepEqual(dns.lookUp("n1.node.consul"), ["A 10.0.0.1"]);
 });

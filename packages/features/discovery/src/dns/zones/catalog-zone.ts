@@ -6,9 +6,10 @@ import {
   addressRecord,
   addressType,
   type DnsRecord,
-  isLabel,
+  isDottedName,
   nameRecord,
   normalizeName,
+  parentNames,
   srvRecord,
   txtRecord,
 } from "../wire/records.ts";
@@ -28,7 +29,10 @@ const KINDS = ["service", "query", "node", "addr"];
 const ANY_TAG = "";
 
 interface ServiceRecords {
-  /** Endpoints by lowercased tag. ANY_TAG maps to all endpoints. */
+  /**
+   * Endpoints by lowercased tag. ANY_TAG maps to all endpoints. The parents of a dotted tag are
+   * present even if they have no endpoints.
+   */
   readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>;
   /**
    * Record sets by tag, built on first use. Only existing tags are cached, so queries for arbitrary
@@ -85,19 +89,20 @@ export class CatalogZone implements Zone {
     const kind = labels.at(-1);
     if (kind === undefined) return EMPTY_NON_TERMINAL;
     if (kind.startsWith("_")) return this.#rfc2782(datacenter.name, labels);
-    if (!KINDS.includes(kind) || labels.length > 3) return "NXDOMAIN";
+    if (!KINDS.includes(kind) || labels.some((label) => label.includes("."))) return "NXDOMAIN";
     if (labels.length === 1) return EMPTY_NON_TERMINAL;
     const name = labels.at(-2)!;
-    const tag = labels.length === 3 ? labels[0]! : ANY_TAG;
+    const tag = labels.slice(0, -2).join(".");
     if (kind === "service") {
       if (name.startsWith("_")) return this.#rfc2782(datacenter.name, labels.slice(0, -1));
       return this.#service(datacenter.name, name, tag) ?? "NXDOMAIN";
     }
     if (kind === "query") return datacenter.isLocal ? this.#failover(name, tag) : "NXDOMAIN";
-    if (tag !== ANY_TAG) return "NXDOMAIN";
-    if (kind === "addr") return this.#address(name);
-    const node = this.#index.node(datacenter.name, name);
-    return node === null ? "NXDOMAIN" : this.#node(node);
+    if (kind === "addr") return tag === ANY_TAG ? this.#address(name) : "NXDOMAIN";
+    const nodeName = labels.slice(0, -1).join(".");
+    const node = this.#index.node(datacenter.name, nodeName);
+    if (node !== null) return this.#node(node);
+    return this.#index.hasNodeBelow(datacenter.name, nodeName) ? EMPTY_NON_TERMINAL : "NXDOMAIN";
   }
 
   /** `_<service>._<tag>`, which has only SRV records. */
@@ -123,7 +128,8 @@ export class CatalogZone implements Zone {
     for (const { name, isAvailable } of this.#index.view.datacenters()) {
       if (!isAvailable) fallback = "SERVFAIL";
       const sets = isAvailable ? this.#service(name, service, tag) : null;
-      if (sets !== null) return sets;
+      if (sets === EMPTY_NON_TERMINAL) fallback = fallback === "NXDOMAIN" ? sets : fallback;
+      else if (sets !== null) return sets;
     }
     return fallback;
   }
@@ -139,6 +145,7 @@ export class CatalogZone implements Zone {
     }
     const endpoints = records.endpoints.get(tag);
     if (endpoints === undefined) return null;
+    if (endpoints.length === 0) return EMPTY_NON_TERMINAL;
     if (!records.sets.has(tag)) records.sets.set(tag, new EndpointRecords(endpoints));
     return records.sets.get(tag)!;
   }
@@ -149,10 +156,12 @@ export class CatalogZone implements Zone {
       if (!this.#endpoints.has(instance)) this.#endpoints.set(instance, this.#encode(instance));
       const endpoint = this.#endpoints.get(instance);
       if (!endpoint) continue;
-      for (const tag of [ANY_TAG, ...instance.tags.filter(isLabel)]) {
+      for (const tag of [ANY_TAG, ...instance.tags.filter(isDottedName)]) {
         const group = groups.get(tag.toLowerCase());
         if (group === undefined) groups.set(tag.toLowerCase(), [endpoint]);
         else group.push(endpoint);
+        for (const parent of parentNames(tag.toLowerCase()))
+          if (!groups.has(parent)) groups.set(parent, []);
       }
     }
     return groups;
