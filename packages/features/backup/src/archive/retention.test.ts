@@ -11,7 +11,16 @@ const clean = (sketch: SketchedArchive, hours: number, keepDaily = 0) =>
     sketch.archive,
     { windowMs: hours * HOUR_MS, keepDaily, clusterId: sketch.clusterId },
     sketch.timeMs,
-    (full) => verifyReplacement({ archive: sketch.archive, workDirectory: "" }, full, "checksums"),
+    (full) =>
+      verifyReplacement(
+        {
+          archive: sketch.archive,
+          workDirectory: "",
+          load: () => assert.fail("no replay is expected"),
+        },
+        full,
+        "checksums",
+      ),
   );
 
 const namesOf = (sketch: SketchedArchive, chain = "") =>

@@ -15,7 +15,7 @@ import { openDestination } from "../destination/open-destination.ts";
 import { BackupError } from "../errors.ts";
 import { readIdentities } from "../format/encryption.ts";
 import { describePoint } from "../format/metadata.ts";
-import type { OfflineStore } from "../replay/offline-store.ts";
+import { OfflineStore } from "../replay/offline-store.ts";
 import { basesOf, type ReplayContext, replayTo } from "../replay/replay.ts";
 
 /**
@@ -74,7 +74,7 @@ export async function withArchive<Result>(
 export async function withReplayContext<Result>(
   session: Session,
   archive: Archive,
-  body: (context: ReplayContext) => Promise<Result>,
+  body: (context: ReplayContext<OfflineStore>) => Promise<Result>,
 ): Promise<Result> {
   const workDirectory = await mkdtemp(
     join(session.flags.string("work-dir") || tmpdir(), "kvorum-backup-"),
@@ -83,6 +83,7 @@ export async function withReplayContext<Result>(
     return await body({
       archive,
       workDirectory,
+      load: OfflineStore.load,
       onProgress(action, done, total) {
         session.signal.throwIfAborted();
         session.progress.begin(action, total);

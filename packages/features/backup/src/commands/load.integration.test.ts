@@ -28,6 +28,7 @@ import { Archive } from "../archive/archive.ts";
 import { findRestorePoint } from "../archive/restore-point.ts";
 import { parseLocation, type S3Settings } from "../destination/location.ts";
 import { openDestination } from "../destination/open-destination.ts";
+import { OfflineStore } from "../replay/offline-store.ts";
 import { replayTo } from "../replay/replay.ts";
 import { Seaweed } from "../testing/seaweed.ts";
 import {
@@ -148,7 +149,10 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
   for (let count = 0; count < RESTORES; count++) {
     const value = pick();
     const point = await findRestorePoint(archive, chains, { kind: "revision", value }, chain);
-    const state = await replayTo({ archive, workDirectory: work.path }, point);
+    const state = await replayTo(
+      { archive, workDirectory: work.path, load: OfflineStore.load },
+      point,
+    );
     try {
       assert.deepEqual(observeReplay(state), load.states.get(value), `revision ${value}`);
     } finally {

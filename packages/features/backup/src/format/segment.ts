@@ -53,7 +53,10 @@ export async function encodeSegment(
     offset += data.length;
   }
   const compressed = gzipSync(raw, { level: constants.Z_BEST_SPEED });
-  const body = await buffer(encrypt(Readable.from([compressed]), recipients));
+  const body =
+    recipients.length === 0
+      ? compressed
+      : await buffer(encrypt(Readable.from([compressed]), recipients));
   const { index: last, term: lastTerm } = entries.at(-1)!;
   const header: SegmentHeader = {
     first: entries[0]!.index,

@@ -6,7 +6,7 @@
 import { join, resolve } from "node:path";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
-import { type BackupProcess, startProcess } from "../writer/child-process.ts";
+import type { BackupProcess } from "../writer/child-process.ts";
 import type {
   ArchiverCalls,
   ArchiverStatus,
@@ -22,11 +22,14 @@ import { TimeMarks } from "./time-marks.ts";
 
 const OPERATIONS: readonly Operation[] = ["segment", "full", "verify", "retention", "gap"];
 
+export type StartArchiver = (member: MemberCalls) => BackupProcess<ArchiverCalls>;
+
 export class ArchiverLink {
   readonly marks = new TimeMarks();
   readonly countFailure: MemberCalls["countFailure"];
   readonly #host: ExtensionHost<Flags>;
   readonly #settings: BackupSettings;
+  readonly #startArchiver: StartArchiver;
   readonly #handlers: MemberCalls;
   #process: BackupProcess<ArchiverCalls> | null = null;
   #attached: Promise<BackupProcess<ArchiverCalls>> | null = null;
@@ -35,10 +38,12 @@ export class ArchiverLink {
   constructor(
     host: ExtensionHost<Flags>,
     settings: BackupSettings,
+    startArchiver: StartArchiver,
     setStatus: (status: ArchiverStatus) => void,
   ) {
     this.#host = host;
     this.#settings = settings;
+    this.#startArchiver = startArchiver;
     this.countFailure = failureReporter(host);
     this.#handlers = {
       ...snapshotSource(host),
@@ -76,7 +81,7 @@ export class ArchiverLink {
   /** Starts the process. Rejects if the settings are invalid. */
   async start(): Promise<BackupProcess<ArchiverCalls>> {
     if (this.#isStopped) throw new Error("the member is shutting down");
-    const child = startProcess<ArchiverCalls>("archiver", this.#handlers);
+    const child = this.#startArchiver(this.#handlers);
     this.#process = child;
     let isConfigured = false;
     void child.exited.then((error) => {

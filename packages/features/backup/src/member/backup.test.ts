@@ -102,7 +102,7 @@ test("a segment starts every interval, or immediately after an upload that took 
     onApplied() {},
   } as unknown as ExtensionHost<Flags>;
   const settings = { location: { kind: "directory" }, segmentIntervalMs: 10_000 } as BackupSettings;
-  const backups = new Backups(host, settings);
+  const backups = new Backups(host, settings, () => assert.fail("no process is expected"));
   const originMs = time.monotonicMs();
   const uploadsMs = [3000, 12_000, 1000, 1000];
   const startsMs: number[] = [];

@@ -7,7 +7,7 @@ import { endpointOrigin } from "../destination/location.ts";
 import { messageOf } from "../errors.ts";
 import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
 import type { ClusterBackupStatus, MemberBackupStatus, NewFull } from "../writer/status.ts";
-import { ArchiverLink } from "./archiver-link.ts";
+import { ArchiverLink, type StartArchiver } from "./archiver-link.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
 import { type Flags, parseSize } from "./flags.ts";
 import {
@@ -52,7 +52,7 @@ export class Backups {
   #isBackingUp = false;
   #listing: Promise<ChainSummary[]> | null = null;
 
-  constructor(host: ExtensionHost<Flags>, settings: BackupSettings) {
+  constructor(host: ExtensionHost<Flags>, settings: BackupSettings, startArchiver: StartArchiver) {
     this.#host = host;
     this.#settings = settings;
     this.#endpoint =
@@ -63,7 +63,7 @@ export class Backups {
     this.#isWriter = settings.location.kind === "directory";
     this.#retention = { firstIndex: 0, maxBytes: parseSize(host.flags["backup-max-backlog"])! };
     host.retainLog(this.#retention);
-    this.link = new ArchiverLink(host, settings, (status) => {
+    this.link = new ArchiverLink(host, settings, startArchiver, (status) => {
       if (status.archived?.index !== this.#status.archived?.index && status.archived !== null) {
         this.#progressMs = host.clock.monotonicMs();
       }

@@ -25,7 +25,7 @@ export function snapshotSource(host: Pick<ExtensionHost, "clock" | "replica" | "
       open = { database, offset: 0, nodesCount: 0 };
       const { index, term, sizeBytes, keyspace } = database;
       const { nodes: _nodes, ...v2 } = keyspace!;
-      return { index, term, sizeBytes, v2, timeMs: host.clock.wallMs() };
+      return { position: { index, term, timeMs: host.clock.wallMs() }, sizeBytes, v2 };
     },
     async readSnapshot(maxBytes) {
       const snapshot = current();

@@ -4,8 +4,10 @@ import { addApiFeature } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
 import { parseLocation } from "../destination/location.ts";
+import { startProcess } from "../writer/child-process.ts";
 import type { BackupSettings } from "../writer/protocol.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";
+import type { StartArchiver } from "./archiver-link.ts";
 import { Backups } from "./backups.ts";
 import type { Flags } from "./flags.ts";
 import { backupFeature } from "./routes.ts";
@@ -19,8 +21,22 @@ const gauges = {
 };
 
 export async function start(host: ExtensionHost<Flags>): Promise<void> {
-  const settings = settingsOf(host);
-  const backups = new Backups(host, settings);
+  const backups = await startBackups(host, settingsOf(host), (member) =>
+    startProcess("archiver", member),
+  );
+  host.serveAdminCall(ADMIN_CALLS.status, () => backups.clusterStatus());
+  host.serveAdminCall(ADMIN_CALLS.list, async () => ({ chains: await backups.list() }));
+  host.serveAdminCall(ADMIN_CALLS.now, () => backups.backUpNow());
+  addApiFeature(host, backupFeature(backups));
+}
+
+/** Starts everything except the routes. The simulation calls this function too. */
+export async function startBackups(
+  host: ExtensionHost<Flags>,
+  settings: BackupSettings,
+  startArchiver: StartArchiver,
+): Promise<Backups> {
+  const backups = new Backups(host, settings, startArchiver);
   // Cleanups run in reverse order, so the process is killed even if the flush times out.
   host.onStop(() => backups.link.stop());
   host.onStop(() => backups.link.flush());
@@ -33,10 +49,6 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   verified.readFrom(() => backups.lastVerifiedMs / 1000);
 
   host.publishStatus(() => backups.status());
-  host.serveAdminCall(ADMIN_CALLS.status, () => backups.clusterStatus());
-  host.serveAdminCall(ADMIN_CALLS.list, async () => ({ chains: await backups.list() }));
-  host.serveAdminCall(ADMIN_CALLS.now, () => backups.backUpNow());
-  addApiFeature(host, backupFeature(backups));
 
   // Shutdown must not wait for a call that is blocked on the destination.
   const stopped = once(host.stopping, "abort").then(() => {});
@@ -44,6 +56,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   if (settings.location.kind === "s3") {
     host.run("elect", () => Promise.race([backups.electContinuously(), stopped]));
   }
+  return backups;
 }
 
 function settingsOf({ config, flags }: ExtensionHost<Flags>): BackupSettings {

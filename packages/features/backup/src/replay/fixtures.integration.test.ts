@@ -7,6 +7,7 @@ import { findRestorePoint } from "../archive/restore-point.ts";
 import { DirectoryDestination } from "../destination/directory.ts";
 import { readIdentities } from "../format/encryption.ts";
 import { decodeMetadata, sha256Of } from "../format/metadata.ts";
+import { OfflineStore } from "./offline-store.ts";
 import { replayTo } from "./replay.ts";
 import { digestOf } from "./state-digest.ts";
 import { verifyChain } from "./verify.ts";
@@ -17,7 +18,10 @@ async function openFixture(t: TestContext) {
   const archive = new Archive(destination, await readIdentities(join(folder, "identity.txt")));
   const work = TemporaryDirectory.create({ name: "replay" });
   t.after(() => work.remove());
-  return { context: { archive, workDirectory: work.path }, chains: await archive.chains() };
+  return {
+    context: { archive, workDirectory: work.path, load: OfflineStore.load },
+    chains: await archive.chains(),
+  };
 }
 
 test("an archive of format version 1 restores what its member reported", async (t) => {

@@ -22,35 +22,26 @@ import {
 import type { CommittedEntry, Store } from "@kvorum/store";
 import type { Archive } from "../archive/archive.ts";
 import { decrypt, requireIdentities } from "../format/encryption.ts";
-import type { ApplySettings, Manifest } from "../format/metadata.ts";
+import type { ApplySettings, Manifest, StateDigest } from "../format/metadata.ts";
 import { fullDataName } from "../format/names.ts";
 import { hashPassword } from "../format/redaction.ts";
 import { loadV2File } from "../format/v2-file.ts";
-import { openStore } from "./state-digest.ts";
+import type { LoadOptions, ReplayState } from "./replay-state.ts";
+import { digestOf, openStore } from "./state-digest.ts";
 
 const fileSystem = new NodeFileSystem();
 /** A store takes up to twice the space of the bbolt file from which it is built. */
 const SPACE_FACTOR = 3;
 
-export class OfflineStore {
+export class OfflineStore implements ReplayState {
   readonly full: Manifest;
   readonly backend: LmdbBackend;
   readonly #directory: string;
   #store: Store;
   #settings: ApplySettings | null;
 
-  /**
-   * @param options.settings - the apply settings of the first segment. Passing them avoids
-   *   reopening the store.
-   * @throws ObjectError if a file of the snapshot is missing or corrupt.
-   */
-  static async load(options: {
-    archive: Archive;
-    full: Manifest;
-    settings: ApplySettings | null;
-    workDirectory: string;
-    onBytes: (count: number) => void;
-  }): Promise<OfflineStore> {
+  /** @throws ObjectError if a file of the snapshot is missing or corrupt. */
+  static async load(options: LoadOptions): Promise<OfflineStore> {
     const { archive, full, settings, onBytes } = options;
     const directory = await mkdtemp(join(options.workDirectory, "replay-"));
     try {
@@ -98,9 +89,10 @@ export class OfflineStore {
     return this.#store.revision;
   }
 
-  /**
-   * Applies entries until `isDone` returns true. Skips entries that the store has already applied.
-   */
+  digest(): StateDigest {
+    return digestOf(this.#store);
+  }
+
   async apply(
     entries: readonly CommittedEntry[],
     settings: ApplySettings,

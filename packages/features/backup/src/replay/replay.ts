@@ -6,10 +6,11 @@ import { type RestorePoint, unreachable } from "../archive/restore-point.ts";
 import { BackupError, ObjectError, orObjectError } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { entriesOf } from "../format/segment.ts";
-import { OfflineStore } from "./offline-store.ts";
+import type { LoadState, ReplayState } from "./replay-state.ts";
 
-export interface ReplayContext {
+export interface ReplayContext<State extends ReplayState = ReplayState> {
   readonly archive: Archive;
+  readonly load: LoadState<State>;
   /** An existing directory for temporary files. */
   readonly workDirectory: string;
   readonly onProgress?: (action: string, done: number, total: number) => void;
@@ -34,7 +35,10 @@ export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
  * Returns a store with the state at `point`. The caller must close the store.
  * @throws BackupError that names the unusable object and the last restorable point.
  */
-export async function replayTo(context: ReplayContext, point: RestorePoint): Promise<OfflineStore> {
+export async function replayTo<State extends ReplayState>(
+  context: ReplayContext<State>,
+  point: RestorePoint,
+): Promise<State> {
   const { chain, stop } = point;
   const state = await loadFirstIntact(context, point);
   try {
@@ -48,7 +52,10 @@ export async function replayTo(context: ReplayContext, point: RestorePoint): Pro
   }
 }
 
-async function loadFirstIntact(context: ReplayContext, point: RestorePoint): Promise<OfflineStore> {
+async function loadFirstIntact<State extends ReplayState>(
+  context: ReplayContext<State>,
+  point: RestorePoint,
+): Promise<State> {
   const problems: string[] = [];
   for (const full of basesOf(point)) {
     const state = await orObjectError(loadFull(context, point.chain, full));
@@ -63,11 +70,11 @@ async function loadFirstIntact(context: ReplayContext, point: RestorePoint): Pro
 }
 
 /** @throws ObjectError */
-export async function loadFull(
-  { archive, workDirectory, onProgress }: ReplayContext,
+export async function loadFull<State extends ReplayState>(
+  { archive, load, workDirectory, onProgress }: ReplayContext<State>,
   chain: UsableChain,
   full: Manifest,
-): Promise<OfflineStore> {
+): Promise<State> {
   const next = chain.segments.find(({ last }) => last > full.index);
   const header = next && (await orObjectError(archive.header(next.name)));
   const settings =
@@ -77,7 +84,7 @@ export async function loadFull(
     doneBytes += count;
     onProgress?.("loading the full snapshot", doneBytes, full.db.sizeBytes + full.v2.sizeBytes);
   };
-  return OfflineStore.load({ archive, full, settings, workDirectory, onBytes });
+  return load({ archive, full, settings, workDirectory, onBytes });
 }
 
 /**
@@ -88,7 +95,7 @@ export async function loadFull(
 export async function applySegments(
   { archive, onProgress, onWarning }: ReplayContext,
   chain: UsableChain,
-  state: OfflineStore,
+  state: ReplayState,
   stop: RestorePoint["stop"],
 ): Promise<void> {
   const isDone = (): boolean => state[stop.kind] >= stop.value;

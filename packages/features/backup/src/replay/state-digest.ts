@@ -47,10 +47,3 @@ export function digestOf(store: Store): StateDigest {
     v2Sha256: v2.digest("hex"),
   };
 }
-
-/** Returns a description of each field that differs. */
-export function differences(actual: StateDigest, expected: StateDigest): string[] {
-  return (Object.keys(actual) as (keyof StateDigest)[])
-    .filter((name) => actual[name] !== expected[name])
-    .map((name) => `${name} is ${actual[name]} instead of ${expected[name]}`);
-}

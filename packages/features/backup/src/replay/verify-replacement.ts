@@ -5,7 +5,7 @@ import { BackupError, ObjectError } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { manifestName } from "../format/names.ts";
 import { applySegments, loadFull, type ReplayContext } from "./replay.ts";
-import { differences, digestOf } from "./state-digest.ts";
+import { differences } from "./replay-state.ts";
 
 /**
  * Checks that `full` and the log up to the next full snapshot can be restored. Later restore points
@@ -40,7 +40,7 @@ export async function verifyReplacement(
 
   const state = await loadFull(context, chain, full);
   const compareWith = ({ index, state: expected }: Manifest): void => {
-    const found = differences(digestOf(state.store), expected).join(", ");
+    const found = differences(state.digest(), expected).join(", ");
     if (found === "") return;
     const problem = `differs from the replay that starts at index ${full.index}: ${found}`;
     throw new ObjectError(manifestName(chain.name, index), problem);

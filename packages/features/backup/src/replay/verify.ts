@@ -20,9 +20,8 @@ import {
   type SegmentHeader,
 } from "../format/metadata.ts";
 import { manifestName } from "../format/names.ts";
-import type { OfflineStore } from "./offline-store.ts";
 import { applySegments, loadFull, type ReplayContext } from "./replay.ts";
-import { differences, digestOf } from "./state-digest.ts";
+import { differences, type ReplayState } from "./replay-state.ts";
 
 type Position = Pick<Point, "index" | "revision">;
 
@@ -186,8 +185,8 @@ class ChainCheck {
     return { index, position };
   }
 
-  #compare(state: OfflineStore, full: Manifest, problem: string): void {
-    const found = differences(digestOf(state.store), full.state);
+  #compare(state: ReplayState, full: Manifest, problem: string): void {
+    const found = differences(state.digest(), full.state);
     if (found.length === 0) return;
     const name = manifestName(full.chain, full.index);
     this.#report(new ObjectError(name, `${problem}: ${found.join(", ")}`), state.full.index + 1);

@@ -4,8 +4,6 @@
  * background, so they never delay a segment.
  */
 
-import { randomBytes } from "node:crypto";
-import { mkdir, rm } from "node:fs/promises";
 import { MissingEntryError } from "@kvorum/storage";
 import { applyRetention } from "../archive/retention.ts";
 import { summarize, summarizeFull, summarizePoint } from "../archive/summary.ts";
@@ -14,35 +12,36 @@ import type { Manifest } from "../format/metadata.ts";
 import { chainName, manifestName } from "../format/names.ts";
 import { CHAIN_CHECK_MS, MAX_RETRY_MS, SEGMENT_MARKS } from "../limits.ts";
 import { describeProblem } from "../replay/verify.ts";
-import { ChainWriter, type WriterContext } from "./chain-writer.ts";
-import { type jobs, runJob } from "./jobs.ts";
-import { openArchive } from "./open-archive.ts";
+import { anchorOfSnapshot, ChainWriter, type WriterContext } from "./chain-writer.ts";
+import type { ArchiverEnvironment } from "./environment.ts";
 import type {
   ArchiverCalls,
   ArchiverStatus,
   BackupSettings,
+  JobCalls,
   MemberCalls,
   Operation,
 } from "./protocol.ts";
 import type { Remote } from "./rpc.ts";
-import { takeFull } from "./take-full.ts";
 
 type Activity = NonNullable<ArchiverStatus["activity"]>;
 
-export function openArchiver(calls: Remote<MemberCalls>): ArchiverCalls {
+export function openArchiver(
+  environment: ArchiverEnvironment,
+  calls: Remote<MemberCalls>,
+): ArchiverCalls {
   let settings: BackupSettings;
   let archiver: Archiver;
   return {
     async configure(given) {
       settings = given;
-      (await openArchive(settings)).destination.close();
+      (await environment.openArchive(settings)).destination.close();
     },
     async attach(member) {
-      await emptyDirectory(member.workDirectory);
-      archiver = new Archiver(
-        { archive: await openArchive(settings, member), settings, member },
-        calls,
-      );
+      const archive = await environment.openArchive(settings, member);
+      const context = { environment, archive, settings, member };
+      emptyWorkDirectory(context);
+      archiver = new Archiver(context, calls);
     },
     sync: () => archiver.sync(),
     flush: () => archiver.flush(),
@@ -52,9 +51,9 @@ export function openArchiver(calls: Remote<MemberCalls>): ArchiverCalls {
   };
 }
 
-async function emptyDirectory(path: string): Promise<void> {
-  await rm(path, { recursive: true, force: true });
-  await mkdir(path, { recursive: true });
+function emptyWorkDirectory({ environment: { fileSystem }, member }: WriterContext): void {
+  fileSystem.removeTree(member.workDirectory);
+  fileSystem.makeDirectory(member.workDirectory);
 }
 
 /** Runs tasks one after another. */
@@ -74,6 +73,7 @@ class Queue {
 class Archiver {
   readonly #context: WriterContext;
   readonly #calls: Remote<MemberCalls>;
+  readonly #clock: ArchiverEnvironment["clock"];
   readonly #segments = new Queue();
   readonly #background = new Queue();
   #writer: ChainWriter | null = null;
@@ -92,6 +92,7 @@ class Archiver {
   constructor(context: WriterContext, calls: Remote<MemberCalls>) {
     this.#context = context;
     this.#calls = calls;
+    this.#clock = context.environment.clock;
   }
 
   async sync(): Promise<void> {
@@ -148,7 +149,13 @@ class Archiver {
 
   #startChain(): void {
     this.#writer = null;
-    this.#newChain = chainName(Date.now(), randomBytes(4).toString("hex"));
+    this.#newChain = chainName(
+      this.#clock.wallMs(),
+      this.#context.environment.random
+        .below(2 ** 32)
+        .toString(16)
+        .padStart(8, "0"),
+    );
   }
 
   /**
@@ -156,10 +163,11 @@ class Archiver {
    * emptied or its mount has disappeared.
    */
   async #checkChain(): Promise<void> {
-    if (this.#writer === null || performance.now() - this.#chainCheckedMs < CHAIN_CHECK_MS) return;
+    if (this.#writer === null || this.#clock.monotonicMs() - this.#chainCheckedMs < CHAIN_CHECK_MS)
+      return;
     const name = manifestName(this.#writer.name, this.#writer.lastFull.index);
     const exists = (await this.#context.archive.destination.read(name, 0, 1)) !== null;
-    this.#chainCheckedMs = performance.now();
+    this.#chainCheckedMs = this.#clock.monotonicMs();
     if (!exists) await this.#reportGap(`${name} has been deleted`);
   }
 
@@ -190,7 +198,7 @@ class Archiver {
 
   async #runDueWork(): Promise<void> {
     const { verifyIntervalMs } = this.#context.settings;
-    const mayRun = (activity: Activity) => performance.now() >= this.#notBeforeMs[activity];
+    const mayRun = (activity: Activity) => this.#clock.monotonicMs() >= this.#notBeforeMs[activity];
     if (mayRun("full") && (await this.#isFullDue()))
       await this.#run("full", () => this.#takeFull());
     const chain = this.#writer?.name;
@@ -205,7 +213,8 @@ class Archiver {
     const last = this.#writer?.lastFull;
     if (last === undefined) return this.#newChain !== null;
     const isStale =
-      Date.now() - last.timeMs >= fullIntervalMs || `${last.recipients}` !== `${recipients}`;
+      this.#clock.wallMs() - last.timeMs >= fullIntervalMs ||
+      `${last.recipients}` !== `${recipients}`;
     return isStale && (await this.#calls.currentMark()).index > last.index;
   }
 
@@ -214,7 +223,25 @@ class Archiver {
     const name = writer?.name ?? this.#newChain;
     if (name === null) throw new BackupError("another member has become the backup writer");
     const start = writer?.lastFull.chainStart ?? null;
-    const full = await takeFull(this.#context, this.#calls, { name, start });
+    const { environment, member, settings } = this.#context;
+    let full: Manifest;
+    try {
+      const { position, paths } = await environment.spool(this.#calls, member.workDirectory);
+      const fields = {
+        chain: name,
+        ...position,
+        clusterId: member.clusterId,
+        memberId: member.memberId,
+        anchor: anchorOfSnapshot(this.#context, position),
+        retentionMs: settings.retentionMs,
+        recipients: settings.recipients,
+      };
+      full = await environment.runJob("normal", (job) =>
+        job.full(settings, member, { paths, fields, chainStart: start }),
+      );
+    } finally {
+      emptyWorkDirectory(this.#context);
+    }
     if (writer !== null) writer.lastFull = full;
     else if (this.#newChain === name) {
       this.#writer = ChainWriter.after(this.#context, full);
@@ -235,21 +262,24 @@ class Archiver {
     const { archive, member, settings } = this.#context;
     const { retentionMs: windowMs, keepDaily, fullIntervalMs } = settings;
     const policy = { windowMs, keepDaily, clusterId: member.clusterId };
-    const { removedCount, warnings } = await applyRetention(archive, policy, Date.now(), (full) =>
-      this.#runReplayJob((job) => job.verifyReplacement(settings, member, full)),
+    const { removedCount, warnings } = await applyRetention(
+      archive,
+      policy,
+      this.#clock.wallMs(),
+      (full) => this.#runReplayJob((job) => job.verifyReplacement(settings, member, full)),
     );
-    this.#notBeforeMs.retention = performance.now() + fullIntervalMs;
+    this.#notBeforeMs.retention = this.#clock.monotonicMs() + fullIntervalMs;
     if (removedCount > 0)
       await this.#calls.logInfo("removed expired backups", { objects: removedCount });
     if (warnings.length > 0) throw new BackupError(warnings.join("; "));
   }
 
-  async #runReplayJob<Result>(call: (job: Remote<typeof jobs>) => Promise<Result>) {
+  async #runReplayJob<Result>(call: (job: Remote<JobCalls>) => Promise<Result>) {
     try {
-      return await runJob("low", call);
+      return await this.#context.environment.runJob("low", call);
     } finally {
       // A job that was killed leaves its temporary files behind.
-      await emptyDirectory(this.#context.member.workDirectory);
+      emptyWorkDirectory(this.#context);
     }
   }
 
@@ -258,12 +288,12 @@ class Archiver {
     const { depth, problems } = await this.#runReplayJob((job) =>
       job.verify(settings, member, chain),
     );
-    this.#notBeforeMs.verify = performance.now() + settings.verifyIntervalMs;
+    this.#notBeforeMs.verify = this.#clock.monotonicMs() + settings.verifyIntervalMs;
     if (problems[0] !== undefined) {
       const others = problems.length > 1 ? ` (and ${problems.length - 1} more problems)` : "";
       throw new BackupError(`${describeProblem(problems[0])}${others}`);
     }
-    this.#lastVerified = { time: new Date().toISOString(), depth };
+    this.#lastVerified = { time: new Date(this.#clock.wallMs()).toISOString(), depth };
     await this.#calls.logInfo(
       depth === "replay"
         ? "verified the backup by replaying it"
@@ -281,7 +311,7 @@ class Archiver {
     } catch (error) {
       const backoffMs =
         this.#context.settings.segmentIntervalMs * 2 ** (this.#errors.get(activity)?.count ?? 1);
-      const retryMs = performance.now() + Math.min(backoffMs, MAX_RETRY_MS);
+      const retryMs = this.#clock.monotonicMs() + Math.min(backoffMs, MAX_RETRY_MS);
       this.#notBeforeMs[activity] = Math.max(this.#notBeforeMs[activity], retryMs);
       throw error;
     } finally {

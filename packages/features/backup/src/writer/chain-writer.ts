@@ -1,7 +1,7 @@
 /** Appends the member's committed log entries to a chain, as segments. */
 
 import type { raftpb } from "@kvorum/proto";
-import { CommittedLogReader, MissingEntryError, NodeFileSystem } from "@kvorum/storage";
+import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
 import type { Archive } from "../archive/archive.ts";
 import { clusterOf, isUsable, type UsableChain } from "../archive/chains.ts";
 import { ObjectError, orObjectError } from "../errors.ts";
@@ -9,12 +9,14 @@ import type { Anchor, Manifest, Point, SegmentHeader } from "../format/metadata.
 import { anchorOf, redact } from "../format/redaction.ts";
 import { encodeSegment } from "../format/segment.ts";
 import { SEGMENT_BYTES } from "../limits.ts";
+import type { ArchiverEnvironment } from "./environment.ts";
 import type { BackupSettings, Mark, MemberFacts } from "./protocol.ts";
 
 /** How many entries before a snapshot are searched for its anchor. */
 const ANCHOR_SEARCH_ENTRIES = 64;
 
 export interface WriterContext {
+  readonly environment: ArchiverEnvironment;
   readonly archive: Archive;
   readonly settings: BackupSettings;
   readonly member: MemberFacts;
@@ -49,12 +51,7 @@ export class ChainWriter {
 
   /** Creates the writer for a new chain whose first full snapshot is `full`. */
   static after(context: WriterContext, full: Manifest): ChainWriter {
-    return new ChainWriter(
-      context,
-      full,
-      tailOfFull(full),
-      readerFrom(context.member, full.index + 1),
-    );
+    return new ChainWriter(context, full, tailOfFull(full), readerFrom(context, full.index + 1));
   }
 
   /**
@@ -78,7 +75,7 @@ export class ChainWriter {
     for (const chain of chains) {
       const tail = await tailOf(archive, chain);
       if (tail === null || tail.anchor === null || tail.index > applied.index) continue;
-      const reader = readerFrom(member, tail.anchor.index);
+      const reader = readerFrom(context, tail.anchor.index);
       const entries = readThrough(reader, tail);
       if (entries === null || anchorOf(entries)?.sha256 !== tail.anchor.sha256) continue;
       return new ChainWriter(context, chain.fulls.at(-1)!, tail, reader);
@@ -164,21 +161,21 @@ export class ChainWriter {
  * before the snapshot.
  */
 export function anchorOfSnapshot(
-  member: MemberFacts,
+  context: WriterContext,
   at: { index: number; term: number },
 ): Anchor | null {
   for (const first of [Math.max(1, at.index - ANCHOR_SEARCH_ENTRIES), at.index]) {
-    const entries = readThrough(readerFrom(member, first), at);
+    const entries = readThrough(readerFrom(context, first), at);
     if (entries !== null) return anchorOf(entries);
   }
   return null;
 }
 
 function readerFrom(
-  { walDirectory: directory }: MemberFacts,
+  { environment: { fileSystem }, member }: WriterContext,
   firstIndex: number,
 ): CommittedLogReader {
-  return new CommittedLogReader({ fileSystem: new NodeFileSystem(), directory, firstIndex });
+  return new CommittedLogReader({ fileSystem, directory: member.walDirectory, firstIndex });
 }
 
 /**

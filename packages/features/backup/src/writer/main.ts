@@ -1,9 +1,17 @@
 /** The entry point of the archiver and of its job processes. See child-process.ts. */
 
+import { randomInt } from "node:crypto";
+import { systemClock, wakefulTimers } from "@kvorum/base/system";
+import { NodeFileSystem } from "@kvorum/storage";
+import { OfflineStore } from "../replay/offline-store.ts";
 import { openArchiver } from "./archiver.ts";
-import { jobs } from "./jobs.ts";
-import type { MemberCalls } from "./protocol.ts";
+import { startProcess } from "./child-process.ts";
+import type { ArchiverEnvironment } from "./environment.ts";
+import { openJobs } from "./jobs.ts";
+import { openArchive } from "./open-archive.ts";
+import type { JobCalls, MemberCalls } from "./protocol.ts";
 import { type Channel, connect } from "./rpc.ts";
+import { openSpooled, spool } from "./spool.ts";
 
 // A terminal or a service manager signals the whole process group. Ignore these signals, because
 // the member still needs the archiver to archive its last entries. SIGUSR1 is ignored because it
@@ -14,11 +22,29 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(sign
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.umask(0o077);
 
+const shared = { clock: systemClock, timers: wakefulTimers, openArchive };
+const environment: ArchiverEnvironment = {
+  ...shared,
+  random: { below: (bound) => randomInt(bound) },
+  fileSystem: new NodeFileSystem(),
+  spool,
+  async runJob(priority, call) {
+    const child = startProcess<JobCalls>("job", {}, priority);
+    try {
+      return await call(child.calls);
+    } finally {
+      child.kill();
+      await child.exited;
+    }
+  },
+};
+
 const channel = process as Channel;
 const never = new Promise<Error>(() => {});
 if (process.argv.at(-1) === "job") {
-  connect(channel, jobs, never);
+  connect(channel, openJobs({ ...shared, load: OfflineStore.load, openSpooled }), never);
 } else {
   const handlers = {};
-  Object.assign(handlers, openArchiver(connect<MemberCalls>(channel, handlers, never)));
+  const member = connect<MemberCalls>(channel, handlers, never);
+  Object.assign(handlers, openArchiver(environment, member));
 }

@@ -3,7 +3,8 @@
 import type { KeyspaceImage } from "@kvorum/store";
 import type { ChainSummary, FullSummary, PointSummary } from "../archive/summary.ts";
 import type { Location, S3Settings } from "../destination/location.ts";
-import type { ApplySettings, Point } from "../format/metadata.ts";
+import type { ApplySettings, Manifest, Point } from "../format/metadata.ts";
+import type { Verification } from "../replay/verify.ts";
 
 export interface BackupSettings {
   readonly location: Location;
@@ -35,6 +36,23 @@ export interface Mark extends Point {
   readonly term: number;
 }
 
+/** A snapshot in the work directory. */
+export interface Spooled {
+  readonly position: Omit<Mark, "revision">;
+  /** The output of `snapshot save`, and the v2 store. */
+  readonly paths: { readonly db: string; readonly v2: string };
+}
+
+export interface FullUpload {
+  readonly paths: Spooled["paths"];
+  /** Null for the first snapshot of a chain. */
+  readonly chainStart: Point | null;
+  readonly fields: Omit<
+    Manifest,
+    "chainStart" | "revision" | "state" | "keysCount" | "databaseBytes" | "db" | "v2"
+  >;
+}
+
 export type Operation = "segment" | "full" | "verify" | "retention" | "gap";
 
 export interface ArchiverStatus {
@@ -64,9 +82,7 @@ export interface MemberCalls {
   catchUp(): Promise<Mark>;
   /** Opens a snapshot, replacing any snapshot that is already open. */
   openSnapshot(): Promise<{
-    readonly index: number;
-    readonly term: number;
-    readonly timeMs: number;
+    readonly position: Spooled["position"];
     readonly sizeBytes: number;
     readonly v2: Omit<KeyspaceImage, "nodes">;
   }>;
@@ -94,4 +110,12 @@ export interface ArchiverCalls {
   /** Archives the entries applied so far, and takes a full snapshot. */
   backUpNow(): Promise<FullSummary & { readonly chain: string }>;
   list(): Promise<ChainSummary[]>;
+}
+
+/** The methods that the archiver can call on a job process. */
+export interface JobCalls {
+  full(settings: BackupSettings, member: MemberFacts, upload: FullUpload): Promise<Manifest>;
+  /** Verifies the two newest full snapshots, and the log from the older one to the chain's end. */
+  verify(settings: BackupSettings, member: MemberFacts, chain: string): Promise<Verification>;
+  verifyReplacement(settings: BackupSettings, member: MemberFacts, full: Manifest): Promise<void>;
 }

@@ -1,0 +1,96 @@
+/** Copies a snapshot from the member to the work directory, and reads it back for the upload. */
+
+import { createHash } from "node:crypto";
+import { createReadStream, statSync } from "node:fs";
+import { open, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { constants, createGzip } from "node:zlib";
+import {
+  BboltReader,
+  BboltView,
+  EditedView,
+  NodeFileSystem,
+  requireFreeSpace,
+} from "@kvorum/storage";
+import type { KeyspaceImage } from "@kvorum/store";
+import { encrypt } from "../format/encryption.ts";
+import { encodeV2File, loadV2File } from "../format/v2-file.ts";
+import { CHUNK_BYTES, SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
+import { digestOf, openStore } from "../replay/state-digest.ts";
+import type { SpooledFiles } from "./environment.ts";
+import type { MemberCalls, Spooled } from "./protocol.ts";
+import type { Remote } from "./rpc.ts";
+
+export async function spool(calls: Remote<MemberCalls>, workDirectory: string): Promise<Spooled> {
+  const paths = { db: join(workDirectory, "full.db"), v2: join(workDirectory, "full.v2") };
+  try {
+    const { position, sizeBytes, v2 } = await calls.openSnapshot();
+    requireFreeSpace(new NodeFileSystem(), { path: paths.db, sizeBytes });
+    await receiveDatabase(calls, paths.db);
+    const nodes: KeyspaceImage["nodes"][number][] = [];
+    for (
+      let batch = await calls.readV2Nodes();
+      batch.length > 0;
+      batch = await calls.readV2Nodes()
+    ) {
+      nodes.push(...batch);
+    }
+    await writeFile(paths.v2, encodeV2File({ ...v2, nodes }));
+    return { position, paths };
+  } finally {
+    await calls.closeSnapshot();
+  }
+}
+
+/** Writes the snapshot's database to `path` and appends its SHA-256, as `snapshot save` does. */
+async function receiveDatabase(calls: Remote<MemberCalls>, path: string): Promise<void> {
+  const file = await open(path, "w");
+  try {
+    const hash = createHash("sha256");
+    for (let unsyncedBytes = 0; ; ) {
+      const chunk = await calls.readSnapshot(SNAPSHOT_CHUNK_BYTES);
+      if (chunk.length === 0) break;
+      hash.update(chunk);
+      await file.writeFile(chunk);
+      unsyncedBytes += chunk.length;
+      if (unsyncedBytes < CHUNK_BYTES) continue;
+      // Sync periodically, because a large writeback would stall the member's WAL writes on the
+      // same disk.
+      await file.datasync();
+      unsyncedBytes = 0;
+    }
+    await file.writeFile(hash.digest());
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Loads the files as a member would, so that the manifest describes exactly the data that is
+ * uploaded.
+ */
+export async function openSpooled(paths: Spooled["paths"]): Promise<SpooledFiles> {
+  const databaseBytes = statSync(paths.db).size;
+  const file = new NodeFileSystem().open(paths.db, "read");
+  try {
+    const backend = new EditedView(new BboltView(new BboltReader(file)), {
+      sizeBytes: databaseBytes,
+    });
+    loadV2File(await readFile(paths.v2), backend);
+    const store = openStore(backend);
+    return {
+      contents: { state: digestOf(store), keysCount: store.keysCount, databaseBytes },
+      pack(part, recipients) {
+        const gzip = createGzip({ level: constants.Z_BEST_SPEED, chunkSize: 256 << 10 });
+        // An error destroys the gzip stream, which makes its consumer throw.
+        return encrypt(
+          pipeline(createReadStream(paths[part]), gzip, () => {}),
+          recipients,
+        );
+      },
+    };
+  } finally {
+    file.close();
+  }
+}
