@@ -1,0 +1,135 @@
+/** An in-memory object store with conditional writes, latency and faults. */
+
+import type { SimulatedProcess } from "./process.ts";
+import type { FaultWorld, Range } from "./world.ts";
+
+/** Methods reject during an outage. A write that rejects may still take effect. */
+export interface ObjectStoreClient {
+  list(): Promise<{ name: string; sizeBytes: number }[]>;
+  /** Returns null if the object does not exist. */
+  read(name: string, offset: number, length: number): Promise<Buffer | null>;
+  /** Returns false if the object exists. */
+  create(name: string, source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<boolean>;
+  remove(name: string): Promise<void>;
+}
+
+const LATENCY: Range = [1, 40];
+/** How late a delayed write takes effect, and how long a lagging listing omits an object. */
+const DELAY: Range = [100, 8000];
+
+/** Each method that starts a lasting fault returns a function that heals it. */
+export class FaultyObjectStore {
+  /** The current contents. A test may read them directly. */
+  objects = new Map<string, Buffer>();
+  /** Called before a client removes an existing object. */
+  onRemove: (name: string) => void = () => {};
+  readonly #world: FaultWorld;
+  readonly #faults = new Set<"outage" | "delays" | "lagging listing">();
+  readonly #unlistedUntilMs = new Map<string, number>();
+
+  constructor(world: FaultWorld) {
+    this.#world = world;
+  }
+
+  /** Every request fails. */
+  startOutage(): () => void {
+    return this.#start("outage");
+  }
+
+  /** Writes are slow, and some time out before they take effect. */
+  delayWrites(): () => void {
+    return this.#start("delays");
+  }
+
+  /** New objects can be read before they are listed. */
+  lagListing(): () => void {
+    return this.#start("lagging listing");
+  }
+
+  /** Shows an empty store, like the directory under a missing mount. Objects written to it vanish. */
+  unmount(): () => void {
+    const mounted = this.objects;
+    this.objects = new Map();
+    this.#world.note("store: unmounted");
+    return () => {
+      this.objects = mounted;
+      this.#world.note("store: mounted");
+    };
+  }
+
+  lose(name: string): void {
+    this.#world.note(`store: lost ${name}`);
+    this.objects.delete(name);
+  }
+
+  /** Changes one bit of an object. */
+  corrupt(name: string): void {
+    this.#world.note(`store: corrupted ${name}`);
+    const bytes = Buffer.from(this.objects.get(name)!);
+    bytes[this.#world.random.below(bytes.length)]! ^= 1;
+    this.objects.set(name, bytes);
+  }
+
+  /** A request that is in flight when `process` is killed still takes effect. */
+  connect(process: SimulatedProcess): ObjectStoreClient {
+    const world = this.#world;
+    const send = <Result>(execute: () => Result, isWrite = false) =>
+      new Promise<Result>((resolve, reject) => {
+        if (!process.isAlive) return;
+        const isDelayed = isWrite && this.#faults.has("delays");
+        const delayMs = world.between(isDelayed ? DELAY : LATENCY);
+        if (isDelayed && world.random.chance(1, 4)) {
+          process.timers.after(delayMs / 2, () => reject(new Error("the request timed out")));
+        }
+        world.time.after(delayMs, () => {
+          if (!this.#faults.has("outage")) {
+            const result = execute();
+            if (process.isAlive) resolve(result);
+          } else if (process.isAlive) reject(new Error("the store is unavailable"));
+        });
+      });
+    return {
+      list: () => send(() => this.#list()),
+      read: (name, offset, length) =>
+        send(() => this.objects.get(name)?.subarray(offset, offset + length) ?? null),
+      create: async (name, source) => {
+        const chunks: Uint8Array[] = [];
+        for await (const chunk of source) chunks.push(chunk);
+        return send(() => this.#create(process, name, Buffer.concat(chunks)), true);
+      },
+      remove: (name) => send(() => this.#remove(process, name), true),
+    };
+  }
+
+  #start(fault: "outage" | "delays" | "lagging listing"): () => void {
+    this.#faults.add(fault);
+    this.#world.note(`store: start of ${fault}`);
+    return () => {
+      this.#faults.delete(fault);
+      this.#world.note(`store: end of ${fault}`);
+    };
+  }
+
+  #list(): { name: string; sizeBytes: number }[] {
+    return [...this.objects]
+      .filter(([name]) => (this.#unlistedUntilMs.get(name) ?? 0) <= this.#world.nowMs)
+      .map(([name, bytes]) => ({ name, sizeBytes: bytes.length }));
+  }
+
+  #create(process: SimulatedProcess, name: string, bytes: Buffer): boolean {
+    if (this.objects.has(name)) return false;
+    this.#world.note(`${process.name}: created ${name}`);
+    this.objects.set(name, bytes);
+    if (this.#faults.has("lagging listing")) {
+      this.#unlistedUntilMs.set(name, this.#world.nowMs + this.#world.between(DELAY));
+    }
+    return true;
+  }
+
+  #remove(process: SimulatedProcess, name: string): void {
+    if (!this.objects.has(name)) return;
+    this.#world.note(`${process.name}: removed ${name}`);
+    this.onRemove(name);
+    this.objects.delete(name);
+  }
+}
