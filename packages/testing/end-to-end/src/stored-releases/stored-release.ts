@@ -29,11 +29,14 @@ export function storedReleases(): readonly string[] {
 }
 
 /** Creates a member without starting it, so that the caller can populate its data directory. */
-export function prepareMember(command: ServerCommand): Promise<MemberProcess> {
+export function prepareMember(
+  command: ServerCommand,
+  flags: readonly string[] = [],
+): Promise<MemberProcess> {
   return MemberProcess.prepare({
     command,
     name: MEMBER_NAME,
-    flags: ["--snapshot-count", "200", "--bcrypt-cost", "4"],
+    flags: ["--snapshot-count", "200", "--bcrypt-cost", "4", ...flags],
   });
 }
 

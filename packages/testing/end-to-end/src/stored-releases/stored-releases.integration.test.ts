@@ -1,16 +1,16 @@
 /** Checks that this release opens the data of every stored release without loss. */
 
 import assert from "node:assert/strict";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { kvorumServer, repositoryRoot } from "@kvorum/testkit";
+import { kvorumServer, type MemberProcess, repositoryRoot } from "@kvorum/testkit";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import {
   clientOf,
-  MEMBER_NAME,
   prepareMember,
   RELEASES_FOLDER,
   runProgram,
@@ -31,42 +31,66 @@ for (const release of storedReleases()) {
     ["crashed", ROOT],
   ] as const) {
     test(`a ${kind} data directory of ${release} opens with all its data`, async () => {
-      const member = await prepareMember(kvorumServer()!);
-      try {
-        unpackData(join(folder, `${kind}.tar.gz`), member);
-        await member.start();
-        using client = clientOf(member, credentials);
-        assert.deepEqual(await storedContent(client), linesOf(join(folder, `${kind}.jsonl`)));
-      } finally {
-        await member.dispose();
-      }
+      const v2 = join(folder, `${kind}-v2.json`);
+      await using member = await prepareMember(kvorumServer()!, ["--enable-v2"]);
+      unpackData(join(folder, `${kind}.tar.gz`), member);
+      await member.start();
+      using client = clientOf(member, credentials);
+      assert.deepEqual(await storedContent(client), linesOf(join(folder, `${kind}.jsonl`)));
+      if (existsSync(v2))
+        assert.deepEqual(await v2Store(member), JSON.parse(readFileSync(v2, "utf8")));
     });
   }
 
-  test(`a snapshot saved by ${release} restores with all its data`, async () => {
-    const member = await prepareMember(kvorumServer()!);
-    try {
-      const snapshot = join(member.dataDirectory, "..", "snapshot.db");
-      writeFileSync(snapshot, gunzipSync(readFileSync(join(folder, "snapshot.db.gz"))));
-      rmSync(member.dataDirectory, { recursive: true });
-      const { argv } = member;
-      const valueOfFlag = (flag: string): string => argv[argv.indexOf(flag) + 1]!;
-      runProgram(join(repositoryRoot, "bin/etcdutl"), [
-        ...["snapshot", "restore", snapshot, "--data-dir", member.dataDirectory],
-        ...["--name", MEMBER_NAME, "--initial-cluster-token", "kvorum-test"],
-        ...["--initial-cluster", valueOfFlag("--initial-cluster")],
-        ...["--initial-advertise-peer-urls", valueOfFlag("--initial-advertise-peer-urls")],
-      ]);
-      await member.start();
-      using client = clientOf(member, ROOT);
-      // A restore creates a new cluster, so the member entry differs.
-      const isMember = (line: string): boolean => line.startsWith('{"member"');
-      assert.deepEqual(
-        (await storedContent(client)).filter((line) => !isMember(line)),
-        linesOf(join(folder, "crashed.jsonl")).filter((line) => !isMember(line)),
-      );
-    } finally {
-      await member.dispose();
-    }
-  });
+  const snapshot = join(folder, "snapshot.db.gz");
+  test(`a snapshot saved by ${release} restores with all its data`, () =>
+    checkRestore(folder, (scratch) => {
+      const file = join(scratch, "snapshot.db");
+      writeFileSync(file, gunzipSync(readFileSync(snapshot)));
+      return ["etcdutl", "snapshot", "restore", file];
+    }));
+
+  const archive = join(folder, "archive.tar.gz");
+  if (existsSync(archive)) {
+    test(`a backup archive written by ${release} restores with all its data`, () =>
+      checkRestore(folder, (scratch) => {
+        runProgram("tar", ["xzf", archive, "-C", scratch]);
+        return ["backup", "restore", "--from", join(scratch, "archive"), "--keep-revisions"];
+      }));
+  }
+
+  const program = join(folder, "program.mjs");
+  if (existsSync(program)) {
+    test(`a program written against ${release} passes unchanged`, () => {
+      const { status, stdout, stderr } = spawnSync(process.execPath, [program, repositoryRoot]);
+      assert.equal(status, 0, `${stdout}${stderr}`);
+    });
+  }
+}
+
+/** @param prepare - writes the input to `scratch`, and returns the arguments for `kvorum`. */
+async function checkRestore(folder: string, prepare: (scratch: string) => string[]): Promise<void> {
+  await using member = await prepareMember(kvorumServer()!);
+  rmSync(member.dataDirectory, { recursive: true });
+  const { argv } = member;
+  const copied = ["--name", "--data-dir", "--initial-cluster", "--initial-advertise-peer-urls"];
+  runProgram(join(repositoryRoot, "bin/kvorum"), [
+    ...prepare(dirname(member.dataDirectory)),
+    ...copied.map((flag) => `${flag}=${argv[argv.indexOf(flag) + 1]}`),
+  ]);
+  await member.start();
+  using client = clientOf(member, ROOT);
+  // A restore creates a new cluster, so the member entry differs.
+  const isData = (line: string): boolean => !line.startsWith('{"member"');
+  assert.deepEqual(
+    (await storedContent(client)).filter(isData),
+    linesOf(join(folder, "crashed.jsonl")).filter(isData),
+  );
+}
+
+/** Returns the member's v2 store without the TTLs, which depend on the time. */
+async function v2Store(member: MemberProcess): Promise<unknown> {
+  const response = await fetch(`${member.clientUrl}/v2/keys/?recursive=true&sorted=true`);
+  return JSON.parse(await response.text(), (key, value) => (key === "ttl" ? undefined : value))
+    .node;
 }
