@@ -34,6 +34,7 @@ export const QUICK = [
   "features/space/src/space",
   "testing/end-to-end/src/interop/grpc-js",
   "testing/end-to-end/src/interop/tracing",
+  "testing/end-to-end/src/release/shipped-forms",
   "testing/end-to-end/src/stored-releases/stored-releases",
   "testing/test-server/src/manual",
   "testing/test-server/src/public-api",

@@ -6,10 +6,11 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { commandForm, tourFeatures, tourJoin } from "./feature-tour.ts";
 
 const NOBODY = "65534";
 
@@ -77,6 +78,13 @@ mkdir "$2/data" && chown ${NOBODY} "$2/data" && cd "$2/data"
 PATH=$(echo "$2"/kvorum-*):/usr/bin:/bin
 exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
   assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
+});
+
+test("every feature works in the archive's executable", { skip }, async () => {
+  const folder = unpack(archive, "features");
+  const form = commandForm(join(folder, readdirSync(folder)[0]!, "etcd"));
+  await tourFeatures(form);
+  await tourJoin(form);
 });
 
 test("each command in the archive works when moved to a separate directory", { skip }, () => {

@@ -20,6 +20,7 @@ import {
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory, withCluster } from "@kvorum/testkit";
+import { commandForm, tourFeatures } from "./feature-tour.ts";
 
 /**
  * Package linters, test runners and package managers. Versions are pinned so that a new lint rule
@@ -134,6 +135,9 @@ test("publint and attw find no problems in the tarball", () => {
   run(commandOf(project, "publint"), ["run", tarball(), "--strict"], project);
   run(commandOf(project, "attw"), [tarball()], project);
 });
+
+test("every feature works in the installed etcd command", () =>
+  tourFeatures(commandForm(commandOf(plainProject(), "etcd"))));
 
 test("the tarball installs, runs a cluster and provides typed libraries", async () => {
   const project = plainProject();
