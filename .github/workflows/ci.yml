@@ -27,4 +27,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: packages/testing/testkit/peers/go-etcd/go.mod
       - run: bash .ci/run

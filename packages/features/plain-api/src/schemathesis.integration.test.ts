@@ -38,7 +38,10 @@ const CHECKS = [
 ];
 
 test(`schemathesis finds no response outside the OpenAPI document (seed ${SEED})`, {
-  skip: skipWithout("schemathesis"),
+  skip:
+    process.env["KVORUM_SLOW_PEERS"] === "1"
+      ? skipWithout("schemathesis")
+      : "set KVORUM_SLOW_PEERS=1 to run it",
   timeout: 30 * 60_000,
 }, async (t) => {
   const directory = TemporaryDirectory.create({ name: "schemathesis" });

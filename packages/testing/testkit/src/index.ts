@@ -90,6 +90,8 @@ export { freePorts } from "./process/ports.ts";
 export { findProgram, skipWithout } from "./process/programs.ts";
 export { describeExit, ServerChild } from "./process/server-child.ts";
 export {
+  etcd37Server,
+  isOldEtcd,
   kvorumServer,
   referenceServer,
   type ServerCommand,

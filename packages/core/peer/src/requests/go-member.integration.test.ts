@@ -30,7 +30,7 @@ function freePort(): Promise<number> {
   });
 }
 
-describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "no etcd 3.4 on PATH" }, () => {
+describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "not on PATH: etcd" }, () => {
   let directory: string;
   let etcd: ChildProcess;
   let clientUrl: string;

@@ -44,7 +44,7 @@ function makeIdentity(): Identity | null {
 const identity = makeIdentity();
 
 test("HttpPeerRequests re-reads TLS options for each connection and does not offer ALPN", {
-  skip: identity === null ? "no openssl on PATH" : false,
+  skip: identity === null ? "not on PATH: openssl" : false,
 }, async (t) => {
   const { cert, key } = identity!;
   const protocols: unknown[] = [];

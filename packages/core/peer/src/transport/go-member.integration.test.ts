@@ -43,7 +43,7 @@ function isOnPath(name: string): boolean {
   });
 }
 
-const skip = isOnPath("etcd") ? false : "etcd is not on PATH";
+const skip = isOnPath("etcd") ? false : "not on PATH: etcd";
 
 /** A Go member and its HTTP gateway. */
 class GoMember {

@@ -120,7 +120,7 @@ for (const { fault, code, timeoutMs } of [
   { fault: "fdatasync:delay_enter=4000000:when=2", code: "commit-stalled", timeoutMs: 500 },
 ]) {
   test(`LmdbBackend fails once and reports no further commit as durable after ${fault}`, {
-    skip: hasStrace ? false : "strace is not installed",
+    skip: hasStrace ? false : "not on PATH: strace",
   }, async (context) => {
     const directory = freshDirectory();
     const child = new Child(directory, timeoutMs);

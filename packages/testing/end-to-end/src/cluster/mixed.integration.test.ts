@@ -1,5 +1,5 @@
 /**
- * Runs Go etcd 3.4 and Kvorum in one cluster under load. Each member becomes the leader in turn,
+ * Runs Go etcd 3.4 or 3.7 and Kvorum in one cluster under load. Each member becomes the leader in turn,
  * and members join, leave, are killed and restarted, and receive snapshots from the other
  * implementation. At the end, all members must have the same hash and the history must satisfy
  * every guarantee.
@@ -33,6 +33,8 @@ const FLAGS: readonly string[] = ["--snapshot-count", "300"];
 const mixtures: readonly { readonly wanted: readonly ProgramKind[]; joiner: ProgramKind }[] = [
   { wanted: ["go", "go", "kvorum"], joiner: "kvorum" },
   { wanted: ["kvorum", "kvorum", "go"], joiner: "go" },
+  { wanted: ["go-3.7", "go-3.7", "kvorum"], joiner: "kvorum" },
+  { wanted: ["kvorum", "kvorum", "go-3.7"], joiner: "go-3.7" },
 ];
 
 for (const { wanted, joiner } of mixtures) {
@@ -148,7 +150,7 @@ function directions(
   cluster: Cluster,
   kinds: readonly ProgramKind[],
 ): { sender: ClusterMember; receiver: ClusterMember }[] {
-  const go = cluster.members[kinds.indexOf("go")]!;
+  const go = cluster.members[kinds.findIndex((kind) => kind !== "kvorum")]!;
   const kvorum = cluster.members[kinds.indexOf("kvorum")]!;
   return [
     { sender: go, receiver: kvorum },

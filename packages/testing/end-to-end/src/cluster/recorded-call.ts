@@ -5,7 +5,7 @@
 
 import { etcdserverpb, type MethodDescriptor } from "@kvorum/proto";
 import type { Call, ClusterMember, HistoryRecorder, Method, Operation } from "@kvorum/testkit";
-import { etcdMethod, type RawClient } from "@kvorum/testkit";
+import { etcdMethod, isOldEtcd, type RawClient } from "@kvorum/testkit";
 
 const services: Record<Method, string> = {
   Range: "KV",
@@ -52,7 +52,7 @@ export async function performCall(call: Call, place: CallPlace): Promise<Operati
   const nowMs = performance.now();
   if (reply.status === 0 && reply.body !== null) {
     const response = method.response.decode(reply.body) as object;
-    if (!place.member.command.isKvorum && isKeysOnly(call)) {
+    if (isOldEtcd(place.member.command) && isKeysOnly(call)) {
       leaveOutLeases(response as etcdserverpb.RangeResponse);
     }
     place.recorder.doneAny(operation, response, nowMs);

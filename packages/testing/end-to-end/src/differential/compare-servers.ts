@@ -5,7 +5,7 @@
  */
 
 import type { ServerCommand } from "@kvorum/testkit";
-import { isHealthy, MemberProcess } from "@kvorum/testkit";
+import { isHealthy, isOldEtcd, MemberProcess } from "@kvorum/testkit";
 import { DifferenceError, DifferenceRun, type RunStatistics } from "./difference-run.ts";
 import { describeStep, type Step } from "./step.ts";
 import { StepGenerator } from "./step-generator.ts";
@@ -91,6 +91,7 @@ async function onFreshServers(
       label:
         servers[0].label === servers[1].label ? `${servers[i]!.label} ${i + 1}` : servers[i]!.label,
       port: member.clientPort,
+      isOldEtcd: isOldEtcd(servers[i]!),
       isKvorum: servers[i]!.isKvorum,
     }));
     const run = await DifferenceRun.start(a!, b!, options.onDifference ?? null);

@@ -30,6 +30,7 @@ export interface ComparedServer {
   readonly label: string;
   readonly port: number;
   readonly isKvorum: boolean;
+  readonly isOldEtcd: boolean;
 }
 
 /** Thrown when two replies that must be equal differ. */
@@ -233,6 +234,7 @@ export class DifferenceRun implements StepEnvironment {
     let wanted = a;
     if (this.#appliesIntended) {
       const expected = expectedFromKvorum(step, a, {
+        release: this.#sides[0].server.isOldEtcd ? "3.4" : "3.7",
         revision: this.revision,
         compactRevision: this.compactRevision,
         got: b,
@@ -336,7 +338,7 @@ export class DifferenceRun implements StepEnvironment {
       etcdserverpb.WatchResponse,
       etcdserverpb.WatchResponse,
     ];
-    if (request.startRevision < 0 && this.#appliesIntended) {
+    if (request.startRevision < 0 && this.#appliesIntended && this.#sides[0].server.isOldEtcd) {
       // If etcd 3.4 also rejects the request, but for a different reason, Kvorum may report either
       // reason.
       if (a.canceled && a.cancelReason === b.cancelReason) return;
@@ -438,7 +440,7 @@ export class DifferenceRun implements StepEnvironment {
     for (const watcher of stream.watchers.values()) {
       const due = watcher.isCompacted ? [] : watcher.due(history);
       const dueOf = this.#sides.map((side) =>
-        side.server.isKvorum || due.length === 0 ? due : watcher.dueWithoutTombstones(history),
+        !side.server.isOldEtcd || due.length === 0 ? due : watcher.dueWithoutTombstones(history),
       );
       const { watchId } = watcher;
       const counts = (): string =>

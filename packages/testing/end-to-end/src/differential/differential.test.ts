@@ -81,7 +81,7 @@ test("decodeReply() normalizes the order of sort ties only", () => {
   assert.notEqual(text([kv("a", 1), kv("q", 2), kv("r", 3)], true), cut);
 });
 
-const fresh = { revision: 9, compactRevision: 4 };
+const fresh = { revision: 9, compactRevision: 4, release: "3.4" } as const;
 
 test("expectedFromKvorum() rejects unknown sort orders and strips leases from keys_only responses", () => {
   const ok = { status: 0, message: "", response: etcdserverpb.createRangeResponse() };

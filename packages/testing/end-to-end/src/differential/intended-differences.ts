@@ -1,6 +1,6 @@
 /**
- * The intended differences between Kvorum, which behaves like etcd 3.7.1, and Debian's etcd 3.4.23.
- * Each entry gives a reason, recognizes its case from the request and 3.4's reply, and transforms
+ * The intended differences between Kvorum, which behaves like etcd 3.7.1, and Go etcd 3.4.23 or 3.7.
+ * Each entry gives a reason, recognizes its case from the request and Go's reply, and transforms
  * that reply into the one expected from Kvorum. The rest of the reply is still compared. Nothing is
  * ignored, so an outdated entry shows up as a difference.
  */
@@ -9,9 +9,13 @@ import { errorTable, etcdserverpb } from "@kvorum/proto";
 import { type Reply, visitRanges } from "./reply.ts";
 import type { Step } from "./step.ts";
 
+export type GoRelease = "3.4" | "3.7";
+
 export interface IntendedDifference {
   readonly id: string;
   readonly reason: string;
+  /** The Go releases that differ. Defaults to 3.4 only. */
+  readonly releases?: readonly GoRelease[];
   /**
    * Returns the reply expected from Kvorum, or null if this difference does not apply.
    * @param context - the store's state, and Kvorum's actual reply for cases with several valid
@@ -21,6 +25,7 @@ export interface IntendedDifference {
 }
 
 export interface DifferenceContext {
+  readonly release: GoRelease;
   readonly revision: number;
   readonly compactRevision: number;
   readonly got: Reply;
@@ -136,6 +141,18 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     },
   },
   {
+    id: "hash after compacting revision 0",
+    reason:
+      "3.7 caches that compaction's hash under revision 0, and returns it as the current hash",
+    releases: ["3.7"],
+    expected(step, reply, { got }) {
+      if (step.kind !== "call" || step.name !== "Maintenance/HashKV") return null;
+      const response = reply.response as etcdserverpb.HashKVResponse | null;
+      if (response?.hashRevision !== 0) return null;
+      return { ...reply, response: { ...got.response, header: response.header } };
+    },
+  },
+  {
     id: "malformed method name",
     reason: "newer grpc-go answers a path without a method with Unimplemented, the old one with 8",
     expected(step, reply) {
@@ -146,6 +163,7 @@ export const intendedDifferences: readonly IntendedDifference[] = [
   {
     id: "malformed request text",
     reason: "the text names what the protobuf library of the release found; the code is the same",
+    releases: ["3.4", "3.7"],
     expected(step, reply) {
       return step.kind === "malformed" ? { ...reply, message: ANY_TEXT } : null;
     },
@@ -169,6 +187,7 @@ export function expectedFromKvorum(
   const applied: string[] = [];
   let expected = reply;
   for (const difference of intendedDifferences) {
+    if (!(difference.releases ?? ["3.4"]).includes(context.release)) continue;
     const changed = difference.expected(step, expected, context);
     if (changed !== null) {
       expected = changed;

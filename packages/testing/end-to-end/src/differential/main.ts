@@ -9,12 +9,15 @@
  */
 
 import { parseArgs } from "node:util";
-import { kvorumServer, referenceServer, type ServerCommand } from "@kvorum/testkit";
+import { clusterProgram, type ServerCommand } from "@kvorum/testkit";
 import { compareServers } from "./compare-servers.ts";
 
 function server(name: string): ServerCommand {
-  const command = name === "kvorum" ? kvorumServer() : name === "etcd" ? referenceServer() : null;
-  if (command === null) throw new Error(`no server ${name} on this machine`);
+  const command = clusterProgram(
+    name === "etcd" ? "go" : name === "etcd-3.7" ? "go-3.7" : "kvorum",
+  );
+  if (typeof command === "string") throw new Error(command);
+  if (command.label !== name) throw new Error(`${name} is not etcd, etcd-3.7 or kvorum`);
   return command;
 }
 

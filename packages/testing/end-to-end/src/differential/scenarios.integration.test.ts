@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, type Init } from "@kvorum/proto";
 import {
+  etcd37Server,
   HANG_LIMIT_MS,
   kvorumServer,
   MemberProcess,
@@ -19,14 +20,9 @@ import {
 type Transcript = readonly unknown[];
 type Script = (client: RawClient) => Promise<Transcript>;
 
-const reference = referenceServer();
 const kvorum = kvorumServer();
-const skipBoth =
-  kvorum === null
-    ? "packages/commands/etcd is not built"
-    : reference === null
-      ? "etcd is not on PATH"
-      : false;
+const references = [referenceServer(), etcd37Server()].filter((server) => server !== null);
+const skipBoth = references.length === 0 && "not on PATH: etcd";
 const skipKvorum = kvorum === null ? "packages/commands/etcd is not built" : false;
 
 const WATCH = "/etcdserverpb.Watch/Watch";
@@ -90,11 +86,11 @@ async function onServer(command: NonNullable<typeof kvorum>, script: Script): Pr
   return await script(client);
 }
 
-/** Runs the script on the reference and on Kvorum, and asserts that the transcripts are equal. */
+/** Runs the script on each Go etcd and on Kvorum, and asserts that the transcripts are equal. */
 async function same(script: Script): Promise<void> {
-  const [wanted, got] = [await onServer(reference!, script), await onServer(kvorum!, script)];
-  assert.ok(wanted.length > 0);
-  assert.deepEqual(got, wanted);
+  const got = await onServer(kvorum!, script);
+  assert.ok(got.length > 0);
+  for (const reference of references) assert.deepEqual(got, await onServer(reference, script));
 }
 
 function put(client: RawClient, key: string, value: string | Uint8Array, lease = 0n) {

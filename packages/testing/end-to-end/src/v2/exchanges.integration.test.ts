@@ -14,7 +14,7 @@ const HISTORY_EVENTS = 1000;
 
 for (const command of [kvorumServer(), referenceServer()]) {
   const name = command?.label ?? "etcd";
-  const skip = command === null ? `not there: ${name}` : false;
+  const skip = command === null ? `not on PATH: ${name}` : false;
   test(`${name} responds as specified in every section`, {
     skip,
     timeout: 180_000,

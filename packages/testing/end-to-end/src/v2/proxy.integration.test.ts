@@ -75,7 +75,7 @@ Allow: GET
 for (const command of [kvorumServer(), referenceServer()]) {
   const name = command?.label ?? "etcd";
   const options = {
-    skip: command === null ? `not there: ${name}` : false,
+    skip: command === null ? `not on PATH: ${name}` : false,
     timeout: 2 * HANG_LIMIT_MS,
   };
   for (const [mode, exchanges] of Object.entries(exchangesByMode)) {

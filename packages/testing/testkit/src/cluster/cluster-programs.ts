@@ -1,20 +1,22 @@
 /**
- * The server binaries that cluster members run. Tests refer to them as "go" (the etcd on PATH) and
- * "kvorum", so that one test can run on both uniform and mixed clusters. If a binary is missing or
- * does not support clusters, the test is skipped and the reason is reported.
+ * The server binaries that cluster members run. Tests refer to them as "go" (the etcd on PATH),
+ * "go-3.7" and "kvorum", so that one test can run on both uniform and mixed clusters. If a binary is
+ * missing, the test is skipped and the reason is reported.
  */
 
-import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";
+import {
+  etcd37Server,
+  kvorumServer,
+  referenceServer,
+  type ServerCommand,
+} from "../process/server-command.ts";
 
-export type ProgramKind = "go" | "kvorum";
-
-/** Whether the built server supports multi-member clusters. */
-const KVORUM_RUNS_CLUSTERS = true;
+export type ProgramKind = "go" | "go-3.7" | "kvorum";
 
 /** Returns the command for this kind of server, or the reason why it is unavailable. */
 export function clusterProgram(kind: ProgramKind): ServerCommand | string {
   if (kind === "go") return referenceServer() ?? "not on PATH: etcd";
-  if (!KVORUM_RUNS_CLUSTERS) return "kvorum does not run clusters of several members yet";
+  if (kind === "go-3.7") return etcd37Server() ?? "not on PATH: etcd-3.7";
   return (
     kvorumServer() ?? "packages/commands/etcd is not built (packages/commands/etcd/dist/main.js)"
   );

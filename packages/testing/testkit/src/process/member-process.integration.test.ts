@@ -12,7 +12,7 @@ const servers: { label: string; command: ServerCommand | null }[] = [
 ];
 
 for (const { label, command } of servers) {
-  const skip = command === null ? `${label} is not on this machine` : false;
+  const skip = command === null ? `not on PATH: ${label}` : false;
 
   test(`MemberProcess keeps data across SIGTERM and SIGKILL with ${label}`, { skip }, async () => {
     await using member = await MemberProcess.start({ command: command! });

@@ -17,6 +17,21 @@ export interface ServerCommand {
   readonly argv: readonly [string, ...string[]];
   /** True for Kvorum, which behaves like etcd 3.7.1 and reports corruption with file and offset. */
   readonly isKvorum: boolean;
+  readonly isEtcd37?: boolean;
+}
+
+/** Whether the server is an etcd release whose responses differ from those of 3.7 and Kvorum. */
+export const isOldEtcd = ({
+  isKvorum,
+  isEtcd37,
+}: Pick<ServerCommand, "isKvorum" | "isEtcd37">): boolean => !isKvorum && isEtcd37 !== true;
+
+/** Go etcd 3.7, or null. `.ci/run` builds it from peers/go-etcd. */
+export function etcd37Server(): ServerCommand | null {
+  const path = findProgram("etcd-3.7");
+  return path === null
+    ? null
+    : { label: "etcd-3.7", argv: [path], isKvorum: false, isEtcd37: true };
 }
 
 /** The Debian etcd on PATH, or null. */

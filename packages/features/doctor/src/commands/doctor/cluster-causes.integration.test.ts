@@ -38,7 +38,7 @@ for (const [label, program] of [
   ["Go etcd", go],
 ] as const) {
   test(`a healthy, busy cluster of ${label} has no findings`, {
-    skip: program === null && "needs Go etcd",
+    skip: program === null && "not on PATH: etcd",
   }, async (t) => {
     const { url } = await start(t, {
       programs: [program!, program!, program!],

@@ -43,7 +43,7 @@ for (const [label, command] of [
   ["Go etcd", referenceServer()],
 ] as const) {
   describe(`doctor against ${label}`, {
-    skip: command === null && "needs Go etcd",
+    skip: command === null && "not on PATH: etcd",
     concurrency: 2,
   }, () => {
     test("a slow disk", { skip: skipWithout("strace") }, async (t) => {

@@ -9,7 +9,7 @@ for (const [label, command, flags, hasHistory] of [
   ["Kvorum without --enable-diagnosis", kvorumServer(), ["--enable-diagnosis=false"], false],
   ["Go etcd", referenceServer(), [], false],
 ] as const) {
-  test(`usage against ${label}`, { skip: command === null && "needs Go etcd" }, async (t) => {
+  test(`usage against ${label}`, { skip: command === null && "not on PATH: etcd" }, async (t) => {
     const member = await MemberProcess.start({ command: command!, flags });
     t.after(() => member.dispose());
     const etcd = connect(t, member.clientUrl);
