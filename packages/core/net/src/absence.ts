@@ -33,6 +33,6 @@ export async function isServerAbsent(
 function provesAbsence(error: NodeJS.ErrnoException): boolean {
   if (error instanceof AggregateError) return error.errors.every(provesAbsence);
   if (error.code !== "ENOTFOUND") return error.code === "ECONNREFUSED";
-  // Lookups through `@kvorum/resolver` also report this error code if a name server is unresponsive.
+  // Lookups through `CachingResolver` also report this error code if a name server is unresponsive.
   return error.syscall === "getaddrinfo" || error.message.endsWith(": no such host");
 }
