@@ -13,11 +13,12 @@ async function filled(): Promise<ReturnType<SmallEtcd["connect"]> & { etcd: Smal
 test("a range is empty if no key can precede its end", async () => {
   const { store, etcd } = await filled();
   for (const range of [
-    ...[{ to: "" }, { to: "\0" }, { to: Uint8Array.of(0) }],
-    ...[
-      { from: "b", to: "" },
-      { from: "b", to: "a" },
-    ],
+    { to: "" },
+    { to: "\0" },
+    { to: Uint8Array.of(0) },
+
+    { from: "b", to: "" },
+    { from: "b", to: "a" },
   ]) {
     assert.equal(await store.deleteAll(range), 0, JSON.stringify(range));
   }

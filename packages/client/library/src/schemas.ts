@@ -28,8 +28,15 @@ export const callRules = {
 export const callSchema: Schema = { options: callRules };
 
 export const rangeNames = [
-  ...["prefix", "withPrefix", "isPrefix", "recursive"],
-  ...["rangeEnd", "range", "fromKey", "to", "end"],
+  "prefix",
+  "withPrefix",
+  "isPrefix",
+  "recursive",
+  "rangeEnd",
+  "range",
+  "fromKey",
+  "to",
+  "end",
 ] as const;
 const revisionNames = ["rev", "atRevision", "modRevision"] as const;
 const previousNames = ["prevKv", "prev", "getPrevious", "withPrevious"] as const;
@@ -184,7 +191,12 @@ export const atomicPutSchema: Schema = {
 
 export const startRevisionRule: Rule = aliased(
   must.count,
-  ...["startRevision", "revision", "rev", "fromRevision", "since", "waitIndex"],
+  "startRevision",
+  "revision",
+  "rev",
+  "fromRevision",
+  "since",
+  "waitIndex",
 );
 
 export const watchSchema: Schema = {

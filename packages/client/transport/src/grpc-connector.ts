@@ -73,8 +73,14 @@ export function grpcConnector(options: ConnectorOptions): Connect {
 
 /** System error codes from dialing. With TLS, any other failure is a handshake failure. */
 const DIAL_ERRORS: ReadonlySet<string> = new Set([
-  ...["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ETIMEDOUT", "ENOENT", "ENOTFOUND"],
-  ...["EAI_AGAIN", "EACCES"],
+  "ECONNREFUSED",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ETIMEDOUT",
+  "ENOENT",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "EACCES",
 ]);
 
 function connectFailure(error: unknown, context: { endpoint: Endpoint; isTls: boolean }): unknown {

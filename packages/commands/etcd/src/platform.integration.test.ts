@@ -13,7 +13,11 @@ import { freePorts, repositoryRoot, skipWithout, TemporaryDirectory } from "@kvo
 
 /** Arguments of `unshare` that run a command with /proc and /sys hidden in a private mount namespace. */
 const WITHOUT_PROC = [
-  ...["--mount", "--propagation", "private", "sh", "-c"],
+  "--mount",
+  "--propagation",
+  "private",
+  "sh",
+  "-c",
   'mount -t tmpfs none /proc && mount -t tmpfs none /sys && exec "$0" "$@"',
 ] as const;
 
@@ -36,10 +40,18 @@ function temporaryPath(t: TestContext): string {
 async function memberFlags(t: TestContext): Promise<{ client: string; flags: string[] }> {
   const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const flags = [
-    ...["--data-dir", join(temporaryPath(t), "data")],
-    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
-    ...["--initial-cluster", `default=${peer}`],
+    "--data-dir",
+    join(temporaryPath(t), "data"),
+    "--listen-client-urls",
+    client!,
+    "--advertise-client-urls",
+    client!,
+    "--listen-peer-urls",
+    peer!,
+    "--initial-advertise-peer-urls",
+    peer!,
+    "--initial-cluster",
+    `default=${peer}`,
   ];
   return { client: client!, flags };
 }

@@ -33,10 +33,20 @@ test("a member does not open the inspector on SIGUSR1, and its log file respects
   const log = join(directory, "etcd.log");
   const [client, peer] = await urls(2);
   const flags = [
-    ...["--data-dir", join(directory, "data"), "--log-outputs", log],
-    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
-    ...["--initial-cluster", `default=${peer}`],
+    "--data-dir",
+    join(directory, "data"),
+    "--log-outputs",
+    log,
+    "--listen-client-urls",
+    client!,
+    "--advertise-client-urls",
+    client!,
+    "--listen-peer-urls",
+    peer!,
+    "--initial-advertise-peer-urls",
+    peer!,
+    "--initial-cluster",
+    `default=${peer}`,
   ];
   const preloaded = join(directory, "preloaded.cjs");
   const reported = join(directory, "told");
@@ -85,11 +95,24 @@ test("a member running as PID 1 exits on SIGTERM while waiting for a quorum", {
   const log = join(directory, "etcd.log");
   const [client, peer, other] = await urls(3);
   const child = spawn("unshare", [
-    ...[...OWN_PROCESSES, command, "--name", "a"],
-    ...["--data-dir", join(directory, "data"), "--log-outputs", log],
-    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
-    ...["--initial-cluster", `a=${peer},b=${other}`],
+    ...OWN_PROCESSES,
+    command,
+    "--name",
+    "a",
+    "--data-dir",
+    join(directory, "data"),
+    "--log-outputs",
+    log,
+    "--listen-client-urls",
+    client!,
+    "--advertise-client-urls",
+    client!,
+    "--listen-peer-urls",
+    peer!,
+    "--initial-advertise-peer-urls",
+    peer!,
+    "--initial-cluster",
+    `a=${peer},b=${other}`,
   ]);
   t.after(() => child.kill("SIGKILL"));
   await untilLogged(log, "serving peer traffic");
@@ -107,10 +130,20 @@ test("a member without a quorum extends the systemd start timeout", {
   t.after(() => receiver.close());
   const [client, peer, other] = await urls(3);
   const flags = [
-    ...["--name", "a", "--data-dir", join(directory, "data")],
-    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
-    ...["--initial-cluster", `a=${peer},b=${other}`],
+    "--name",
+    "a",
+    "--data-dir",
+    join(directory, "data"),
+    "--listen-client-urls",
+    client!,
+    "--advertise-client-urls",
+    client!,
+    "--listen-peer-urls",
+    peer!,
+    "--initial-advertise-peer-urls",
+    peer!,
+    "--initial-cluster",
+    `a=${peer},b=${other}`,
   ];
   const env = { ...process.env, NOTIFY_SOCKET: socket };
   const child = spawn(command, flags, { env, stdio: "ignore" });

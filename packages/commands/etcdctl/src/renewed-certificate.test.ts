@@ -49,8 +49,12 @@ test("a running command presents the new client certificate after rotation", {
   await new Promise<void>((resolve) => member.listen(0, "127.0.0.1", resolve));
   try {
     const { exit, stdout, stderr } = await runWords([
-      ...["lease", "list", "--dial-timeout=60s", `--cacert=${authority.cert}`],
-      ...[`--cert=${pair.cert}`, `--key=${pair.key}`],
+      "lease",
+      "list",
+      "--dial-timeout=60s",
+      `--cacert=${authority.cert}`,
+      `--cert=${pair.cert}`,
+      `--key=${pair.key}`,
       `--endpoints=https://127.0.0.1:${(member.address() as AddressInfo).port}`,
     ]);
     assert.deepEqual([exit, stdout, stderr], [0, "found 0 leases\n", ""]);

@@ -137,10 +137,23 @@ test("readTransaction() accepts a file whose trailing blank lines were removed",
 
 test("quoted strings may span lines, with LF or CRLF line endings", async () => {
   const script = [
-    ...['value("a', 'b") = "c ', "", ' d" it\'s "ignored'],
-    ...["value(`k`) = `x", "y`", ""],
-    ...['put "k', '2" "first  ', "", 'second \\" \\\\', '" --prev-kv'],
-    ...["put it's 'x\\", "y'", "", "", ""],
+    'value("a',
+    'b") = "c ',
+    "",
+    ' d" it\'s "ignored',
+    "value(`k`) = `x",
+    "y`",
+    "",
+    'put "k',
+    '2" "first  ',
+    "",
+    'second \\" \\\\',
+    '" --prev-kv',
+    "put it's 'x\\",
+    "y'",
+    "",
+    "",
+    "",
   ];
   for (const lineEnding of ["\n", "\r\n"]) {
     const { request } = await read(script.join(lineEnding));

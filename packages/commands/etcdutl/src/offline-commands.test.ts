@@ -136,7 +136,8 @@ test("snapshot restore creates a data directory with the same keys", async () =>
     "snapshot",
     "restore",
     sample.snapshot,
-    ...["--data-dir", directory],
+    "--data-dir",
+    directory,
   );
   assert.equal(exitCode, 0, stderr);
   assert.match(stderr, /\tadded member\t.*\n.*\trestored snapshot\t/);

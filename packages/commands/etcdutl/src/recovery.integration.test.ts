@@ -51,12 +51,21 @@ async function recover(
   for (const member of members) {
     run(
       tools.restore,
-      ...["snapshot", "restore", file, "--name", member.name],
+      "snapshot",
+      "restore",
+      file,
+      "--name",
+      member.name,
       // Releases before 3.5 reject an existing directory.
-      ...["--data-dir", `${member.dataDirectory}/new`],
-      ...["--initial-cluster", member.bootstrap.initialCluster],
-      ...["--initial-advertise-peer-urls", member.peerUrl],
-      ...["--initial-cluster-token", "kvorum-test", ...(tools.flags ?? [])],
+      "--data-dir",
+      `${member.dataDirectory}/new`,
+      "--initial-cluster",
+      member.bootstrap.initialCluster,
+      "--initial-advertise-peer-urls",
+      member.peerUrl,
+      "--initial-cluster-token",
+      "kvorum-test",
+      ...(tools.flags ?? []),
     );
     member.command = tools.program;
     member.flags = ["--data-dir", `${member.dataDirectory}/new`];

@@ -169,10 +169,19 @@ test("a directory restored by Go's etcdctl starts with its new membership", {
     member.bootstrap = { initialCluster: `${member.name}=${member.peerUrl}`, state: "new" };
     const restored = `${member.dataDirectory}-restored`;
     etcdctl(
-      ...["snapshot", "restore", saved, "--data-dir", restored, "--name", member.name],
-      ...["--initial-cluster", member.bootstrap.initialCluster],
-      ...["--initial-cluster-token", "kvorum-test"],
-      ...["--initial-advertise-peer-urls", member.peerUrl],
+      "snapshot",
+      "restore",
+      saved,
+      "--data-dir",
+      restored,
+      "--name",
+      member.name,
+      "--initial-cluster",
+      member.bootstrap.initialCluster,
+      "--initial-cluster-token",
+      "kvorum-test",
+      "--initial-advertise-peer-urls",
+      member.peerUrl,
     );
     // The restored database still lists the members of the old cluster.
     cpSync(restored, member.dataDirectory, { recursive: true });

@@ -28,7 +28,9 @@ const skip = hasBash ? false : "not on PATH: bash";
 test("bash offers the candidates and falls back to file names", { skip }, () => {
   const words = ["etcdctl", "snapshot", ""];
   assert.deepEqual(offered(words, "etcdctl snapshot ", "save\tsaves\nstatus\ttells\n:4\n"), [
-    ...["<snapshot><>", "save", "status"],
+    "<snapshot><>",
+    "save",
+    "status",
   ]);
   assert.deepEqual(offered(words, "etcdctl snapshot ", ":0\n"), ["<snapshot><>compopt -o default"]);
 });

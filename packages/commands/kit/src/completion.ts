@@ -27,7 +27,8 @@ export function completionResponse(
   const groupFlags = (levels: readonly Command[]): readonly FlagSpec[] =>
     levels.flatMap((level) => level.groupFlags ?? []);
   const { path, words: others } = findCommand(root, before, (levels) => [
-    ...[...globalFlags, helpFlag],
+    ...globalFlags,
+    helpFlag,
     ...groupFlags(levels),
   ]);
   const command = path[path.length - 1]!;

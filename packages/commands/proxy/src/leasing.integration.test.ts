@@ -22,8 +22,15 @@ async function startGoProxy(
   const [port] = await freePorts(1);
   const address = `127.0.0.1:${port}`;
   const [command, ...args] = boundToThisProcess([
-    ...[...go!.argv, "grpc-proxy", "start", "--endpoints", new URL(endpoint).host],
-    ...["--listen-addr", address, "--advertise-client-url", address],
+    ...go!.argv,
+    "grpc-proxy",
+    "start",
+    "--endpoints",
+    new URL(endpoint).host,
+    "--listen-addr",
+    address,
+    "--advertise-client-url",
+    address,
     `--experimental-leasing-prefix=${PREFIX}`,
   ]);
   return { port: port!, child: spawn(command, args, { stdio: "ignore" }) };

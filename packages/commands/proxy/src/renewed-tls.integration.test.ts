@@ -50,9 +50,14 @@ test("a gRPC proxy switches to a renewed certificate", {
   await new Promise<void>((resolve) => member.listen(memberPort, "127.0.0.1", resolve));
 
   const [program, ...words] = boundToThisProcess([
-    ...[command, "grpc-proxy", "start", `--endpoints=https://127.0.0.1:${memberPort}`],
-    ...[`--listen-addr=127.0.0.1:${port}`, `--cacert=${authority.cert}`],
-    ...[`--cert=${pair.cert}`, `--key=${pair.key}`],
+    command,
+    "grpc-proxy",
+    "start",
+    `--endpoints=https://127.0.0.1:${memberPort}`,
+    `--listen-addr=127.0.0.1:${port}`,
+    `--cacert=${authority.cert}`,
+    `--cert=${pair.cert}`,
+    `--key=${pair.key}`,
   ]);
   const proxy = spawn(program, words, { stdio: "ignore" });
   const ended = new Promise((resolve) => proxy.once("exit", resolve));

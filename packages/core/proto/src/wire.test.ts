@@ -21,8 +21,16 @@ const hex = (text: string): Uint8Array =>
   new Uint8Array(Buffer.from(text.replaceAll(" ", ""), "hex"));
 
 const everyMessage: readonly MessageDescriptor[] = [
-  ...[authpb, etcdserverpb, leasepb, membershippb, mvccpb],
-  ...[raftpb, snappb, v3electionpb, v3lockpb, walpb],
+  authpb,
+  etcdserverpb,
+  leasepb,
+  membershippb,
+  mvccpb,
+  raftpb,
+  snappb,
+  v3electionpb,
+  v3lockpb,
+  walpb,
 ].flatMap((namespace) => Object.values(namespace.messageTypes));
 
 function randomValue(field: FieldDescriptor, random: SeededRandom, depth: number): unknown {

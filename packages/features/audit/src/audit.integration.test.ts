@@ -63,8 +63,14 @@ test("every API is logged with its user, and reads only if they are denied", asy
   const { etcd, url, records } = await startAuditedMember(t);
   await enableAuth(etcd);
   assert.deepEqual(summaries(await records(), "method", "target", "key"), [
-    ...["UserAdd root", "RoleAdd root", "UserGrantRole root", "UserAdd alice", "RoleAdd alice"],
-    ...["RoleGrantPermission alice alice/", "UserGrantRole alice", "AuthEnable"],
+    "UserAdd root",
+    "RoleAdd root",
+    "UserGrantRole root",
+    "UserAdd alice",
+    "RoleAdd alice",
+    "RoleGrantPermission alice alice/",
+    "UserGrantRole alice",
+    "AuthEnable",
   ]);
   const login = { name: "alice", password: "secret" };
   const { token } = JSON.parse(await send("POST", `${url}/v3/auth/authenticate`, login));
@@ -170,8 +176,13 @@ test("expiries and automatic compactions are logged as system", async (t) => {
   await until(() => ["LeaseExpire", "V2Expire", "Compact"].every((name) => text().includes(name)));
   const lines = summaries(await records(), "user", "auth", "method", "lease");
   assert.deepEqual([...new Set(lines)].sort(), [
-    ...["none LeaseGrant ab", "none LeaseGrant cd", "none LeaseRevoke cd", "none PUT /v2/keys"],
-    ...["none Put", "system internal Compact", "system internal LeaseExpire ab"],
+    "none LeaseGrant ab",
+    "none LeaseGrant cd",
+    "none LeaseRevoke cd",
+    "none PUT /v2/keys",
+    "none Put",
+    "system internal Compact",
+    "system internal LeaseExpire ab",
     "system internal V2Expire",
   ]);
 });
@@ -235,8 +246,16 @@ test("no value, password or token is logged, at any level and through any API", 
   const digest = createHmac("sha256", HMAC_KEY).update(secret).digest("hex");
   const digested = all.filter((record) => JSON.stringify(record).includes(digest));
   assert.deepEqual([...new Set(summaries(digested, "api", "method"))].sort(), [
-    ...["gateway Campaign", "gateway Proclaim", "gateway Put", "grpc Put", "grpc Txn"],
-    ...["plain-api Put", "raft PUT /v2/keys", "raft Put", "raft Txn", "v2 PUT /v2/keys"],
+    "gateway Campaign",
+    "gateway Proclaim",
+    "gateway Put",
+    "grpc Put",
+    "grpc Txn",
+    "plain-api Put",
+    "raft PUT /v2/keys",
+    "raft Put",
+    "raft Txn",
+    "v2 PUT /v2/keys",
   ]);
   assert.ok(all.every((record) => record["verb"] !== "auth" || !("bytes" in record)));
 });

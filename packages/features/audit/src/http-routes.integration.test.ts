@@ -13,7 +13,9 @@ test("every GET route of the plain API and the Consul API's reads can be audited
   const { url, output, records } = await startAuditedMember(t, {
     policy: CLIENTS_ONLY,
     flags: [
-      ...["--enable-catalog", "--listen-consul-urls=http://127.0.0.1:0", "--auto-defrag"],
+      "--enable-catalog",
+      "--listen-consul-urls=http://127.0.0.1:0",
+      "--auto-defrag",
       `--backup-url=${archive.path}`,
     ],
   }).finally(() => t.after(() => archive.remove()));

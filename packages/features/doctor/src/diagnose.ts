@@ -10,8 +10,23 @@ import { type Finding, type Rule, reached } from "./rules/rule.ts";
 import { compaction, fragmentation, runawayWriter, space } from "./rules/space.ts";
 
 const RULES: readonly Rule[] = [
-  ...[slowDisk, space, compaction, runawayWriter, fragmentation, availability, network, cpu],
-  ...[certificates, identity, membership, memory, watchers, storms, consistency, backups, settings],
+  slowDisk,
+  space,
+  compaction,
+  runawayWriter,
+  fragmentation,
+  availability,
+  network,
+  cpu,
+  certificates,
+  identity,
+  membership,
+  memory,
+  watchers,
+  storms,
+  consistency,
+  backups,
+  settings,
 ];
 
 export interface CheckResult {

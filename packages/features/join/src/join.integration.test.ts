@@ -154,8 +154,10 @@ test("a standing learner joins over TLS, and the next joiner waits for --max-lea
     await first.stop();
     first.flags = [
       `--listen-client-urls=${first.clientUrl},${secureUrl}`,
-      ...[`--cert-file=${cert}`, `--key-file=${key}`],
-      ...[`--trusted-ca-file=${ca.cert}`, "--client-cert-auth"],
+      `--cert-file=${cert}`,
+      `--key-file=${key}`,
+      `--trusted-ca-file=${ca.cert}`,
+      "--client-cert-auth",
     ];
     const tls = [`--join-cacert=${ca.cert}`, `--join-cert=${cert}`, `--join-key=${key}`];
     const learner = await prepareJoiner(cluster, [secureUrl], ...tls, "--join-as=learner");
@@ -196,8 +198,10 @@ test("a joiner replaces a member of a cluster that advertises only TLS, as the H
         `--listen-client-urls=${member.clientUrl},${urls[at]}`,
         `--advertise-client-urls=${urls[at]}`,
         "--listen-metrics-urls=http://127.0.0.1:0",
-        ...[`--cert-file=${cert}`, `--key-file=${key}`],
-        ...[`--trusted-ca-file=${ca.cert}`, "--client-cert-auth"],
+        `--cert-file=${cert}`,
+        `--key-file=${key}`,
+        `--trusted-ca-file=${ca.cert}`,
+        "--client-cert-auth",
       ];
       member.launch();
     }

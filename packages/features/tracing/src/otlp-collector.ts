@@ -13,8 +13,12 @@ import type { FinishedSpan } from "./tracer.ts";
 
 /** Statuses that OTLP defines as retryable. */
 const WORTH_REPEATING: ReadonlySet<number> = new Set([
-  ...[GrpcStatus.Canceled, GrpcStatus.DeadlineExceeded, GrpcStatus.Aborted],
-  ...[GrpcStatus.OutOfRange, GrpcStatus.Unavailable, GrpcStatus.DataLoss],
+  GrpcStatus.Canceled,
+  GrpcStatus.DeadlineExceeded,
+  GrpcStatus.Aborted,
+  GrpcStatus.OutOfRange,
+  GrpcStatus.Unavailable,
+  GrpcStatus.DataLoss,
   GrpcStatus.ResourceExhausted,
 ]);
 

@@ -103,9 +103,16 @@ test("records from a real name server are sorted by priority", {
   const [port] = await freePorts(1);
   const record = "--srv-host=_etcd-server._tcp.example.test";
   const server = spawn("dnsmasq", [
-    ...["--no-daemon", "--no-resolv", "--no-hosts", "--conf-file=/dev/null", "--pid-file="],
-    ...["--bind-interfaces", "--listen-address=127.0.0.1", `--port=${port}`],
-    ...[`${record},late.test,2380,20`, `${record},first.test,2380,10`],
+    "--no-daemon",
+    "--no-resolv",
+    "--no-hosts",
+    "--conf-file=/dev/null",
+    "--pid-file=",
+    "--bind-interfaces",
+    "--listen-address=127.0.0.1",
+    `--port=${port}`,
+    `${record},late.test,2380,20`,
+    `${record},first.test,2380,10`,
   ]);
   try {
     const resolveSrv: ResolveSrv = (name) =>

@@ -32,10 +32,23 @@ for (const program of [kvorumServer(), referenceServer()]) {
     const start = async (name: string, service: string): Promise<[ChildProcess, string]> => {
       const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
       const child = spawn(process.execPath, [
-        ...[main, "--name", name, "--data-dir", join(directory.path, name)],
-        ...["--discovery-token", TOKEN, "--discovery-endpoints", service],
-        ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-        ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
+        main,
+        "--name",
+        name,
+        "--data-dir",
+        join(directory.path, name),
+        "--discovery-token",
+        TOKEN,
+        "--discovery-endpoints",
+        service,
+        "--listen-client-urls",
+        client!,
+        "--advertise-client-urls",
+        client!,
+        "--listen-peer-urls",
+        peer!,
+        "--initial-advertise-peer-urls",
+        peer!,
       ]);
       child.stdout.resume();
       children.push(child);

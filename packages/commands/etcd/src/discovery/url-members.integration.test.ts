@@ -58,10 +58,24 @@ async function withPrograms(
     await run(async (name, discovery, ...flags) => {
       const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
       const child = spawn(process.execPath, [
-        ...[main, "--name", name, "--data-dir", join(directory.path, name)],
-        ...["--discovery", discovery, "--proxy-failure-wait", "60000"],
-        ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
-        ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!, ...flags],
+        main,
+        "--name",
+        name,
+        "--data-dir",
+        join(directory.path, name),
+        "--discovery",
+        discovery,
+        "--proxy-failure-wait",
+        "60000",
+        "--listen-client-urls",
+        client!,
+        "--advertise-client-urls",
+        client!,
+        "--listen-peer-urls",
+        peer!,
+        "--initial-advertise-peer-urls",
+        peer!,
+        ...flags,
       ]);
       child.stdout.resume();
       child.stderr.resume();

@@ -57,9 +57,13 @@ test("a proxy whose certificate names a user omits it when forwarding gRPC and l
     const decision = decideStart({
       ...processEnvironment(),
       argv: [
-        ...["etcd", "--proxy=on", `--data-dir=${directory.path}/${name}`],
-        ...[`--listen-client-urls=http://127.0.0.1:${port}`, `--initial-cluster=a=${peerUrl}`],
-        ...[`--cert-file=${pair.cert}`, `--key-file=${pair.key}`],
+        "etcd",
+        "--proxy=on",
+        `--data-dir=${directory.path}/${name}`,
+        `--listen-client-urls=http://127.0.0.1:${port}`,
+        `--initial-cluster=a=${peerUrl}`,
+        `--cert-file=${pair.cert}`,
+        `--key-file=${pair.key}`,
         `--peer-trusted-ca-file=${authority.cert}`,
       ],
       environment: {},

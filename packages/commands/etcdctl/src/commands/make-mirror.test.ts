@@ -25,7 +25,9 @@ test("an unreachable destination is reported at startup", async () => {
     "/etcdserverpb.KV/Range": (call) => call.respond(pb.encodeRangeResponse({ kvs })),
   });
   const { exit, stderr } = await runWords([
-    ...["make-mirror", "unix:///nowhere/etcd.sock", `--endpoints=${source.endpoint}`],
+    "make-mirror",
+    "unix:///nowhere/etcd.sock",
+    `--endpoints=${source.endpoint}`,
     "--dial-timeout=1s",
   ]);
   assert.equal(exit, 2);

@@ -16,8 +16,12 @@ test("etcdctl v2 accepts or rejects each case of the certificate matrix as Go do
       dialerAccepts(one, (address) => {
         const { caFile, certFile, keyFile } = writeCaseFiles(t, one.files);
         const flags = [
-          ...[`--endpoints=https://${address}`, "--timeout=60s", "--total-timeout=60s"],
-          ...[`--ca-file=${caFile}`, `--cert-file=${certFile}`, `--key-file=${keyFile}`],
+          `--endpoints=https://${address}`,
+          "--timeout=60s",
+          "--total-timeout=60s",
+          `--ca-file=${caFile}`,
+          `--cert-file=${certFile}`,
+          `--key-file=${keyFile}`,
         ];
         return runWords([...flags, "get", "/key"], { env: { ETCDCTL_API: "2" } });
       }),

@@ -48,8 +48,11 @@ test("import copies keys, values and TTLs", { timeout: 120_000 }, async () => {
     const lines = done.stderr.trimEnd().split("\n");
     assert.equal(lines.filter((line) => line.startsWith("copying key: ")).length, count);
     assert.deepEqual(lines.filter((line) => !line.startsWith("copying key: ")).sort(), [
-      ...["entering dir: /", "entering dir: /_hidden", "entering dir: /many"],
-      ...["entering dir: /odd", "extending key /short's ttl to 300 seconds"],
+      "entering dir: /",
+      "entering dir: /_hidden",
+      "entering dir: /many",
+      "entering dir: /odd",
+      "extending key /short's ttl to 300 seconds",
     ]);
     const read = async (path: string) => {
       const response = await fetch(`http://${member.endpoint}/v2/keys${path}`);

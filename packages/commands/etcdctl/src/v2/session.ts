@@ -98,9 +98,12 @@ async function endpointsOf(options: Options, terminal: Terminal): Promise<readon
     if (found.length > 0) return found;
   }
   const text = [
-    ...[options.text("endpoints"), env["ETCDCTL_ENDPOINTS"]],
-    ...[options.text("endpoint"), env["ETCDCTL_ENDPOINT"]],
-    ...[options.text("peers"), env["ETCDCTL_PEERS"]],
+    options.text("endpoints"),
+    env["ETCDCTL_ENDPOINTS"],
+    options.text("endpoint"),
+    env["ETCDCTL_ENDPOINT"],
+    options.text("peers"),
+    env["ETCDCTL_PEERS"],
   ].find((candidate) => candidate !== undefined && candidate !== "");
   return (text ?? DEFAULT_ENDPOINTS)
     .split(",")

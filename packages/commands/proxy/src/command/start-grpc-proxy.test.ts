@@ -37,8 +37,10 @@ test("a gRPC proxy never presents a certificate that names a user to the cluster
   const named = authority.issue({ name: "named", commonName: "root", alternativeNames });
   const nameless = authority.issue({ name: "nameless", commonName: "", alternativeNames });
   const flags = ({ cert, key }: { cert: string; key: string }): readonly string[] => [
-    ...["--endpoints=https://127.0.0.1:1", `--cacert=${authority.cert}`],
-    ...[`--cert=${cert}`, `--key=${key}`],
+    "--endpoints=https://127.0.0.1:1",
+    `--cacert=${authority.cert}`,
+    `--cert=${cert}`,
+    `--key=${key}`,
   ];
   assert.deepEqual(await start(...flags(named)), [
     1,

@@ -32,7 +32,10 @@ const OTHERS: readonly (readonly [string, CallKind])[] = [
 
 /** Path prefixes of the methods that may put or delete keys, or change read permissions. */
 const CHANGING: readonly string[] = [
-  ...[lease.revoke.path, "/etcdserverpb.Auth/", "/v3lockpb.Lock/", "/v3electionpb.Election/"],
+  lease.revoke.path,
+  "/etcdserverpb.Auth/",
+  "/v3lockpb.Lock/",
+  "/v3electionpb.Election/",
 ];
 
 /** @param changed - called after each call that may affect read results, even if the call failed */

@@ -13,8 +13,14 @@ import type { ProxyMetrics } from "./proxy-metrics.ts";
 
 /** Hop-by-hop headers, which apply to the connection and are not forwarded. */
 const hopHeaders: ReadonlySet<string> = new Set([
-  ...["connection", "keep-alive", "proxy-authenticate", "proxy-authorization"],
-  ...["te", "trailers", "transfer-encoding", "upgrade"],
+  "connection",
+  "keep-alive",
+  "proxy-authenticate",
+  "proxy-authorization",
+  "te",
+  "trailers",
+  "transfer-encoding",
+  "upgrade",
 ]);
 
 /** A value of 0 disables the timeout. */

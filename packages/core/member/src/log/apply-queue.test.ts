@@ -80,8 +80,13 @@ test("entries are applied in order, then their waiters are settled, then raft is
   const { queue, taken } = make();
   queue.add(committed(5, 6));
   assert.deepEqual(taken(), [
-    ...["hold", "applied 5", "settled 5", "applied 6", "settled 6"],
-    ...["raft hears of 6", "release"],
+    "hold",
+    "applied 5",
+    "settled 5",
+    "applied 6",
+    "settled 6",
+    "raft hears of 6",
+    "release",
   ]);
   assert.deepEqual([queue.appliedIndex, queue.settledIndex], [6, 6]);
 });

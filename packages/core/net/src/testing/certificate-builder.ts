@@ -92,7 +92,11 @@ export function buildCertificate(spec: CertificateSpec): TestCertificate {
 export function buildCrl(issuer: TestCertificate, serials: readonly string[]): Buffer {
   const entries = serials.map((serial) => sequence(encodeDer(Tag.Integer, hex(serial)), time(-1)));
   return signed(issuer.keys, "sha256", (algorithm) => [
-    ...[integer(1), algorithm, name(issuer.commonName), time(-1), time(24)],
+    integer(1),
+    algorithm,
+    name(issuer.commonName),
+    time(-1),
+    time(24),
     sequence(...entries),
   ]);
 }

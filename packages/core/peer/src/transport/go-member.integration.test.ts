@@ -69,8 +69,13 @@ class GoMember {
     await writeFile(certificate, CERTIFICATE);
     await writeFile(key, KEY);
     const tls = [
-      ...["--peer-cert-file", certificate, "--peer-key-file", key],
-      ...["--peer-trusted-ca-file", certificate, "--peer-client-cert-auth"],
+      "--peer-cert-file",
+      certificate,
+      "--peer-key-file",
+      key,
+      "--peer-trusted-ca-file",
+      certificate,
+      "--peer-client-cert-auth",
     ];
     const [clientPort, peerPort] = await freePorts(2);
     const client = `http://127.0.0.1:${clientPort}`;
@@ -80,13 +85,30 @@ class GoMember {
       program,
       [
         ...words,
-        ...["--name", "go", "--data-dir", join(directory, "data"), "--snapshot-count", "100"],
-        ...["--listen-client-urls", client, "--advertise-client-urls", client],
-        ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-        ...["--initial-cluster", `go=${peer}`, "--logger", "zap"],
+        "--name",
+        "go",
+        "--data-dir",
+        join(directory, "data"),
+        "--snapshot-count",
+        "100",
+        "--listen-client-urls",
+        client,
+        "--advertise-client-urls",
+        client,
+        "--listen-peer-urls",
+        peer,
+        "--initial-advertise-peer-urls",
+        peer,
+        "--initial-cluster",
+        `go=${peer}`,
+        "--logger",
+        "zap",
         // The leader steps down if its only follower is unresponsive for this long. That follower
         // never votes.
-        ...["--heartbeat-interval", "100", "--election-timeout", "5000"],
+        "--heartbeat-interval",
+        "100",
+        "--election-timeout",
+        "5000",
         ...(scheme === "https" ? tls : []),
       ],
       { stdio: ["ignore", "ignore", "pipe"] },

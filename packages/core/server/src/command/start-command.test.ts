@@ -59,8 +59,11 @@ test("decideStart() names the configuration file key whose value is invalid", ()
 test("decideStart() redacts command-line passwords in the log", () => {
   const { log } = startOn(
     "linux",
-    ...["--discovery", "http://joe:hunter2@10.0.0.1:2379/v2/keys/found"],
-    ...["--discovery-proxy=http://joe:hunter2@10.0.0.2:3128", "--discovery-password", "hunter2"],
+    "--discovery",
+    "http://joe:hunter2@10.0.0.1:2379/v2/keys/found",
+    "--discovery-proxy=http://joe:hunter2@10.0.0.2:3128",
+    "--discovery-password",
+    "hunter2",
   );
   assert.match(log, /"Running: ".*"http:\/\/joe:\*\*\*@10\.0\.0\.1:2379\/v2\/keys\/found"/);
   assert.equal(log.includes("hunter2"), false, log);

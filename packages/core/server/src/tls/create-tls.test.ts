@@ -86,7 +86,11 @@ test("createTls() logs the TLS files in etcd's format", async (t) => {
   const { directory, pair, peer, ca } = files(t);
   const { tls, lines } = await make(
     join(directory, "data"),
-    ...[...secure, ...advertised, ...pair, ...peer, `--trusted-ca-file=${ca}`],
+    ...secure,
+    ...advertised,
+    ...pair,
+    ...peer,
+    `--trusted-ca-file=${ca}`,
   );
   assert.equal(tls.client?.requiresCertificate, true);
   assert.equal(tls.peer?.requiresCertificate, false);
@@ -104,9 +108,13 @@ test("createTls() generates self-signed certificates once, as etcd does", async 
   const flags = [...secure, ...advertised, "--auto-tls", "--peer-auto-tls"];
   const first = await make(dataDir, ...flags, "--self-signed-cert-validity=2");
   assert.deepEqual(first.messages, [
-    ...["automatically generate certificates", "created cert file", "created key file"],
+    "automatically generate certificates",
+    "created cert file",
+    "created key file",
     "starting with peer TLS",
-    ...["automatically generate certificates", "created cert file", "created key file"],
+    "automatically generate certificates",
+    "created cert file",
+    "created key file",
     "starting with client TLS",
   ]);
   const fixtures = join(dataDir, "fixtures");
@@ -278,8 +286,10 @@ test("dialPeer() presents the separate client certificate", async (t) => {
   const client = writePair(directory, "client", await authority.issue({ commonName: "outgoing" }));
   const { tls } = await make(
     directory,
-    ...[...peer, `--peer-trusted-ca-file=${ca}`],
-    ...[`--peer-client-cert-file=${client.certFile}`, `--peer-client-key-file=${client.keyFile}`],
+    ...peer,
+    `--peer-trusted-ca-file=${ca}`,
+    `--peer-client-cert-file=${client.certFile}`,
+    `--peer-client-key-file=${client.keyFile}`,
   );
   assert.equal(await dial(site.port, tls.dialPeer()), "ok");
   assert.deepEqual(site.served, ["outgoing"]);

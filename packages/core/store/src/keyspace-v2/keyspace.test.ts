@@ -279,7 +279,11 @@ test("listings omit hidden nodes and are sorted in byte order", () => {
   for (const key of ["/d/b", "/d/_x", "/d/a/_y/z", "/d/a/c", "/d/\u00fc"]) set(keyspace, key, "");
   const paths = (node: NodeView): string[] => [node.path, ...(node.nodes ?? []).flatMap(paths)];
   assert.deepEqual(paths(keyspace.get("/1/d", ALL).node), [
-    ...["/1/d", "/1/d/a", "/1/d/a/c", "/1/d/b", "/1/d/\u00fc"],
+    "/1/d",
+    "/1/d/a",
+    "/1/d/a/c",
+    "/1/d/b",
+    "/1/d/\u00fc",
   ]);
   assert.deepEqual(paths(keyspace.get("/1/d/a/_y", ALL).node), ["/1/d/a/_y", "/1/d/a/_y/z"]);
 });

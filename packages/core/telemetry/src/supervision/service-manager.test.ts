@@ -105,7 +105,9 @@ test("ServiceManager reports READY and STOPPING, and pings the watchdog at half 
     "notifying init daemon",
     "/s READY=1",
     "successfully notified init daemon",
-    ...["/s WATCHDOG=1", "/s WATCHDOG=1", "/s WATCHDOG=1"],
+    "/s WATCHDOG=1",
+    "/s WATCHDOG=1",
+    "/s WATCHDOG=1",
     "/s STOPPING=1",
   ]);
 });

@@ -62,25 +62,24 @@ export class Seaweed {
     const child = spawn(
       "weed",
       [
-        ...[
-          "-logtostderr=true",
-          "server",
-          "-s3",
-          "-ip=127.0.0.1",
-          "-ip.bind=127.0.0.1",
-          "-master.telemetry=false",
-        ],
-        ...[
-          `-dir=${this.#directory.path}`,
-          `-s3.config=${this.#path("s3.json")}`,
-          "-s3.port.iceberg=0",
-        ],
-        ...[
-          `-s3.localSocket=${this.#path("s3.sock")}`,
-          `-filer.localSocket=${this.#path("filer.sock")}`,
-        ],
-        ...["-master.volumeSizeLimitMB=256", "-volume.max=32", "-volume.minFreeSpace=1MiB"],
-        ...["-master.electionTimeout=1s", "-volume.preStopSeconds=0"],
+        "-logtostderr=true",
+        "server",
+        "-s3",
+        "-ip=127.0.0.1",
+        "-ip.bind=127.0.0.1",
+        "-master.telemetry=false",
+
+        `-dir=${this.#directory.path}`,
+        `-s3.config=${this.#path("s3.json")}`,
+        "-s3.port.iceberg=0",
+
+        `-s3.localSocket=${this.#path("s3.sock")}`,
+        `-filer.localSocket=${this.#path("filer.sock")}`,
+        "-master.volumeSizeLimitMB=256",
+        "-volume.max=32",
+        "-volume.minFreeSpace=1MiB",
+        "-master.electionTimeout=1s",
+        "-volume.preStopSeconds=0",
         ...SERVICES.flatMap((service, i) => [
           `-${service}.port=${this.#ports[2 * i]}`,
           `-${service}.port.grpc=${this.#ports[2 * i + 1]}`,

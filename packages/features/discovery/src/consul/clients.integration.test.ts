@@ -66,10 +66,12 @@ test("Traefik routes only to healthy instances", { skip: skipWithout("traefik") 
   const [entryPort] = await freePorts(1);
   // With watch enabled, Traefik does not poll, so it depends on blocking queries.
   const traefik = new PeerProcess("traefik", [
-    ...["--global.checkNewVersion=false", "--global.sendAnonymousUsage=false"],
+    "--global.checkNewVersion=false",
+    "--global.sendAnonymousUsage=false",
     `--entryPoints.web.address=127.0.0.1:${entryPort}`,
     `--providers.consulCatalog.endpoint.address=127.0.0.1:${port}`,
-    ...["--providers.consulCatalog.watch=true", "--providers.consulCatalog.refreshInterval=1h"],
+    "--providers.consulCatalog.watch=true",
+    "--providers.consulCatalog.refreshInterval=1h",
     "--providers.providersThrottleDuration=10ms",
   ]);
   t.after(() => traefik.stop());

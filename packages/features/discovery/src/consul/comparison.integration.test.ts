@@ -67,26 +67,24 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
   // probes in the background.
   const sameReads = async () => {
     for (const path of [
-      ...[
-        "agent/services",
-        "agent/checks",
-        "catalog/services",
-        "catalog/nodes",
-        "catalog/node/127.0.0.1",
-      ],
-      ...[
-        "catalog/service/web",
-        "catalog/service/web?tag=B",
-        "health/checks/web",
-        "health/checks/db",
-      ],
-      ...[
-        "health/service/web",
-        "health/service/web?passing",
-        "health/service/web?tag=a&tag=b",
-        "health/service/db?passing=true",
-      ],
-      ...["health/state/any", "health/state/critical", "health/state/warning"],
+      "agent/services",
+      "agent/checks",
+      "catalog/services",
+      "catalog/nodes",
+      "catalog/node/127.0.0.1",
+
+      "catalog/service/web",
+      "catalog/service/web?tag=B",
+      "health/checks/web",
+      "health/checks/db",
+
+      "health/service/web",
+      "health/service/web?passing",
+      "health/service/web?tag=a&tag=b",
+      "health/service/db?passing=true",
+      "health/state/any",
+      "health/state/critical",
+      "health/state/warning",
     ]) {
       await consul.process.eventually(() => same(`GET ${path}`));
     }
@@ -146,67 +144,64 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
   await sameReads();
 
   for (const line of [
-    ...["GET kv/a", "GET kv/?keys", "GET kv/?recurse", "GET kv/", "PUT kv/", "DELETE kv/"],
-    ...[
-      "PUT kv/a/b one",
-      "PUT kv/a/c/d two",
-      "PUT kv/a/empty",
-      "PUT kv/ab three",
-      "PUT kv/z?flags=0 four",
-    ],
-    ...[
-      "GET kv/a",
-      "GET kv/a/b",
-      "GET kv/a/b?raw",
-      "GET kv/a/empty",
-      "GET kv/a?recurse",
-      "GET kv/a/?recurse=false",
-    ],
-    ...[
-      "GET kv/?keys",
-      "GET kv/?keys&separator=/",
-      "GET kv/a/?keys&separator=/",
-      "GET kv/x?keys",
-      "GET kv/a/b?stale",
-    ],
-    ...[
-      "PUT kv/a/b?cas=0 five",
-      "PUT kv/new?cas=0 six",
-      "PUT kv/new?cas=999999 seven",
-      "DELETE kv/new?cas=0",
-      "DELETE kv/x?cas=5",
-    ],
-    ...[
-      "DELETE kv/z",
-      "DELETE kv/a/?recurse",
-      "GET kv/?recurse",
-      "GET kv/ab?index=1",
-      "GET kv/ab?index=999999&wait=10ms",
-    ],
-    ...[
-      "GET status/leader",
-      "GET status/peers",
-      "GET catalog/datacenters",
-      "GET catalog/node/none",
-    ],
-    ...[
-      "GET health/service/none",
-      "GET catalog/service/none",
-      "GET health/service/web?near=_agent&stale",
-    ],
-    ...[
-      "GET catalog/services?dc=none",
-      "GET kv/a?dc=none",
-      "GET catalog/services?index=x",
-      "GET catalog/services?wait=1",
-    ],
-    ...[
-      "GET catalog/service/",
-      "GET health/service/web?passing=x",
-      "GET agent/service/register",
-      "PUT agent/service/maintenance/w1",
-    ],
-    ...[`${register} {"ID":"x"}`, 'PUT agent/check/update/service:w2 {"Status":"x"}'],
+    "GET kv/a",
+    "GET kv/?keys",
+    "GET kv/?recurse",
+    "GET kv/",
+    "PUT kv/",
+    "DELETE kv/",
+
+    "PUT kv/a/b one",
+    "PUT kv/a/c/d two",
+    "PUT kv/a/empty",
+    "PUT kv/ab three",
+    "PUT kv/z?flags=0 four",
+
+    "GET kv/a",
+    "GET kv/a/b",
+    "GET kv/a/b?raw",
+    "GET kv/a/empty",
+    "GET kv/a?recurse",
+    "GET kv/a/?recurse=false",
+
+    "GET kv/?keys",
+    "GET kv/?keys&separator=/",
+    "GET kv/a/?keys&separator=/",
+    "GET kv/x?keys",
+    "GET kv/a/b?stale",
+
+    "PUT kv/a/b?cas=0 five",
+    "PUT kv/new?cas=0 six",
+    "PUT kv/new?cas=999999 seven",
+    "DELETE kv/new?cas=0",
+    "DELETE kv/x?cas=5",
+
+    "DELETE kv/z",
+    "DELETE kv/a/?recurse",
+    "GET kv/?recurse",
+    "GET kv/ab?index=1",
+    "GET kv/ab?index=999999&wait=10ms",
+
+    "GET status/leader",
+    "GET status/peers",
+    "GET catalog/datacenters",
+    "GET catalog/node/none",
+
+    "GET health/service/none",
+    "GET catalog/service/none",
+    "GET health/service/web?near=_agent&stale",
+
+    "GET catalog/services?dc=none",
+    "GET kv/a?dc=none",
+    "GET catalog/services?index=x",
+    "GET catalog/services?wait=1",
+
+    "GET catalog/service/",
+    "GET health/service/web?passing=x",
+    "GET agent/service/register",
+    "PUT agent/service/maintenance/w1",
+    `${register} {"ID":"x"}`,
+    'PUT agent/check/update/service:w2 {"Status":"x"}',
   ]) {
     await same(line, line.split(" ")[2]);
   }

@@ -33,38 +33,32 @@ for (const { discovery, config, boot } of [
     const build = TemporaryDirectory.create({ name: "spring" });
     t.after(() => build.remove());
     await run("mvn", [
-      ...[
-        "-q",
-        "-B",
-        "-f",
-        join(testdata, "spring-app/pom.xml"),
-        "compile",
-        "dependency:copy-dependencies",
-      ],
-      ...[
-        `-Ddiscovery.version=${discovery}`,
-        `-Dconfig.version=${config}`,
-        `-Dboot.version=${boot}`,
-        `-Doutput=${build.path}`,
-      ],
+      "-q",
+      "-B",
+      "-f",
+      join(testdata, "spring-app/pom.xml"),
+      "compile",
+      "dependency:copy-dependencies",
+
+      `-Ddiscovery.version=${discovery}`,
+      `-Dconfig.version=${config}`,
+      `-Dboot.version=${boot}`,
+      `-Doutput=${build.path}`,
     ]);
     const { ok, output, port } = await startWithChecker(t);
     await ok("PUT kv/config/orders/greeting", { body: "hello" });
     const [ordersPort, stockPort] = await freePorts(2);
     const startApp = (name: string, serverPort: number, ...settings: string[]) => {
       const app = new PeerProcess("java", [
-        ...[
-          "-XX:TieredStopAtLevel=1",
-          "-XX:+UseSerialGC",
-          "-cp",
-          ["classes", "dependency/*"].map((path) => join(build.path, path)).join(delimiter),
-          "example.App",
-        ],
-        ...[
-          `--spring.application.name=${name}`,
-          "--server.address=127.0.0.1",
-          `--server.port=${serverPort}`,
-        ],
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-cp",
+        ["classes", "dependency/*"].map((path) => join(build.path, path)).join(delimiter),
+        "example.App",
+
+        `--spring.application.name=${name}`,
+        "--server.address=127.0.0.1",
+        `--server.port=${serverPort}`,
         `--spring.config.import=consul:127.0.0.1:${port}`,
         ...[
           "host=127.0.0.1",

@@ -193,8 +193,19 @@ test("a SkyDNS zone gives the same answers as CoreDNS's etcd plugin", {
     ];
   };
   for (const line of [
-    ...["db A", "db AAAA", "db SRV", "east.db SRV", "1.east.db A", "west.db A"],
-    ...["note TXT", "note A", "alias A", "alias SRV", "alias CNAME", "leaf SRV", "missing A"],
+    "db A",
+    "db AAAA",
+    "db SRV",
+    "east.db SRV",
+    "1.east.db A",
+    "west.db A",
+    "note TXT",
+    "note A",
+    "alias A",
+    "alias SRV",
+    "alias CNAME",
+    "leaf SRV",
+    "missing A",
   ].map((short) => short.replace(" ", ".sky.test "))) {
     assert.deepEqual(await summary(member.port, line), await summary(port!, line), line);
   }

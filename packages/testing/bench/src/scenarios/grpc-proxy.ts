@@ -31,9 +31,16 @@ async function startProxy(
   const child = spawn(
     program,
     [
-      ...[...first, "grpc-proxy", "start"],
-      ...["--listen-addr", `127.0.0.1:${port}`, "--advertise-client-url", `127.0.0.1:${port}`],
-      ...["--endpoints", `127.0.0.1:${memberPort}`, ...flags],
+      ...first,
+      "grpc-proxy",
+      "start",
+      "--listen-addr",
+      `127.0.0.1:${port}`,
+      "--advertise-client-url",
+      `127.0.0.1:${port}`,
+      "--endpoints",
+      `127.0.0.1:${memberPort}`,
+      ...flags,
     ],
     { stdio: "ignore" },
   );

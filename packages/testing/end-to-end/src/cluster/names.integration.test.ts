@@ -47,7 +47,10 @@ test("two of three members keep serving despite DNS failures", { skip }, async (
     launcher: [
       ...network.launcher(place),
       // `ip netns exec` uses a private mount namespace, so the host does not see this mount.
-      ...["sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolverFile],
+      "sh",
+      "-c",
+      'mount --bind "$0" /etc/resolv.conf && exec "$@"',
+      resolverFile,
     ],
     advertisedPeerUrl: `http://${name}.test:2380`,
   });

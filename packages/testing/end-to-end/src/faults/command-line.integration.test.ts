@@ -450,9 +450,34 @@ test("with random flags and variables, the member either exits cleanly or serves
 
 function randomText(random: SeededRandom): string {
   const corner = random.pick([
-    ...["", "0", "1", "-1", "true", "5s", "1e9", "0x10", "18446744073709551615", "9".repeat(40)],
-    ...["{}", "[]", "*", ",,,", "a=b,c", "http://", "http://127.0.0.1:0", "unix:///x:0", "\t", "ü"],
-    ...["none", "%00", "../../x", "a".repeat(5_000), "TLS1.3", "periodic", "revision", "debug"],
+    "",
+    "0",
+    "1",
+    "-1",
+    "true",
+    "5s",
+    "1e9",
+    "0x10",
+    "18446744073709551615",
+    "9".repeat(40),
+    "{}",
+    "[]",
+    "*",
+    ",,,",
+    "a=b,c",
+    "http://",
+    "http://127.0.0.1:0",
+    "unix:///x:0",
+    "\t",
+    "ü",
+    "none",
+    "%00",
+    "../../x",
+    "a".repeat(5_000),
+    "TLS1.3",
+    "periodic",
+    "revision",
+    "debug",
   ]);
   return random.chance(1, 6) ? corner + random.below(1000) : corner;
 }

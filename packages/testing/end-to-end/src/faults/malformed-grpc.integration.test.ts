@@ -317,7 +317,9 @@ const methods: readonly Method[] = [
       descriptor,
     }),
   ),
-  ...[health("Check", true), health("List", true), health("Watch", false)],
+  health("Check", true),
+  health("List", true),
+  health("Watch", false),
 ];
 
 /** Encodings that are invalid for every message type, so every decoder must reject them. */

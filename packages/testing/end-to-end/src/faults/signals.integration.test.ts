@@ -154,11 +154,18 @@ test("a shell sees exit codes 143 and 130", { skip }, async () => {
     const shell = spawn(
       "sh",
       [
-        ...["-c", script, directory.path, ...command!.argv],
-        ...["--data-dir", join(directory.path, "data")],
-        ...["--listen-client-urls", `http://127.0.0.1:${clientPort}`],
-        ...["--advertise-client-urls", `http://127.0.0.1:${clientPort}`],
-        ...["--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
+        "-c",
+        script,
+        directory.path,
+        ...command!.argv,
+        "--data-dir",
+        join(directory.path, "data"),
+        "--listen-client-urls",
+        `http://127.0.0.1:${clientPort}`,
+        "--advertise-client-urls",
+        `http://127.0.0.1:${clientPort}`,
+        "--listen-peer-urls",
+        `http://127.0.0.1:${peerPort}`,
       ],
       { stdio: "ignore" },
     );

@@ -177,15 +177,22 @@ test("stack traces point to source lines, even after a lazy load", { skip }, () 
   const calls = { off: "log.fatal(failure.message", on: 'log.fatal("failed to start proxy"' };
   for (const [proxy, call] of Object.entries(calls)) {
     const argv = [
-      ...[join(repositoryRoot, "dist", "etcd.cjs"), "--proxy", proxy, "--data-dir", "data"],
-      ...["--listen-client-urls", `unix://${file}/socket`, "--listen-peer-urls", "unix://peer:1"],
-      ...[
-        "--advertise-client-urls",
-        "unix://client:1",
-        "--initial-advertise-peer-urls",
-        "unix://peer:1",
-      ],
-      ...["--initial-cluster", "default=unix://peer:1"],
+      join(repositoryRoot, "dist", "etcd.cjs"),
+      "--proxy",
+      proxy,
+      "--data-dir",
+      "data",
+      "--listen-client-urls",
+      `unix://${file}/socket`,
+      "--listen-peer-urls",
+      "unix://peer:1",
+
+      "--advertise-client-urls",
+      "unix://client:1",
+      "--initial-advertise-peer-urls",
+      "unix://peer:1",
+      "--initial-cluster",
+      "default=unix://peer:1",
     ];
     const { stderr } = spawnSync(process.execPath, argv, {
       encoding: "utf8",

@@ -125,7 +125,11 @@ test("a snapshot of an in-memory member can be restored to a data directory", as
   await using restored = await MemberProcess.prepare({ command });
   await run(
     "etcdutl",
-    ...["snapshot", "restore", file, `--data-dir=${restored.dataDirectory}`, "--name=m1"],
+    "snapshot",
+    "restore",
+    file,
+    `--data-dir=${restored.dataDirectory}`,
+    "--name=m1",
     `--initial-cluster=m1=${restored.peerUrl}`,
     `--initial-advertise-peer-urls=${restored.peerUrl}`,
   );

@@ -36,9 +36,16 @@ for (const { name, launcher, signal } of [
     const client = `http://127.0.0.1:${clientPort}`;
     const [program, ...args] = [
       ...launcher,
-      ...[process.execPath, join(repositoryRoot, "scripts/start.mjs")],
-      ...["--data-dir", join(directory.path, "data"), "--listen-client-urls", client],
-      ...["--advertise-client-urls", client, "--listen-peer-urls", `http://127.0.0.1:${peerPort}`],
+      process.execPath,
+      join(repositoryRoot, "scripts/start.mjs"),
+      "--data-dir",
+      join(directory.path, "data"),
+      "--listen-client-urls",
+      client,
+      "--advertise-client-urls",
+      client,
+      "--listen-peer-urls",
+      `http://127.0.0.1:${peerPort}`,
     ];
     const child = spawn(program!, args, { stdio: ["ignore", "ignore", "pipe"] });
     const exited = once(child, "exit");

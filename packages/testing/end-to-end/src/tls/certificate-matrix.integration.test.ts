@@ -35,8 +35,12 @@ function etcdctlAccepts(t: TestContext, program: string, one: BuiltCase): Promis
   return dialerAccepts(one, async (address, signal) => {
     const { caFile, certFile, keyFile } = writeCaseFiles(t, one.files);
     const flags = [
-      ...[`--endpoints=https://${address}`, "--dial-timeout=60s", "--command-timeout=60s"],
-      ...[`--cacert=${caFile}`, `--cert=${certFile}`, `--key=${keyFile}`],
+      `--endpoints=https://${address}`,
+      "--dial-timeout=60s",
+      "--command-timeout=60s",
+      `--cacert=${caFile}`,
+      `--cert=${certFile}`,
+      `--key=${keyFile}`,
     ];
     const child = spawn(program, [...flags, "get", "key"], { stdio: "ignore" });
     signal.addEventListener("abort", () => child.kill("SIGKILL"));
@@ -61,13 +65,19 @@ async function startGo(
   });
   const { caFile, certFile, keyFile, crlFile } = writeCaseFiles(t, files);
   const flags = [
-    ...[`--data-dir=${caFile}.data`, "--heartbeat-interval=5", "--election-timeout=25"],
-    ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
-    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-    ...[`--initial-cluster=default=${peerUrl}`, `--client-crl-file=${crlFile}`],
+    `--data-dir=${caFile}.data`,
+    "--heartbeat-interval=5",
+    "--election-timeout=25",
+    `--listen-client-urls=${clientUrl}`,
+    `--advertise-client-urls=${clientUrl}`,
+    `--listen-peer-urls=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=default=${peerUrl}`,
+    `--client-crl-file=${crlFile}`,
     `--peer-crl-file=${crlFile}`,
     ...["--", "--peer-"].flatMap((prefix) => [
-      ...[`${prefix}cert-file=${certFile}`, `${prefix}key-file=${keyFile}`],
+      `${prefix}cert-file=${certFile}`,
+      `${prefix}key-file=${keyFile}`,
       `${prefix}trusted-ca-file=${caFile}`,
     ]),
   ];

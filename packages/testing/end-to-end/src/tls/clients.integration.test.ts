@@ -117,7 +117,11 @@ test("curl reaches health and the gateway over HTTP/1.1 and HTTP/2", { skip }, a
   const curl = (member: TlsMember, path: string, ...args: string[]): Promise<Output> =>
     runProgram([
       findProgram("curl")!,
-      ...["-s", "--cacert", authority.cert, `${member.secureUrl}${path}`, ...args],
+      "-s",
+      "--cacert",
+      authority.cert,
+      `${member.secureUrl}${path}`,
+      ...args,
     ]);
   const own = certificateFlags(client);
   for (const version of ["--http1.1", "--http2"]) {
@@ -207,7 +211,10 @@ test("the member survives garbage inside TLS and connections dropped at any poin
   await Promise.all(attempts);
   const health = await runProgram([
     findProgram("curl")!,
-    ...["-s", "--cacert", authority.cert, `${open.secureUrl}/health`],
+    "-s",
+    "--cacert",
+    authority.cert,
+    `${open.secureUrl}/health`,
   ]);
   assert.match(health.stdout, /^\{"health":"true"/, `seed ${seed}`);
 });
@@ -223,8 +230,18 @@ test("all h2load requests succeed over TLS", { skip: skip || skipWithout("h2load
     });
     const { stdout } = await runProgram([
       findProgram("h2load")!,
-      ...["-n", "2000", "-c", "8", "-m", "16", "-d", body],
-      ...["-H", "content-type: application/grpc", "-H", "te: trailers"],
+      "-n",
+      "2000",
+      "-c",
+      "8",
+      "-m",
+      "16",
+      "-d",
+      body,
+      "-H",
+      "content-type: application/grpc",
+      "-H",
+      "te: trailers",
       `${open.secureUrl}/etcdserverpb.KV/Range`,
     ]);
     assert.match(stdout, /2000 succeeded, 0 failed, 0 errored, 0 timeout/);
@@ -243,7 +260,10 @@ test("with auth enabled, the certificate's common name is the user name", { skip
   const as = (pair: CertificateFiles, ...args: string[]): Promise<Output> =>
     runProgram([
       findProgram("etcdctl")!,
-      ...["--endpoints", strict.secureUrl, "--cacert", authority.cert],
+      "--endpoints",
+      strict.secureUrl,
+      "--cacert",
+      authority.cert,
       ...certificateFlags(pair),
       ...args,
     ]);
@@ -266,8 +286,15 @@ test("with auth enabled, the certificate's common name is the user name", { skip
     assert.equal((await as(root, "put", "tls/", "x")).stdout, "OK\n");
     const gateway = await runProgram([
       findProgram("curl")!,
-      ...["-s", "-w", "%{http_code}", "--cacert", authority.cert, ...certificateFlags(root)],
-      ...[`${strict.secureUrl}/v3/kv/range`, "-d", '{"key":"dGxzLw=="}'],
+      "-s",
+      "-w",
+      "%{http_code}",
+      "--cacert",
+      authority.cert,
+      ...certificateFlags(root),
+      `${strict.secureUrl}/v3/kv/range`,
+      "-d",
+      '{"key":"dGxzLw=="}',
     ]);
     assert.equal(
       gateway.stdout,
@@ -287,8 +314,14 @@ test("with v2 auth enabled, the v2 API also takes the user from the certificate"
   const as = async (pair: CertificateFiles, path: string, ...args: string[]): Promise<string> => {
     const { stdout } = await runProgram([
       findProgram("curl")!,
-      ...["-s", "-w", " %{http_code}", "--cacert", authority.cert, ...certificateFlags(pair)],
-      ...[`${strict.secureUrl}/v2/${path}`, ...args],
+      "-s",
+      "-w",
+      " %{http_code}",
+      "--cacert",
+      authority.cert,
+      ...certificateFlags(pair),
+      `${strict.secureUrl}/v2/${path}`,
+      ...args,
     ]);
     return stdout;
   };

@@ -18,8 +18,10 @@ test("a Go cluster with an intermediate-only CA file migrates one member at a ti
   const local = pairOf(pki.leaf(issuer, {}, extendedKeyUsage("server", "client")));
   const { caFile, certFile, keyFile } = writeCaseFiles(t, { ca: issuer.pem, local });
   const flags = ["--", "--peer-"].flatMap((prefix) => [
-    ...[`${prefix}cert-file=${certFile}`, `${prefix}key-file=${keyFile}`],
-    ...[`${prefix}trusted-ca-file=${caFile}`, `${prefix}client-cert-auth`],
+    `${prefix}cert-file=${certFile}`,
+    `${prefix}key-file=${keyFile}`,
+    `${prefix}trusted-ca-file=${caFile}`,
+    `${prefix}client-cert-auth`,
   ]);
   const programs = clusterPrograms(["go", "go", "go"]);
   const members = await startTlsCluster(t, { programs, flags: () => flags });
@@ -63,9 +65,16 @@ test("a Go cluster with an intermediate-only CA file migrates one member at a ti
   for (const { secureUrl } of members) {
     const { code, stdout, stderr } = await runProgram([
       findProgram("etcdctl")!,
-      ...[`--endpoints=${secureUrl}`, "--dial-timeout=15s", "--command-timeout=15s"],
-      ...[`--cacert=${caFile}`, `--cert=${certFile}`, `--key=${keyFile}`],
-      ...["get", "--prefix", "--keys-only", "m"],
+      `--endpoints=${secureUrl}`,
+      "--dial-timeout=15s",
+      "--command-timeout=15s",
+      `--cacert=${caFile}`,
+      `--cert=${certFile}`,
+      `--key=${keyFile}`,
+      "get",
+      "--prefix",
+      "--keys-only",
+      "m",
     ]);
     assert.equal(code, 0, stderr);
     const stored = new Set(stdout.split("\n"));

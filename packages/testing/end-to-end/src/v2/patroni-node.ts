@@ -73,7 +73,10 @@ export class PatroniNode {
     const user = ["setpriv", "--reuid", `${NOBODY}`, "--regid", `${NOBODY}`, "--clear-groups"];
     this.#patroni.start([
       ...(isRoot() ? user : []),
-      ...["env", `HOME=${this.#directory}`, "patroni", this.#config],
+      "env",
+      `HOME=${this.#directory}`,
+      "patroni",
+      this.#config,
     ]);
   }
 

@@ -92,8 +92,15 @@ for (const command of [kvorumServer(), referenceServer()]) {
       const url = `http://127.0.0.1:${port}`;
       const proxy = new ServerChild(`${directory.path}/output.log`);
       proxy.start([
-        ...[...command!.argv, "--proxy", mode, "--data-dir", `${directory.path}/data`],
-        ...["--listen-client-urls", url, "--initial-cluster", `m1=${member.peerUrl}`],
+        ...command!.argv,
+        "--proxy",
+        mode,
+        "--data-dir",
+        `${directory.path}/data`,
+        "--listen-client-urls",
+        url,
+        "--initial-cluster",
+        `m1=${member.peerUrl}`,
       ]);
       try {
         await until(() => isHealthy(port!), { limitMs: HANG_LIMIT_MS, what: proxy.output });

@@ -18,14 +18,12 @@ export async function startConsul(): Promise<ConsulProcess> {
   const [http, dns, server, serf] = await freePorts(4);
   const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;
   const process = new PeerProcess("consul", [
-    ...[
-      "agent",
-      "-dev",
-      "-node=127.0.0.1",
-      "-bind=127.0.0.1",
-      "-client=127.0.0.1",
-      "-log-level=err",
-    ],
+    "agent",
+    "-dev",
+    "-node=127.0.0.1",
+    "-bind=127.0.0.1",
+    "-client=127.0.0.1",
+    "-log-level=err",
     `-hcl=disable_update_check = true connect { enabled = false } ${ports}`,
   ]);
   const url = `http://127.0.0.1:${http}`;

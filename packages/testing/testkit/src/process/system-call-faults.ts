@@ -33,7 +33,10 @@ export interface FaultPlan {
 /** strace's arguments for a plan. */
 function filter(plan: FaultPlan): string[] {
   return [
-    ...["-e", `trace=${plan.calls}`, "-e", `inject=${plan.calls}:${plan.effect}`],
+    "-e",
+    `trace=${plan.calls}`,
+    "-e",
+    `inject=${plan.calls}:${plan.effect}`,
     ...(plan.paths ?? []).flatMap((path) => ["-P", path]),
   ];
 }

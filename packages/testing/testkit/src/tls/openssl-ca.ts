@@ -33,8 +33,21 @@ export class OpensslCa {
     this.cert = join(directory, "authority.pem");
     this.#key = join(directory, "authority.key");
     openssl([
-      ...["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"],
-      ...["-subj", "/CN=test authority", "-days", "2", "-out", this.cert, "-keyout", this.#key],
+      "req",
+      "-x509",
+      "-newkey",
+      "ec",
+      "-pkeyopt",
+      "ec_paramgen_curve:P-256",
+      "-nodes",
+      "-subj",
+      "/CN=test authority",
+      "-days",
+      "2",
+      "-out",
+      this.cert,
+      "-keyout",
+      this.#key,
     ]);
   }
 
@@ -51,12 +64,36 @@ export class OpensslCa {
       `subjectAltName=${alternativeNames}\nextendedKeyUsage=serverAuth,clientAuth\n`,
     );
     openssl([
-      ...["req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"],
-      ...["-subj", `/CN=${commonName}`, "-out", request, "-keyout", files.key],
+      "req",
+      "-new",
+      "-newkey",
+      "ec",
+      "-pkeyopt",
+      "ec_paramgen_curve:P-256",
+      "-nodes",
+      "-subj",
+      `/CN=${commonName}`,
+      "-out",
+      request,
+      "-keyout",
+      files.key,
     ]);
     openssl([
-      ...["x509", "-req", "-in", request, "-CA", this.cert, "-CAkey", this.#key],
-      ...["-CAcreateserial", "-days", "2", "-extfile", extensions, "-out", files.cert],
+      "x509",
+      "-req",
+      "-in",
+      request,
+      "-CA",
+      this.cert,
+      "-CAkey",
+      this.#key,
+      "-CAcreateserial",
+      "-days",
+      "2",
+      "-extfile",
+      extensions,
+      "-out",
+      files.cert,
     ]);
     return files;
   }

@@ -56,7 +56,9 @@ export async function startRestored(words: readonly string[], flags: readonly st
 
 export function restoreFlags({ name, dataDirectory, peerUrl }: MemberProcess): string[] {
   return [
-    ...[`--name=${name}`, `--data-dir=${dataDirectory}`],
-    ...[`--initial-cluster=${name}=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+    `--name=${name}`,
+    `--data-dir=${dataDirectory}`,
+    `--initial-cluster=${name}=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
   ];
 }

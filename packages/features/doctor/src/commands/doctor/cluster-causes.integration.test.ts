@@ -155,21 +155,19 @@ describe("doctor on a cluster", { concurrency: 2 }, () => {
       rmSync(dataDirectory, { recursive: true });
       await command(
         "etcdutl",
-        ...[
-          "snapshot",
-          "restore",
-          snapshots[i === 2 ? 1 : 0]!,
-          "--name",
-          name,
-          "--data-dir",
-          dataDirectory,
-        ],
-        ...[
-          "--initial-cluster",
-          bootstrap.initialCluster,
-          "--initial-advertise-peer-urls",
-          peerUrl,
-        ],
+
+        "snapshot",
+        "restore",
+        snapshots[i === 2 ? 1 : 0]!,
+        "--name",
+        name,
+        "--data-dir",
+        dataDirectory,
+
+        "--initial-cluster",
+        bootstrap.initialCluster,
+        "--initial-advertise-peer-urls",
+        peerUrl,
       );
     });
     cluster.members[1]!.flags = ["--strict-reconfig-check=false", "--max-txn-ops=256"];
