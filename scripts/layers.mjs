@@ -42,7 +42,7 @@ export const layers = {
   "core/raft": { pure: true, imports: core("base", "proto") },
   "core/store": { pure: true, imports: core("base", "proto") },
   "core/locks": { pure: true, imports: core("base", "proto") },
-  "core/storage": { imports: core("base", "proto") },
+  "core/storage": { imports: core("base", "proto", "store") },
   "core/net": { imports: core("base") },
   "core/telemetry": { imports: core("base") },
   "core/http2": { imports: core("base", "net") },

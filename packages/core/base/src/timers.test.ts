@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Timers } from "./index.ts";
-import { setSuspendAwareTimeout, unboundedTimers } from "./index.ts";
+import { setSuspendAwareTimeout, type Timers, unboundedTimers } from "./index.ts";
 import { FakeTime } from "./testing/index.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;

@@ -85,8 +85,6 @@ export {
   urlsDifference,
 } from "./membership/bootstrap-check.ts";
 export {
-  duplicateUrl,
-  formatInitialCluster,
   parseInitialCluster,
   parseMemberUrl,
   parseMemberUrls,

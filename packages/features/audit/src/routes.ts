@@ -1,8 +1,8 @@
 /** `GET /api/v1/audit`: searches this member's log, for the console. */
 
 import { bytesToLatin1, bytesToUtf8 } from "@kvorum/base";
-import type { ApiFeature } from "@kvorum/feature-kit";
 import {
+  type ApiFeature,
   jsonReply,
   jsonResponse,
   type Parameter,

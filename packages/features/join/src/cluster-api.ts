@@ -14,8 +14,7 @@ import {
   parseEndpoint,
   renewingConnector,
 } from "@kvorum/client";
-import type { MetricsReading } from "@kvorum/feature-kit";
-import { fetchMetrics } from "@kvorum/feature-kit";
+import { fetchMetrics, type MetricsReading } from "@kvorum/feature-kit";
 import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
 import type { Init } from "@kvorum/proto";
 import type { ExtensionSettings } from "@kvorum/server-core/extension";

@@ -10,9 +10,9 @@ import { test } from "node:test";
 import { runRecorded } from "@kvorum/end-to-end";
 import { etcdserverpb } from "@kvorum/proto";
 import { NodeFileSystem, Wal } from "@kvorum/storage";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterPrograms,
   freePorts,
   HANG_LIMIT_MS,

@@ -1,5 +1,4 @@
-import type { PlainApiFlags } from "@kvorum/feature-kit";
-import { API_PREFIX, Dispatcher, type Reply } from "@kvorum/feature-kit";
+import { API_PREFIX, Dispatcher, type PlainApiFlags, type Reply } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import { PlainProtocol, rejectEarly } from "./http/protocol.ts";
 import { MAX_UNSENT_BYTES } from "./limits.ts";

@@ -6,8 +6,7 @@
 import { kv, type Method, maintenance, pause } from "@kvorum/client";
 import { scanUsage } from "@kvorum/feature-kit";
 import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { LocalCallError } from "@kvorum/server-core/extension";
+import { type ExtensionHost, LocalCallError } from "@kvorum/server-core/extension";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
 import type { Flags } from "./flags.ts";
 import { HistoryWindow } from "./history-window.ts";

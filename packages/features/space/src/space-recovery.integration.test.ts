@@ -7,9 +7,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterProgram,
   clusterPrograms,
   HANG_LIMIT_MS,

@@ -22,8 +22,7 @@ import {
 } from "@kvorum/client";
 import { defaultCas, watchTlsFiles } from "@kvorum/net";
 import { GrpcStatus } from "@kvorum/proto";
-import type { DiscoveredCluster, ServerConfig } from "@kvorum/server-core";
-import { newBootstrap } from "@kvorum/server-core";
+import { type DiscoveredCluster, newBootstrap, type ServerConfig } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
 type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;

@@ -10,8 +10,7 @@
  */
 
 import { withoutUrlPasswords } from "@kvorum/base";
-import type { DiscoveredCluster, ServerConfig } from "@kvorum/server-core";
-import { newBootstrap } from "@kvorum/server-core";
+import { type DiscoveredCluster, newBootstrap, type ServerConfig } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
 import { SurplusMember } from "./surplus-member.ts";

@@ -1,18 +1,12 @@
 /** Loads the state in a database file with the server's own code. Nothing is written back. */
 
-import type { Timers } from "@kvorum/base";
-import { EditedView, type FileSystem, fastCrc32c } from "@kvorum/storage";
+import { EditedView, fastCrc32c } from "@kvorum/storage";
 import { Store } from "@kvorum/store";
 import type { DatabaseFile } from "./database-file.ts";
 
 /** Affects only lease grants, which never happen here. */
 const MIN_LEASE_TTL_SECONDS = 1;
 const NO_QUOTA = -1;
-
-export interface DatabasePorts {
-  readonly fileSystem: FileSystem;
-  readonly timers: Timers;
-}
 
 /**
  * Loads the store. Memory use grows with the number of keys, not with the size of their values.

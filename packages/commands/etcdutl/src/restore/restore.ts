@@ -13,8 +13,7 @@
  */
 
 import { dirname, join, resolve } from "node:path";
-import type { Timers } from "@kvorum/base";
-import { utf8ToBytes } from "@kvorum/base";
+import { type Timers, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import {
   type Amendment,

@@ -5,8 +5,7 @@
 
 import { concatBytes } from "@kvorum/base";
 import { copyBytes } from "../core/byte-copy.ts";
-import type { FrameWriter } from "../core/frame-writer.ts";
-import { writeUint32 } from "../core/frame-writer.ts";
+import { type FrameWriter, writeUint32 } from "../core/frame-writer.ts";
 import { encodeHeaderBlock, HeaderBlockWriter } from "../core/hpack-encoder.ts";
 import {
   FLAG_END_HEADERS,

@@ -13,8 +13,13 @@
  * 7).
  */
 
-import type { Clock, Timers } from "@kvorum/base";
-import { compareVersions, type MinorVersion, parseVersion } from "@kvorum/base";
+import {
+  type Clock,
+  compareVersions,
+  type MinorVersion,
+  parseVersion,
+  type Timers,
+} from "@kvorum/base";
 import type { PeerVersions } from "@kvorum/peer";
 import { bigintSize, lengthDelimited, membershippb, utf8Length, Writer } from "@kvorum/proto";
 import { attributesText, memberIdText, RequestField, wrapRequest } from "@kvorum/store";

@@ -7,13 +7,14 @@
  * each poll. Polls never overlap. If a proposal is lost, a later poll retries it.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
 import {
   compareVersions,
   formatVersion,
   isOneMinorBelow,
   type MinorVersion,
   parseVersion,
+  type TimerHandle,
+  type Timers,
 } from "@kvorum/base";
 import type { PeerVersions } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";

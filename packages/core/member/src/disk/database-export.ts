@@ -7,8 +7,7 @@
  */
 
 import { basename, join } from "node:path";
-import type { Timers } from "@kvorum/base";
-import { assert } from "@kvorum/base";
+import { assert, type Timers } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import {
   type BackendView,

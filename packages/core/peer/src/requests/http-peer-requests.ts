@@ -6,8 +6,7 @@
  * One timeout covers all URLs. The caller is responsible for any further retries.
  */
 
-import type { Timers } from "@kvorum/base";
-import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
+import { bytesToUtf8, EMPTY_BYTES, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { CachingResolver, HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {

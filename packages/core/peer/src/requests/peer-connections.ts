@@ -4,8 +4,7 @@
  * request, so only idempotent requests use the pool.
  */
 
-import type { CachingResolver } from "@kvorum/net";
-import { HttpClient, type HttpResponse, type TlsSettings } from "@kvorum/net";
+import { type CachingResolver, HttpClient, type HttpResponse, type TlsSettings } from "@kvorum/net";
 import { PeerRequestError } from "../requests-port.ts";
 import {
   MAX_CONNECTIONS_PER_ADDRESS,

@@ -80,10 +80,6 @@ export class TransportContext {
     return this.#isStopped;
   }
 
-  get socketsCount(): number {
-    return this.#sockets.size;
-  }
-
   /** Registers a socket that must be closed before `stop` resolves. */
   track(socket: Socket): void {
     if (this.#sockets.has(socket) || socket.closed) return;

@@ -23,8 +23,7 @@ import {
 } from "../messages.ts";
 import type { Ready } from "../ready.ts";
 import { roleNames } from "../roles.ts";
-import type { Progress } from "../tracker/progress.ts";
-import { renderProgress } from "../tracker/progress.ts";
+import { type Progress, renderProgress } from "../tracker/progress.ts";
 
 export function renderReady(ready: Ready): string {
   let text = "";

@@ -5,8 +5,7 @@
 
 import { readdirSync } from "node:fs";
 import { RESTORED_PART } from "@kvorum/storage";
-import type { Logger } from "@kvorum/telemetry";
-import { goErrorText } from "@kvorum/telemetry";
+import { goErrorText, type Logger } from "@kvorum/telemetry";
 
 const MEMBER = "member";
 const PROXY = "proxy";

@@ -56,27 +56,3 @@ function anyAddress(urls: readonly ServerUrl[]): ServerUrl | null {
 function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
-
-/** The fields of an os.networkInterfaces() entry that this module reads. */
-export interface InterfaceAddress {
-  readonly address: string;
-  readonly family: string;
-  readonly internal: boolean;
-}
-
-/**
- * Returns the IPv4 address of the default route's interface, or null.
- * @param routes - the contents of /proc/net/route
- */
-export function defaultRouteHost(
-  routes: string,
-  interfaces: { readonly [name: string]: readonly InterfaceAddress[] | undefined },
-): string | null {
-  for (const line of routes.split("\n").slice(1)) {
-    const [name, destination, , , , , , mask] = line.split("\t");
-    if (name === undefined || destination !== "00000000" || mask !== "00000000") continue;
-    const found = interfaces[name]?.find((one) => one.family === "IPv4" && !one.internal);
-    if (found !== undefined) return found.address;
-  }
-  return null;
-}

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { parseArguments } from "./command-line.ts";
-import { adjustAdvertised, defaultRouteHost } from "./default-host.ts";
+import { adjustAdvertised } from "./default-host.ts";
 import type { SettingsDraft } from "./draft.ts";
 import { applyEnvironment } from "./environment.ts";
 import { featureGates, gateRejection, parseGateSwitches, resolveGates } from "./feature-gates.ts";
@@ -215,21 +215,6 @@ test("the default initial cluster uses a custom name and the default route's add
   assert.equal(adjustAdvertised(anywhere, "10.1.2.3"), "10.1.2.3");
   assert.equal(anywhere.settings["initial-cluster"], "default=http://10.1.2.3:2380");
   assert.equal(anywhere.settings["initial-advertise-peer-urls"][0]!.text, "http://10.1.2.3:2380");
-});
-
-test("defaultRouteHost() finds the interface of the default route", () => {
-  const routes = [
-    "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT",
-    "lo\t0000007F\t00000000\t0001\t0\t0\t0\t000000FF\t0\t0\t0",
-    "eth0\t00000000\t0102A8C0\t0003\t0\t0\t0\t00000000\t0\t0\t0",
-  ].join("\n");
-  const eth0 = [
-    { address: "fe80::1", family: "IPv6", internal: false },
-    { address: "192.168.2.7", family: "IPv4", internal: false },
-  ];
-  assert.equal(defaultRouteHost(routes, { eth0 }), "192.168.2.7");
-  assert.equal(defaultRouteHost(routes, {}), null);
-  assert.equal(defaultRouteHost("", { eth0 }), null);
 });
 
 test("toServerConfig() replaces zero values with their defaults", () => {

@@ -4,8 +4,13 @@
  */
 
 import { quoteText } from "@kvorum/base";
-import type { LogFormat, RotationSettings } from "@kvorum/telemetry";
-import { isFileOutput, type LogLevel, parseLogLevel } from "@kvorum/telemetry";
+import {
+  isFileOutput,
+  type LogFormat,
+  type LogLevel,
+  parseLogLevel,
+  type RotationSettings,
+} from "@kvorum/telemetry";
 import type { Settings } from "./flags.ts";
 
 export interface LogSettings {

@@ -1,7 +1,6 @@
 /** Extracts the member's settings from the server configuration. */
 
-import type { AutoCompactionPolicy } from "@kvorum/member";
-import { SERVER_VERSION } from "@kvorum/member";
+import { type AutoCompactionPolicy, SERVER_VERSION } from "@kvorum/member";
 import type { ServerConfig } from "../config/server-config.ts";
 import { parseCompactionRetention } from "../config/start-checks.ts";
 import type { MemberSettings } from "./grpc-member.ts";

@@ -14,8 +14,7 @@ import {
   v3electionpb,
   v3lockpb,
 } from "@kvorum/proto";
-import type { MetricsRegistry } from "@kvorum/telemetry";
-import { Histogram, renderLabels } from "@kvorum/telemetry";
+import { Histogram, type MetricsRegistry, renderLabels } from "@kvorum/telemetry";
 
 export type GrpcCallType = "unary" | "server_stream" | "client_stream" | "bidi_stream";
 

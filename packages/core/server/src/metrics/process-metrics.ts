@@ -8,8 +8,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
-import type { MetricsRegistry, MetricType } from "@kvorum/telemetry";
-import { Gauge } from "@kvorum/telemetry";
+import { Gauge, type MetricsRegistry, type MetricType } from "@kvorum/telemetry";
 
 /** Jiffies per second in /proc, the same on every Linux that Node.js supports. */
 const TICKS_PER_SECOND = 100;

@@ -1,11 +1,13 @@
 /**
- * The backend interface. It is structurally compatible with the `Backend` interface that the store
- * declares. It adds the features that the member needs: commit durability, notification of LMDB
- * failures, and stable views for snapshots.
+ * Extends the store's `Backend` with the features that the member needs: commit durability,
+ * notification of LMDB failures, and stable views for snapshots.
  */
 
+import type { RecordCopies, Backend as StoreBackend } from "@kvorum/store";
 import type { StorageError } from "../errors.ts";
 import type { BucketName } from "./buckets.ts";
+
+export type { AppliedMarker, RecordCopies } from "@kvorum/store";
 
 export interface ScanRange {
   /** The inclusive start key. If empty, the scan starts at the first key. */
@@ -16,13 +18,6 @@ export interface ScanRange {
 
 /** Scan callback; returns false to stop. `key` and `value` are valid only during the call. */
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
-
-export interface AppliedMarker {
-  readonly index: number;
-  readonly term: number;
-  /** The JSON for meta/confState, or null if it is unchanged. */
-  readonly confState: Uint8Array | null;
-}
 
 /** A snapshot of the last commit, unaffected by later writes. Must be closed. */
 export interface BackendView {
@@ -49,21 +44,6 @@ export interface RevisionsView {
   close(): void;
 }
 
-/** Copies records consecutively and verifies their checksums in bulk. */
-export interface RecordCopies {
-  /** Looks up a record for `copyFound`. Returns its length, or -1 if it does not exist. */
-  find(main: number, sub: number): number;
-  /**
-   * Copies the record from the last `find` call to `target[at...]`. After this call, the caller
-   * must not modify the bytes before `at`.
-   */
-  copyFound(target: Uint8Array, at: number): void;
-  /**
-   * Returns whether all records copied since the previous `areRight` call match their checksums.
-   */
-  areRight(): boolean;
-}
-
 /**
  * The store's file, for use by other threads of this process. The path stays valid until `release`
  * is called.
@@ -73,55 +53,16 @@ export interface LentFile {
   release(): void;
 }
 
-export interface Backend {
-  /**
-   * Reads a value, including changes in the open batch. The bytes are valid until the next backend
-   * call.
-   */
-  get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
-  /** Adds a put to the open batch. The batch keeps references to `key` and `value`. */
-  put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void;
-  delete(bucket: BucketName, key: Uint8Array): void;
-  /**
-   * Scans a range in ascending byte order. The scan includes changes in the open batch. `visit`
-   * must not call the backend.
-   */
-  scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
-  /** Returns the put or tombstone record at the given revision in the `key` bucket. */
-  getRevision(main: number, sub: number): Uint8Array | undefined;
-  /**
-   * Calls `read` with bulk access to the committed put records. Records in the open batch are not
-   * visible. `read` must not write to the backend or retain `copies`. A backend provides this
-   * method only if it is faster than calling `getRevision` for many records.
-   */
-  copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
-  /** Puts a record into the `key` bucket. The backend keeps a reference to `value`. */
-  putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
-  /**
-   * Sets the applied marker. It is committed in the same transaction as all earlier writes in the
-   * batch.
-   */
-  setApplied(marker: AppliedMarker): void;
-  /** Closes the open batch and commits it as one transaction. */
-  commit(): void;
-  /**
-   * Defers commits until `releaseCommits` is called, so that an entry is not split across batches.
-   * If the backend is closed while commits are deferred, the open batch is discarded.
-   */
-  holdCommits(): void;
-  releaseCommits(): void;
+export interface Backend extends StoreBackend {
   /**
    * Abandons the open batch after a fatal error, because the batch may contain a partially applied
    * entry. The batch is never committed, even by `close`. Callers that are waiting for the commit
    * receive an error. This method never throws.
    */
   giveUpBatch(): void;
-  readonly pendingOperations: number;
   /** The number of durable commits, and the duration of the last one in milliseconds. */
   readonly commitsCount: number;
   readonly lastCommitMs: number;
-  readonly sizeBytes: number;
-  readonly sizeInUseBytes: number;
   /** Reclaims unused space and resolves when done. Reads and writes continue concurrently. */
   defragment(): Promise<void>;
   /** Commits pending changes and closes the backend. Resolves when the backend is closed. */

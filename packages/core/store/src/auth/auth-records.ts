@@ -105,10 +105,6 @@ export class AuthRecords {
     return this.#users.size;
   }
 
-  get rolesCount(): number {
-    return this.#roles.size;
-  }
-
   putUser(user: authpb.User): void {
     this.#users.set(bytesToLatin1(user.name), user);
     this.#backend.put("authUsers", user.name, authpb.encodeUser(user));

@@ -1,13 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  duplicateUrl,
-  formatInitialCluster,
-  parseInitialCluster,
-  parseMemberUrl,
-  parseMemberUrls,
-  UrlError,
-} from "./cluster-urls.ts";
+import { parseInitialCluster, parseMemberUrl, parseMemberUrls, UrlError } from "./cluster-urls.ts";
 
 test("parseMemberUrl() accepts http and https URLs with a host and port, and Unix sockets", () => {
   for (const text of [
@@ -71,14 +64,7 @@ test("parseInitialCluster() reads names with one or more URLs", () => {
       ["a", ["http://a:1", "http://z:1"]],
     ],
   );
-  assert.equal(formatInitialCluster(cluster), "a=http://a:1,a=http://z:1,b=http://b:1");
   assert.equal(parseInitialCluster("").size, 0);
   assert.throws(() => parseInitialCluster("a"), UrlError);
   assert.throws(() => parseInitialCluster("a=b=http://x:1"), UrlError);
-});
-
-test("duplicateUrl() finds a URL shared by two members", () => {
-  const find = (text: string) => duplicateUrl(parseInitialCluster(text));
-  assert.equal(find("a=http://x:1,b=http://y:1"), undefined);
-  assert.equal(find("a=http://x:1,b=http://y:1,b=http://x:1"), "http://x:1");
 });

@@ -72,27 +72,6 @@ export function parseInitialCluster(text: string): ReadonlyMap<string, readonly 
   return result;
 }
 
-/** The inverse of `parseInitialCluster`: sorted `name=url` pairs, one per URL. */
-export function formatInitialCluster(urlsByName: ReadonlyMap<string, readonly string[]>): string {
-  const pairs: string[] = [];
-  for (const [name, urls] of urlsByName) for (const url of urls) pairs.push(`${name}=${url}`);
-  return pairs.sort(compareTexts).join(",");
-}
-
-/** Returns a URL that is listed for two members, or undefined if there is none. */
-export function duplicateUrl(
-  urlsByName: ReadonlyMap<string, readonly string[]>,
-): string | undefined {
-  const seen = new Set<string>();
-  for (const urls of urlsByName.values()) {
-    for (const url of urls) {
-      if (seen.has(url)) return url;
-      seen.add(url);
-    }
-  }
-  return undefined;
-}
-
 /** Compares strings in UTF-8 byte order, as Go does. */
 function compareTexts(a: string, b: string): number {
   return compareBytes(utf8ToBytes(a), utf8ToBytes(b));

@@ -21,8 +21,13 @@ import {
 } from "./event-encoding.ts";
 import { CATCH_UP_BYTES, CATCH_UP_REVISIONS, CATCH_UP_SCANNED_EVENTS } from "./watch-limits.ts";
 import { WatchTable } from "./watch-table.ts";
-import type { WatchBatch, Watcher } from "./watcher.ts";
-import { ViewFlag, type WatchRange, type WatchView } from "./watcher.ts";
+import {
+  ViewFlag,
+  type WatchBatch,
+  type Watcher,
+  type WatchRange,
+  type WatchView,
+} from "./watcher.ts";
 
 /** A change that matches at least one view in the pass. */
 interface KeptEvent {

@@ -9,8 +9,7 @@ import { assert } from "@kvorum/base";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
 import type { RevisionEvents } from "../seams.ts";
 import { EventScratch, sizeEventField, writeEventField } from "./event-encoding.ts";
-import type { WatchBatch } from "./watcher.ts";
-import { ViewFlag } from "./watcher.ts";
+import { ViewFlag, type WatchBatch } from "./watcher.ts";
 
 export class LiveBatches {
   readonly #slab = new ByteSlab();

@@ -1,6 +1,5 @@
 import { formatSize } from "@kvorum/base";
-import type { Block } from "@kvorum/feature-kit/command";
-import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
+import { adminMethod, type Block, defineRun } from "@kvorum/feature-kit/command";
 import { type ChainSummary, summarize } from "../archive/summary.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";
 import { hasArchive, withArchive } from "./archive.ts";

@@ -1,7 +1,7 @@
 /** The backup routes of the plain API, which the console uses. */
 
-import type { ApiFeature } from "@kvorum/feature-kit";
 import {
+  type ApiFeature,
   jsonReply,
   jsonResponse,
   Problem,

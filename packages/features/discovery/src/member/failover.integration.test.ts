@@ -7,9 +7,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { describe, type TestContext, test } from "node:test";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterPrograms,
   NamespaceNetwork,
   stretched,

@@ -1,7 +1,6 @@
 /** The ports of other extensions' listeners, which the probe allow list treats as member ports. */
 
-import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { SharedKey } from "@kvorum/server-core/extension";
+import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
 
 const LISTENER_PORT = new SharedKey<number>("listener port");
 

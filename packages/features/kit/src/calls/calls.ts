@@ -4,13 +4,13 @@
 
 import type { Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
-import type {
-  ExtensionHost,
-  Identity,
-  LocalCaller,
-  LocalStream,
+import {
+  type ExtensionHost,
+  type Identity,
+  LocalCallError,
+  type LocalCaller,
+  type LocalStream,
 } from "@kvorum/server-core/extension";
-import { LocalCallError } from "@kvorum/server-core/extension";
 import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 

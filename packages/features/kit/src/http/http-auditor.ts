@@ -3,8 +3,12 @@
  * because the requests are denied or served without a call to the member.
  */
 
-import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server-core/extension";
-import { SharedKey } from "@kvorum/server-core/extension";
+import {
+  type ExtensionHost,
+  type HttpExchange,
+  type Principal,
+  SharedKey,
+} from "@kvorum/server-core/extension";
 import type { ByteText } from "@kvorum/store";
 import type { Outcome } from "../problems.ts";
 

@@ -2,8 +2,11 @@
 
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
-import type { ExtensionHost, LocalCaller } from "@kvorum/server-core/extension";
-import { LocalCallError } from "@kvorum/server-core/extension";
+import {
+  type ExtensionHost,
+  LocalCallError,
+  type LocalCaller,
+} from "@kvorum/server-core/extension";
 
 interface CallOptions {
   readonly metadata: CallMetadata;

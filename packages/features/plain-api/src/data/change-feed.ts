@@ -6,9 +6,9 @@
  */
 
 import { watchMethod } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
   accessOf,
+  type Calls,
   type ChangeOptions,
   changeJson,
   contains,

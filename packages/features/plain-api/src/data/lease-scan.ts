@@ -3,8 +3,14 @@
  * a lease or a waiter that appears or disappears during the scan may be missing.
  */
 
-import type { Calls } from "@kvorum/feature-kit";
-import { ALL_KEYS, contains, linearize, openView, permittedParts } from "@kvorum/feature-kit";
+import {
+  ALL_KEYS,
+  type Calls,
+  contains,
+  linearize,
+  openView,
+  permittedParts,
+} from "@kvorum/feature-kit";
 import { isWaiter } from "@kvorum/locks";
 import type { KeyValue } from "@kvorum/proto/mvccpb";
 import { MAX_SAMPLE_ITEMS } from "../limits.ts";

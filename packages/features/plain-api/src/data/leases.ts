@@ -1,8 +1,7 @@
 /** Lease operations that several routes share. */
 
 import { lease } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
-import { Problem } from "@kvorum/feature-kit";
+import { type Calls, Problem } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
 
 export interface GrantedLease {

@@ -3,9 +3,9 @@
  * number of keys under the listed prefixes.
  */
 
-import type { Calls } from "@kvorum/feature-kit";
 import {
   asBuffer,
+  type Calls,
   checkReadable,
   type EntryOptions,
   entryJson,

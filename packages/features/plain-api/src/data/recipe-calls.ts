@@ -1,8 +1,7 @@
 /** Lets the shared lock recipe run on the calls of an HTTP request. */
 
 import { kv, watchMethod } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
-import { Problem } from "@kvorum/feature-kit";
+import { type Calls, Problem } from "@kvorum/feature-kit";
 import type { RecipeCalls } from "@kvorum/locks";
 import { LOCK_RETRY_DELAY_MS } from "../limits.ts";
 

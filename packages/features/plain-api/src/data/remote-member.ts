@@ -16,8 +16,7 @@ import {
   parseEndpoint,
   type TlsOptions,
 } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
-import { fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
+import { type Calls, fetchMetrics, Problem, problemOfCall } from "@kvorum/feature-kit";
 import { errorTable, GrpcStatus } from "@kvorum/proto";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { ServerConfig } from "@kvorum/server-core/extension";

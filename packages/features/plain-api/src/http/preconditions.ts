@@ -1,8 +1,7 @@
 /** If-Match and If-None-Match (RFC 9110, section 13). An entity tag is the key's quoted mod revision. */
 
 import { kv } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
-import { badRequest, Problem } from "@kvorum/feature-kit";
+import { badRequest, type Calls, Problem } from "@kvorum/feature-kit";
 import type { Init } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import type { HttpExchange } from "@kvorum/server-core/extension";

@@ -1,8 +1,15 @@
 /** /cluster: the state of every member, and the alarms. It works without quorum. */
 
 import { cluster } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
-import { accessOf, isProblem, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
+import {
+  accessOf,
+  type Calls,
+  isProblem,
+  jsonReply,
+  jsonResponse,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import type { MemberReport } from "@kvorum/server-core/extension";
 import { statusOfMember } from "../data/remote-member.ts";

@@ -1,7 +1,7 @@
 /** /history/{key}: the stored changes of one key, newest first. */
 
-import type { Calls } from "@kvorum/feature-kit";
 import {
+  type Calls,
   deletionJson,
   type EntryOptions,
   entryJson,

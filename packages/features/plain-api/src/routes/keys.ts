@@ -2,9 +2,9 @@
 
 import { isUtf8 } from "node:buffer";
 import { kv, lease } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
   badRequest,
+  type Calls,
   type Consistency,
   entryJson,
   isProblem,

@@ -1,10 +1,10 @@
 /** /leases: grant, inspect, renew and revoke leases. */
 
 import { lease } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
   badRequest,
   bytesListField,
+  type Calls,
   jsonReply,
   jsonResponse,
   leaseText,

@@ -1,10 +1,10 @@
 /** /locks/{name}: the same queue of keys that `etcdctl lock` and the library's Mutex use. */
 
 import { kv } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
   badRequest,
   bytesField,
+  type Calls,
   jsonReply,
   jsonResponse,
   leaseText,

@@ -1,7 +1,6 @@
 /** Generates the OpenAPI 3.1 document from the route table. */
 
-import type { JsonSchema, Route } from "@kvorum/feature-kit";
-import { API_PREFIX, queryVariant, schema } from "@kvorum/feature-kit";
+import { API_PREFIX, type JsonSchema, queryVariant, type Route, schema } from "@kvorum/feature-kit";
 import { transactionSchemas } from "./transaction.ts";
 
 export function openApiDocument(

@@ -1,9 +1,9 @@
 /** /watch and /changes: follow changes as Server-Sent Events or by long polling. */
 
-import type { Calls, ResponseOutput } from "@kvorum/feature-kit";
 import {
   ALL_KEYS,
   badRequest,
+  type Calls,
   type EntryOptions,
   entryOptions,
   type Interval,
@@ -15,6 +15,7 @@ import {
   Problem,
   parameter,
   permittedParts,
+  type ResponseOutput,
   route,
   schema,
   union,

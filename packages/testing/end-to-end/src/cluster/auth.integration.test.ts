@@ -11,9 +11,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { authpb, type etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterPrograms,
   HANG_LIMIT_MS,
   kindsUnderTest,

@@ -8,8 +8,15 @@
  */
 
 import { SeededRandom } from "@kvorum/base";
-import type { ClusterMember, HistoryRecorder, Operation, RawClient } from "@kvorum/testkit";
-import { pause, WorkloadClient, type WorkloadProfile } from "@kvorum/testkit";
+import {
+  type ClusterMember,
+  type HistoryRecorder,
+  type Operation,
+  pause,
+  type RawClient,
+  WorkloadClient,
+  type WorkloadProfile,
+} from "@kvorum/testkit";
 import { MemberLog } from "./member-log.ts";
 import { performCall } from "./recorded-call.ts";
 import { RecordedWatch } from "./recorded-watch.ts";

@@ -8,8 +8,15 @@
  */
 
 import { SeededRandom } from "@kvorum/base";
-import type { ClusterMember, ServerCommand } from "@kvorum/testkit";
-import { type Cluster, HANG_LIMIT_MS, messageOf, pause, withCluster } from "@kvorum/testkit";
+import {
+  type Cluster,
+  type ClusterMember,
+  HANG_LIMIT_MS,
+  messageOf,
+  pause,
+  type ServerCommand,
+  withCluster,
+} from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
 import { nextCommittedWriteMs, quantile } from "./leader-loss.ts";
 import { type RecordedRunResult, runRecorded } from "./recorded-run.ts";

@@ -5,8 +5,14 @@
  */
 
 import { assert } from "@kvorum/base";
-import type { ClusterMember, NamespaceNetwork } from "@kvorum/testkit";
-import { type Cluster, pause, SystemCallFaults, stretched } from "@kvorum/testkit";
+import {
+  type Cluster,
+  type ClusterMember,
+  type NamespaceNetwork,
+  pause,
+  SystemCallFaults,
+  stretched,
+} from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
 

@@ -3,8 +3,13 @@
 import { closeSync, mkdtempSync, openSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { History } from "@kvorum/testkit";
-import { type CheckReport, checkHistory, historyLines, violationsText } from "@kvorum/testkit";
+import {
+  type CheckReport,
+  checkHistory,
+  type History,
+  historyLines,
+  violationsText,
+} from "@kvorum/testkit";
 
 const SHOWN_VIOLATIONS = 20;
 /**

@@ -5,8 +5,7 @@
 
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "@kvorum/testkit";
-import { HANG_LIMIT_MS, pause } from "@kvorum/testkit";
+import { type ClusterMember, HANG_LIMIT_MS, pause } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
 import { performCall } from "./recorded-call.ts";
 

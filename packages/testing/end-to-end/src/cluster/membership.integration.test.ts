@@ -6,9 +6,9 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterPrograms,
   findProgram,
   HANG_LIMIT_MS,

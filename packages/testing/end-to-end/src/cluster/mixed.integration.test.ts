@@ -8,9 +8,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   clusterPrograms,
   HANG_LIMIT_MS,
   kindsUnderTest,

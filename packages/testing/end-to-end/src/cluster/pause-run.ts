@@ -8,8 +8,15 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { assert, SeededRandom } from "@kvorum/base";
-import type { ClusterMember, ServerCommand } from "@kvorum/testkit";
-import { type Cluster, HANG_LIMIT_MS, messageOf, pause, withCluster } from "@kvorum/testkit";
+import {
+  type Cluster,
+  type ClusterMember,
+  HANG_LIMIT_MS,
+  messageOf,
+  pause,
+  type ServerCommand,
+  withCluster,
+} from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
 import { runRecorded } from "./recorded-run.ts";

@@ -4,8 +4,16 @@
  */
 
 import { etcdserverpb, type MethodDescriptor } from "@kvorum/proto";
-import type { Call, ClusterMember, HistoryRecorder, Method, Operation } from "@kvorum/testkit";
-import { etcdMethod, isOldEtcd, type RawClient } from "@kvorum/testkit";
+import {
+  type Call,
+  type ClusterMember,
+  etcdMethod,
+  type HistoryRecorder,
+  isOldEtcd,
+  type Method,
+  type Operation,
+  type RawClient,
+} from "@kvorum/testkit";
 
 const services: Record<Method, string> = {
   Range: "KV",

@@ -3,14 +3,15 @@
  * the history satisfies every guarantee that the checkers cover.
  */
 
-import type { CheckReport, WorkloadProfile } from "@kvorum/testkit";
 import {
   type Agreement,
+  type CheckReport,
   type Cluster,
   HANG_LIMIT_MS,
   HistoryRecorder,
   messageOf,
   stretched,
+  type WorkloadProfile,
 } from "@kvorum/testkit";
 import { ClusterLoad } from "./cluster-load.ts";
 import { evaluateHistory } from "./history-verdict.ts";

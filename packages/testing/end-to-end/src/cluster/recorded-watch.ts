@@ -7,8 +7,14 @@
  */
 
 import { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember, HistoryRecorder, RawClient, RawStream, Watch } from "@kvorum/testkit";
-import { pause } from "@kvorum/testkit";
+import {
+  type ClusterMember,
+  type HistoryRecorder,
+  pause,
+  type RawClient,
+  type RawStream,
+  type Watch,
+} from "@kvorum/testkit";
 
 export interface RecordedWatchOptions {
   readonly recorder: HistoryRecorder;

@@ -11,14 +11,15 @@
 
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember, ServerCommand } from "@kvorum/testkit";
 import {
   type Cluster,
+  type ClusterMember,
   etcdMethod,
   HANG_LIMIT_MS,
   messageOf,
   pause,
   type RawReply,
+  type ServerCommand,
   until,
   withCluster,
 } from "@kvorum/testkit";

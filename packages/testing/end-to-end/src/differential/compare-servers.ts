@@ -4,8 +4,7 @@
  * replaying subsets on fresh members until no more steps can be removed.
  */
 
-import type { ServerCommand } from "@kvorum/testkit";
-import { isHealthy, isOldEtcd, MemberProcess } from "@kvorum/testkit";
+import { isHealthy, isOldEtcd, MemberProcess, type ServerCommand } from "@kvorum/testkit";
 import { DifferenceError, DifferenceRun, type RunStatistics } from "./difference-run.ts";
 import { describeStep, type Step } from "./step.ts";
 import { StepGenerator } from "./step-generator.ts";

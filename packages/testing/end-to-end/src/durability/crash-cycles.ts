@@ -6,8 +6,14 @@
 
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import type { ServerCommand } from "@kvorum/testkit";
-import { describeExit, etcdMethod, HANG_LIMIT_MS, MemberProcess, RawClient } from "@kvorum/testkit";
+import {
+  describeExit,
+  etcdMethod,
+  HANG_LIMIT_MS,
+  MemberProcess,
+  RawClient,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import { DurabilityError, Ledger, valueText } from "./ledger.ts";
 import { type CompactionBook, checkMember } from "./member-check.ts";
 import { makeOperation } from "./operation.ts";

@@ -4,8 +4,7 @@
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
-import type { RawClient } from "@kvorum/testkit";
-import { HANG_LIMIT_MS } from "@kvorum/testkit";
+import { HANG_LIMIT_MS, type RawClient } from "@kvorum/testkit";
 import { DurabilityError, type RevisionEvents } from "./ledger.ts";
 
 const ALL_KEYS = Uint8Array.of(0);

@@ -12,12 +12,12 @@ import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import type { ServerCommand } from "@kvorum/testkit";
 import {
   etcdMethod,
   HANG_LIMIT_MS,
   MemberProcess,
   RawClient,
+  type ServerCommand,
   StartError,
   TemporaryDirectory,
 } from "@kvorum/testkit";

@@ -10,8 +10,7 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type MethodDescriptor, v3electionpb, v3lockpb } from "@kvorum/proto";
-import type { HeaderField } from "@kvorum/testkit";
-import { RawClient } from "@kvorum/testkit";
+import { type HeaderField, RawClient } from "@kvorum/testkit";
 import { damaged, encodeAny, lengthField, randomMessage, varint } from "./any-message.ts";
 import { AttackedMember, GROWTH_LIMIT_MIB } from "./attacked-member.ts";
 import {

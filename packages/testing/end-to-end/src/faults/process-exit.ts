@@ -1,8 +1,7 @@
 /** Helpers that check whether a member exits in time and which reason it logs. */
 
 import assert from "node:assert/strict";
-import type { ExitState, MemberProcess } from "@kvorum/testkit";
-import { HANG_LIMIT_MS } from "@kvorum/testkit";
+import { type ExitState, HANG_LIMIT_MS, type MemberProcess } from "@kvorum/testkit";
 
 export interface FatalLine {
   readonly msg: string;

@@ -8,8 +8,7 @@
 import { bytesToLatin1, type SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { etcdMethod, HANG_LIMIT_MS, RawClient } from "@kvorum/testkit";
-import type { Ledger } from "../durability/ledger.ts";
-import { valueText } from "../durability/ledger.ts";
+import { type Ledger, valueText } from "../durability/ledger.ts";
 import { makeOperation } from "../durability/operation.ts";
 
 const ALL_KEYS = Uint8Array.of(0);

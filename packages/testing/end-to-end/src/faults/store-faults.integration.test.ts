@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
+  type ClusterMember,
   clusterPrograms,
   HANG_LIMIT_MS,
   skipWithoutPrograms,

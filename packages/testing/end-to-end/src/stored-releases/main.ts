@@ -9,8 +9,12 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Credentials } from "@kvorum/client";
-import type { MemberProcess } from "@kvorum/testkit";
-import { kvorumServer, repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
+import {
+  kvorumServer,
+  type MemberProcess,
+  repositoryRoot,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
 import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import { clientOf, prepareMember, RELEASES_FOLDER, runProgram } from "./stored-release.ts";

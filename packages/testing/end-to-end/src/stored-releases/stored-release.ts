@@ -11,8 +11,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Client, type Credentials, grpcConnector } from "@kvorum/client";
-import type { ServerCommand } from "@kvorum/testkit";
-import { MemberProcess, repositoryRoot } from "@kvorum/testkit";
+import { MemberProcess, repositoryRoot, type ServerCommand } from "@kvorum/testkit";
 
 export const RELEASES_FOLDER: string = join(
   repositoryRoot,

@@ -2,8 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { extendedKeyUsage, Pki, pairOf, writeCaseFiles } from "@kvorum/net/testing";
-import type { ClusterMember } from "@kvorum/testkit";
-import { clusterPrograms, findProgram, skipWithout, skipWithoutPrograms } from "@kvorum/testkit";
+import {
+  type ClusterMember,
+  clusterPrograms,
+  findProgram,
+  skipWithout,
+  skipWithoutPrograms,
+} from "@kvorum/testkit";
 import { runProgram } from "./run-program.ts";
 import { startTlsCluster } from "./tls-cluster.ts";
 

@@ -6,9 +6,9 @@ import { after, before, type TestContext, test } from "node:test";
 import { connect } from "node:tls";
 import { utf8ToBytes } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
-import type { ClusterMember } from "@kvorum/testkit";
 import {
   type CertificateFiles,
+  type ClusterMember,
   clusterPrograms,
   kindsUnderTest,
   OpensslCa,

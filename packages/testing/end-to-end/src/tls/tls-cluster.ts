@@ -4,8 +4,7 @@
  */
 
 import type { TestContext } from "node:test";
-import type { ServerCommand } from "@kvorum/testkit";
-import { ClusterMember, freePorts } from "@kvorum/testkit";
+import { ClusterMember, freePorts, type ServerCommand } from "@kvorum/testkit";
 
 export interface TlsMember {
   readonly member: ClusterMember;

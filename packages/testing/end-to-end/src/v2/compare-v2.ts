@@ -7,8 +7,7 @@ import assert from "node:assert/strict";
 import { request as httpRequest } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
-import type { ServerCommand } from "@kvorum/testkit";
-import { MemberProcess } from "@kvorum/testkit";
+import { MemberProcess, type ServerCommand } from "@kvorum/testkit";
 import { RequestGenerator, type V2Request } from "./request-generator.ts";
 
 export interface CompareV2Options {

@@ -7,8 +7,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
-import type { ClusterMember } from "@kvorum/testkit";
-import { type Cluster, kvorumServer, referenceServer, withCluster } from "@kvorum/testkit";
+import {
+  type Cluster,
+  type ClusterMember,
+  kvorumServer,
+  referenceServer,
+  withCluster,
+} from "@kvorum/testkit";
 import { send } from "./compare-v2.ts";
 import type { V2Request } from "./request-generator.ts";
 

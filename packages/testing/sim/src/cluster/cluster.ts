@@ -5,8 +5,14 @@
  */
 
 import { SeededRandom } from "@kvorum/base";
-import type { Bootstrap, Member, MemberSettings } from "@kvorum/server-core/member";
-import { newBootstrap, OutdatedRelease, SERVER_VERSION } from "@kvorum/server-core/member";
+import {
+  type Bootstrap,
+  type Member,
+  type MemberSettings,
+  newBootstrap,
+  OutdatedRelease,
+  SERVER_VERSION,
+} from "@kvorum/server-core/member";
 import { StorageError } from "@kvorum/storage";
 import { type CrashKind, MemberDisk } from "../environment/disk.ts";
 import { StoredContent } from "../environment/engine.ts";

@@ -4,20 +4,23 @@
  * store with a snapshot completes after a delay.
  */
 
-import type {
-  AppliedMarker,
-  Backend,
-  BackendEngine,
-  BackendView,
-  BucketName,
-  BuiltStore,
-  FileSystem,
-  RevisionsView,
-  ScanRange,
-  StorageErrorCode,
-  Visit,
+import {
+  type AppliedMarker,
+  type Backend,
+  type BackendEngine,
+  type BackendView,
+  type BucketName,
+  type BuiltStore,
+  buildInMemory,
+  type FileSystem,
+  MemoryBackend,
+  type RevisionsView,
+  revisionKey,
+  type ScanRange,
+  StorageError,
+  type StorageErrorCode,
+  type Visit,
 } from "@kvorum/storage";
-import { buildInMemory, MemoryBackend, revisionKey, StorageError } from "@kvorum/storage";
 import type { CrashKind, MemberDisk } from "./disk.ts";
 import { STORE_FILE } from "./disk-corruption.ts";
 import { type Process, SimulatedCrash } from "./process.ts";

@@ -9,19 +9,19 @@
 
 import { assert } from "@kvorum/base";
 import { type ErrorCode, errorTable, type etcdserverpb } from "@kvorum/proto";
-import type {
-  Call,
-  CommittedLog,
-  History,
-  MemberHash,
-  Messages,
-  Method,
-  Operation,
-  OperationOf,
-  Watch,
-  WatchSegment,
+import {
+  type Call,
+  type CommittedLog,
+  emptyHistory,
+  type History,
+  type MemberHash,
+  type Messages,
+  type Method,
+  type Operation,
+  type OperationOf,
+  type Watch,
+  type WatchSegment,
 } from "./history.ts";
-import { emptyHistory } from "./history.ts";
 
 const codesByError = new Map<string, ErrorCode>(
   (Object.keys(errorTable) as ErrorCode[]).map((code) => [

@@ -3,10 +3,13 @@
  * message instead of throwing. No call is retried and no error is suppressed.
  */
 
-import type { MethodDescriptor } from "@kvorum/proto";
-import { etcdserverpb } from "@kvorum/proto";
-import type { CallSink, CallTemplate, ConnectOptions } from "./connection.ts";
-import { RawConnection } from "./connection.ts";
+import { etcdserverpb, type MethodDescriptor } from "@kvorum/proto";
+import {
+  type CallSink,
+  type CallTemplate,
+  type ConnectOptions,
+  RawConnection,
+} from "./connection.ts";
 import type { HeaderField } from "./hpack.ts";
 
 export interface RawReply {

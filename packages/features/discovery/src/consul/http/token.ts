@@ -3,8 +3,12 @@
  * token.
  */
 
-import type { Caller } from "@kvorum/feature-kit";
-import { certificateIdentity, originOf, verifyUserPassword } from "@kvorum/feature-kit";
+import {
+  type Caller,
+  certificateIdentity,
+  originOf,
+  verifyUserPassword,
+} from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import type { Query } from "./query.ts";
 

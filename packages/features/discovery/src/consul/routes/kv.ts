@@ -1,8 +1,8 @@
 /** `/v1/kv/`. The Consul key `a/b` is the etcd key `consul/a/b`, and its indexes are revisions. */
 
 import { kv, watchMethod } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
+  type Calls,
   checkReadable,
   type Interval,
   intersect,

@@ -1,6 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { Parameter } from "@kvorum/feature-kit";
-import { badRequest } from "@kvorum/feature-kit";
+import { badRequest, type Parameter } from "@kvorum/feature-kit";
 
 export function text(description: string): Parameter<string> {
   return {

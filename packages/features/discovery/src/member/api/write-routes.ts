@@ -4,10 +4,10 @@
 
 import { CatalogError, HEALTH_STATES, type InstanceName, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
-import type { Calls } from "@kvorum/feature-kit";
 import {
   accessOf,
   badRequest,
+  type Calls,
   clientOfCaller,
   jsonReply,
   jsonResponse,

@@ -5,8 +5,7 @@ import { formatSize, GrpcStatus, latin1ToBytes } from "@kvorum/base";
 import { ClientError } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { type KeyUsage, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/feature-kit";
-import type { Block } from "@kvorum/feature-kit/command";
-import { adminMethod, defineRun, type Session } from "@kvorum/feature-kit/command";
+import { adminMethod, type Block, defineRun, type Session } from "@kvorum/feature-kit/command";
 import { scanInPages } from "./paged-scan.ts";
 
 export const run = defineRun(async (session) => {
