@@ -92,8 +92,6 @@ export interface Backend {
   readonly sizeBytes: number;
   /** Bytes allocated and in use. */
   readonly sizeInUseBytes: number;
-  defragment(): void;
-  close(): void;
 }
 
 /** Copies stored records and verifies their checksums in bulk. */

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { kv } from "@kvorum/client";
-import { addApiFeature, jsonReply, jsonResponse, Problem, route, schema } from "@kvorum/feature-kit";
+import {
+  addApiFeature,
+  jsonReply,
+  jsonResponse,
+  Problem,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
 import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
