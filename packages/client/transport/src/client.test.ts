@@ -303,18 +303,27 @@ test("Client.logIn() succeeds if the server has authentication disabled", async 
   assert.equal(calls[1]!.metadata.length, 1);
 });
 
-test("Client.unary() tries each endpoint once if all are etcd 3.4 learners", async () => {
-  const unavailable = failure(GrpcStatus.Unavailable, errorTable.NotSupportedForLearner.text);
+// etcd 3.4 reports Unavailable, and later releases report FailedPrecondition.
+for (const status of [GrpcStatus.Unavailable, GrpcStatus.FailedPrecondition]) {
+  const rejected = failure(status, errorTable.NotSupportedForLearner.text);
   const endpoints = ["a:1", "b:1"];
-  const learners = scripted(() => unavailable, { endpoints });
-  const error = await rejection(learners.client.unary(kv.range, {}));
-  assert.equal(error.code, "NotSupportedForLearner");
-  assert.equal(learners.calls.length, 2);
-  const mixed = scripted((_, endpoint) => (endpoint === "a:1" ? unavailable : rangeResponse), {
-    endpoints,
+
+  test(`Client.unary() tries each endpoint once if all are learners (status ${status})`, async () => {
+    const { client, calls } = scripted(() => rejected, { endpoints });
+    const error = await rejection(client.unary(kv.range, {}));
+    assert.equal(error.code, "NotSupportedForLearner");
+    assert.equal(calls.length, 2);
   });
-  assert.equal((await mixed.client.unary(kv.range, {})).count, 1);
-});
+
+  test(`Client.unary() avoids a learner after its first rejection (status ${status})`, async () => {
+    const { client, calls } = scripted(
+      (_, endpoint) => (endpoint === "a:1" ? rejected : new Uint8Array(0)),
+      { endpoints },
+    );
+    for (let i = 0; i < 6; i++) await client.unary(kv.put, {});
+    assert.equal(calls.length, 7);
+  });
+}
 
 test("Client.logIn() rejects if the password is wrong", async () => {
   const { client } = scripted(() => known("AuthFailed"), {

@@ -6,6 +6,7 @@
  *   never reached a server, so that no call is applied twice without the caller's knowledge.
  * - If a member is unresponsive on an open connection, reads are also sent to another member, and
  *   new calls go to the other members for a while.
+ * - A call or stream that a learner rejects is sent to another endpoint.
  * - Given a name and password, the client logs in before its first call and again when a server no
  *   longer recognizes the token. Given a token, it sends that token.
  *
@@ -15,7 +16,7 @@
 
 import type { Clock, Random, Timers } from "@kvorum/base";
 import { DecodeError, errorTable, GrpcStatus, type Init } from "@kvorum/proto";
-import { CallFailure, type CallMetadata, type ChannelStream, type Connect } from "./channel.ts";
+import { CallFailure, type CallMetadata, type Connect } from "./channel.ts";
 import { connectionError } from "./connection-error.ts";
 import { addressText, type Endpoint, parseEndpoint } from "./endpoint.ts";
 import { type ConnectionChange, EndpointPool, type PickedChannel } from "./endpoint-pool.ts";
@@ -41,6 +42,7 @@ import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
 import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
+import { type MemberStream, type StreamAttempt, TypedStream } from "./typed-stream.ts";
 
 /** The API version that this client implements, as an etcd server version. */
 const CLIENT_API_VERSION = "3.7";
@@ -105,26 +107,6 @@ export interface StreamOptions extends CallOptions {
    * stream to move it off an unresponsive member.
    */
   readonly isResumable?: boolean;
-}
-
-export interface ClientStream<Request, Response> extends AsyncIterable<Response> {
-  send(request: Init<Request>): void;
-  halfClose(): void;
-  cancel(): void;
-}
-
-export interface MemberStream<Request, Response> extends ClientStream<Request, Response> {
-  /**
-   * Makes one call to the member that serves the stream, over the same connection. The call is
-   * never retried.
-   *
-   * @throws ClientError
-   */
-  callMember<Request, Response>(
-    method: Method<Request, Response>,
-    request: Init<Request>,
-    timeoutMs: number,
-  ): Promise<Response>;
 }
 
 export class Client {
@@ -249,9 +231,28 @@ export class Client {
         ? deadlineMs
         : this.clock.monotonicMs() + options.connectTimeoutMs;
     if (this.#needsLogin()) await this.#logIn(connectDeadlineMs, options.signal);
-    const picked = await this.#pick(connectDeadlineMs, options.signal);
+    const learners: string[] = [];
+    const open = async (): Promise<StreamAttempt> => {
+      const picked = await this.#pick(connectDeadlineMs, options.signal);
+      return {
+        ...this.#openStream(picked, method.path, options, deadlineMs),
+        retry: async (error) =>
+          (await this.#retriesAfterLearner(error, picked, learners, options.signal))
+            ? open()
+            : null,
+      };
+    };
+    return new TypedStream(await open(), method, options.signal ?? null);
+  }
+
+  #openStream(
+    picked: PickedChannel,
+    path: string,
+    options: StreamOptions,
+    deadlineMs: number | null,
+  ): Omit<StreamAttempt, "retry"> {
     const since = this.#pool.mark(picked.channel);
-    const stream = picked.channel.stream(method.path, {
+    const stream = picked.channel.stream(path, {
       metadata: this.#metadata(options),
       timeoutMs: this.#remaining(deadlineMs),
     });
@@ -260,11 +261,11 @@ export class Client {
       isAbandoned = true;
       stream.cancel();
     };
-    return new TypedStream(stream, method, {
+    return {
+      stream,
       onCancel: options.isResumable ? this.#liveness?.guard(picked.channel, abandon) : undefined,
-      signal: options.signal ?? null,
-      call: (path, request, timeoutMs) =>
-        picked.channel.unary(path, request, {
+      call: (unaryPath, request, timeoutMs) =>
+        picked.channel.unary(unaryPath, request, {
           metadata: this.#metadata(options),
           timeoutMs,
           signal: options.signal ?? null,
@@ -275,7 +276,29 @@ export class Client {
         if (error.status === GrpcStatus.DeadlineExceeded) this.#pool.recordTimeout(since);
         return error;
       },
-    });
+    };
+  }
+
+  /**
+   * Returns true if `error` is a learner's rejection and another endpoint may accept the call. The
+   * status is not checked, because it differs between etcd releases.
+   * @param learners - the endpoints that have rejected this call, once for each rejection.
+   */
+  async #retriesAfterLearner(
+    error: ClientError,
+    picked: PickedChannel,
+    learners: string[],
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    if (error.code !== "NotSupportedForLearner") return false;
+    this.#pool.recordLearner(picked.channel);
+    const isRepeated = learners.includes(picked.endpoint.text);
+    learners.push(picked.endpoint.text);
+    if (learners.length >= MAX_READ_ATTEMPTS) return false;
+    if (this.endpoints.every(({ text }) => learners.includes(text))) return false;
+    // The other endpoints are not connected yet.
+    if (isRepeated) await pause(READ_RETRY_PAUSE_MS, signal, this.timers);
+    return true;
   }
 
   /**
@@ -373,7 +396,7 @@ export class Client {
     }
     let logins = 0;
     let changesCount = 0;
-    let learnersCount = 0;
+    const learners: string[] = [];
     for (let attempt = 0; ; attempt++) {
       let picked: PickedChannel | null = null;
       let error: ClientError;
@@ -420,11 +443,9 @@ export class Client {
         await this.#logIn(deadlineMs, options.signal);
         continue;
       }
+      if (await this.#retriesAfterLearner(error, picked, learners, options.signal)) continue;
+      if (error.code === "NotSupportedForLearner") throw error;
       if (error.status !== GrpcStatus.Unavailable || attempt + 1 >= MAX_READ_ATTEMPTS) throw error;
-      // etcd 3.4 also reports a learner's rejection as Unavailable. The call can succeed only on
-      // another endpoint.
-      learnersCount = error.code === "NotSupportedForLearner" ? learnersCount + 1 : 0;
-      if (learnersCount === this.endpoints.length) throw error;
       if (method.kind === "write" && error.outcome !== "did not happen") throw error;
       if (method.kind === "write" && error.code !== "Other") throw error;
       if ((attempt + 1) % this.endpoints.length === 0) {
@@ -549,83 +570,6 @@ export class Client {
 
   #remaining(deadlineMs: number | null): number | null {
     return deadlineMs === null ? null : Math.max(0, deadlineMs - this.clock.monotonicMs());
-  }
-}
-
-interface TypedStreamOptions {
-  readonly onCancel: (() => void) | undefined;
-  readonly signal: AbortSignal | null;
-  readonly call: (path: string, request: Uint8Array, timeoutMs: number) => Promise<Uint8Array>;
-  readonly classify: (failure: unknown) => ClientError;
-}
-
-class TypedStream<Request, Response> implements MemberStream<Request, Response> {
-  readonly #stream: ChannelStream;
-  readonly #method: Method<Request, Response>;
-  readonly #signal: AbortSignal | null;
-  readonly #call: TypedStreamOptions["call"];
-  readonly #classify: TypedStreamOptions["classify"];
-  readonly #onCancel: TypedStreamOptions["onCancel"];
-  readonly #onAbort = () => this.#stream.cancel();
-
-  constructor(
-    stream: ChannelStream,
-    method: Method<Request, Response>,
-    options: TypedStreamOptions,
-  ) {
-    this.#stream = stream;
-    this.#method = method;
-    this.#signal = options.signal;
-    this.#call = options.call;
-    this.#onCancel = options.onCancel;
-    this.#classify = options.classify;
-    if (this.#signal?.aborted) stream.cancel();
-    else this.#signal?.addEventListener("abort", this.#onAbort, { once: true });
-  }
-
-  send(request: Init<Request>): void {
-    this.#stream.send(this.#method.encode(request));
-  }
-
-  halfClose(): void {
-    this.#stream.halfClose();
-  }
-
-  cancel(): void {
-    this.#onCancel?.();
-    this.#signal?.removeEventListener("abort", this.#onAbort);
-    this.#stream.cancel();
-  }
-
-  async callMember<Request, Response>(
-    method: Method<Request, Response>,
-    request: Init<Request>,
-    timeoutMs: number,
-  ): Promise<Response> {
-    try {
-      return method.decode(await this.#call(method.path, method.encode(request), timeoutMs));
-    } catch (failure) {
-      throw this.#classify(failure);
-    }
-  }
-
-  async *[Symbol.asyncIterator](): AsyncIterator<Response> {
-    const messages = this.#stream[Symbol.asyncIterator]();
-    try {
-      for (;;) {
-        let response: Response;
-        try {
-          const next = await messages.next();
-          if (next.done === true) return;
-          response = this.#method.decode(next.value);
-        } catch (failure) {
-          throw this.#classify(failure);
-        }
-        yield response;
-      }
-    } finally {
-      this.cancel();
-    }
   }
 }
 

@@ -10,7 +10,7 @@
  *
  * Connections are only attempted on demand, so an idle client with a dead server costs nothing. A
  * member that is unresponsive on an open connection is used only as a last resort, until it
- * responds or a timeout expires.
+ * responds or a timeout expires. The same applies to a learner, which rejects most calls.
  */
 
 import type { Clock, Random, TimerHandle, Timers } from "@kvorum/base";
@@ -27,6 +27,7 @@ import {
   CONNECT_BACKOFF_CAP_MS,
   CONNECT_BACKOFF_FACTOR,
   CONNECT_BACKOFF_FIRST_MS,
+  LEARNER_MS,
   MIN_SILENCE_MS,
   RETIRED_CHANNEL_MS,
   SILENT_MEMBER_MS,
@@ -117,6 +118,8 @@ export class EndpointPool {
   readonly #waiters = new Set<Waiter>();
   /** Channels that timed out, mapped to the time until which they are treated as unresponsive. */
   readonly #silent = new Map<Channel, number>();
+  /** Channels to learners, mapped to the time until which they are avoided. */
+  readonly #learners = new Map<Channel, number>();
   #next = 0;
   #isClosed = false;
   /** The latest connection failure, in gRPC's wording; "" before the first. */
@@ -224,7 +227,7 @@ export class EndpointPool {
   takeOther(than: Channel): PickedChannel | null {
     if (this.#isClosed) return null;
     this.#openMissing();
-    return this.#take((channel) => channel !== than && this.isResponsive(channel));
+    return this.#take((channel) => channel !== than && this.#isPreferred(channel));
   }
 
   mark(channel: Channel): Mark {
@@ -256,6 +259,11 @@ export class EndpointPool {
     if (slot !== undefined) this.#setHealth(slot, "connected", null);
   }
 
+  /** Records that the member rejected a call because it is a learner. */
+  recordLearner(channel: Channel): void {
+    if (channel.isOpen) this.#learners.set(channel, this.#clock.monotonicMs() + LEARNER_MS);
+  }
+
   /** Closes all connections; waiting callers get "closed". */
   close(): void {
     if (this.#isClosed) return;
@@ -269,9 +277,14 @@ export class EndpointPool {
   }
 
   #takeReady(): PickedChannel | null {
-    return this.#silent.size === 0
+    return this.#silent.size + this.#learners.size === 0
       ? this.#take(() => true)
-      : (this.#take((channel) => this.isResponsive(channel)) ?? this.#take(() => true));
+      : (this.#take((channel) => this.#isPreferred(channel)) ?? this.#take(() => true));
+  }
+
+  #isPreferred(channel: Channel): boolean {
+    const isLearner = (this.#learners.get(channel) ?? 0) > this.#clock.monotonicMs();
+    return !isLearner && this.isResponsive(channel);
   }
 
   /**
@@ -338,6 +351,7 @@ export class EndpointPool {
   #lost(slot: Slot, channel: Channel): void {
     slot.channels.delete(channel);
     this.#silent.delete(channel);
+    this.#learners.delete(channel);
     if (slot.channel !== channel || this.#isClosed || slot.isRetired) return;
     slot.channel = null;
     slot.state = "idle";

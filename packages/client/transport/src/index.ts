@@ -10,7 +10,6 @@ export {
   type CallOptions,
   Client,
   type ClientOptions,
-  type ClientStream,
   type Credentials,
   type FailedAttempt,
   type StreamOptions,
@@ -58,6 +57,7 @@ export {
   type SrvRecord,
 } from "./srv-records.ts";
 export { systemClock, systemTimers } from "./system-ports.ts";
+export type { ClientStream } from "./typed-stream.ts";
 export {
   type Watch,
   WatchConnection,

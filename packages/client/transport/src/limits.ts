@@ -61,6 +61,15 @@ export const REJECTED_READ_BACKOFF_MS = 250;
  */
 export const MIN_SILENCE_MS = 500;
 
+/**
+ * Maximum number of requests that a stream keeps until its first response, in case a learner rejects
+ * the stream. Beyond it, the caller receives the rejection.
+ */
+export const MAX_REPLAYED_REQUESTS = 10_000;
+
+/** How long a learner is used only as a last resort. It may be promoted at any time. */
+export const LEARNER_MS = 10_000;
+
 /** How long a member that timed out is used only as a last resort. */
 export const SILENT_MEMBER_MS = 10_000;
 

@@ -18,7 +18,7 @@
 
 import { assert } from "@kvorum/base";
 import { errorTable, type etcdserverpb, GrpcStatus, type Init } from "@kvorum/proto";
-import type { Client, MemberStream } from "./client.ts";
+import type { Client } from "./client.ts";
 import { ClientError, errorFromStatus } from "./errors.ts";
 import {
   MAX_WATCH_QUEUE,
@@ -29,6 +29,7 @@ import {
 import { maintenance, watchMethod } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { reportsProgressInOrder } from "./progress-order.ts";
+import type { MemberStream } from "./typed-stream.ts";
 
 export type WatchResponse = etcdserverpb.WatchResponse;
 export type WatchRequest = Init<Omit<etcdserverpb.WatchCreateRequest, "watchId" | "fragment">>;
