@@ -3,6 +3,7 @@
  * of errors that are sent over the wire.
  */
 
+export { canonicalEncoding } from "./canonical.ts";
 export { type ErrorCode, errorTable, GrpcStatus, grpcStatusName, RequestError } from "./errors.ts";
 export * as authpb from "./gen/authpb.ts";
 export * as etcdserverpb from "./gen/etcdserverpb.ts";

@@ -71,6 +71,7 @@ export {
 } from "./lease/lease-limits.ts";
 export { type LeaseCounters, Lessor, type RenewOutcome, type TimeToLive } from "./lease/lessor.ts";
 export { packKeys, visitPackedKeys } from "./lease/packed-keys.ts";
+export { canonicalRequest } from "./log-entry/canonical-request.ts";
 export { type Caller, EntryParser } from "./log-entry/entry-parser.ts";
 export { wrapRequest } from "./log-entry/entry-writer.ts";
 export { AuthField, operationNames, RequestField } from "./log-entry/request-fields.ts";

@@ -18,7 +18,7 @@ import {
   type Waiter,
 } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
-import type { Caller, Store } from "@kvorum/store";
+import { type Caller, canonicalRequest, type Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
@@ -140,11 +140,12 @@ export class GrpcMember implements ServedMember {
   // Writes and reads -------------------------------------------------------------------------
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
+    const canonical = canonicalRequest(field, request);
     const nowMs = this.#clock.monotonicMs();
     const callWaiter = new CallWaiter(this, call, field, nowMs);
     const waiter = this.#wrapWaiter?.(call, callWaiter, nowMs) ?? callWaiter;
     const checked = this.callers.ofEntry(call, caller);
-    this.replica.proposals.propose(field, request, waiter, nowMs, checked);
+    this.replica.proposals.propose(field, canonical, waiter, nowMs, checked);
   }
 
   propose: ServedMember["propose"] = (field, request, settled, isWanted = () => true) => {

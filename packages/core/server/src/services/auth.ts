@@ -46,15 +46,14 @@ export function registerAuth(
     method: string,
     field: number,
     decode: (bytes: Uint8Array) => Request,
-    check: (request: Request, bytes: Uint8Array) => void = () => {},
+    check: (request: Request, bytes: Uint8Array, call: UnaryCall) => void = () => {},
   ): void =>
     unary(routes, member, `${service}/${method}`, decode, (request, call, bytes) => {
-      check(request, bytes);
+      check(request, bytes, call);
       member.proposeCall(field, bytes, call, member.callers.of(call));
     });
   proposed("AuthEnable", AuthField.ENABLE, etcdserverpb.decodeAuthEnableRequest);
   proposed("AuthDisable", AuthField.DISABLE, etcdserverpb.decodeAuthDisableRequest);
-  proposed("AuthStatus", AuthField.STATUS, etcdserverpb.decodeAuthStatusRequest);
   proposed("UserDelete", AuthField.USER_DELETE, etcdserverpb.decodeAuthUserDeleteRequest);
   proposed("UserGet", AuthField.USER_GET, etcdserverpb.decodeAuthUserGetRequest);
   proposed("UserList", AuthField.USER_LIST, etcdserverpb.decodeAuthUserListRequest);
@@ -80,12 +79,34 @@ export function registerAuth(
     "RoleGrantPermission",
     AuthField.ROLE_GRANT_PERMISSION,
     etcdserverpb.decodeAuthRoleGrantPermissionRequest,
-    (_request, bytes) => admitAccountData(bytes),
+    ({ perm }, bytes, call) => {
+      // An etcd 3.4 member panics on an entry without a permission.
+      if (perm === null) {
+        member.callers.admin(call);
+        throw new RequestError("PermissionNotGiven");
+      }
+      admitAccountData(bytes);
+    },
   );
   proposed(
     "RoleRevokePermission",
     AuthField.ROLE_REVOKE_PERMISSION,
     etcdserverpb.decodeAuthRoleRevokePermissionRequest,
+  );
+
+  unary(
+    routes,
+    member,
+    `${service}/AuthStatus`,
+    etcdserverpb.decodeAuthStatusRequest,
+    (_request, call, bytes) => {
+      const caller = member.callers.of(call);
+      // An etcd 3.4 member panics on this entry. Until the cluster version is decided, any member
+      // may run that release.
+      const { cluster } = member.versions;
+      if (cluster === null || speaks34(cluster)) readAuthStatus(member, call);
+      else member.proposeCall(AuthField.STATUS, bytes, call, caller);
+    },
   );
 
   /**
@@ -166,6 +187,24 @@ export function registerAuth(
       });
     },
   );
+}
+
+/** Serves AuthStatus as a linearizable read, without a log entry. */
+function readAuthStatus(member: ServedMember, call: UnaryCall): void {
+  member.afterReadIndex((error) => {
+    if (error !== null) {
+      failCall(member, call, error);
+      return;
+    }
+    const { auth, revision } = member.store;
+    call.respondJoined(
+      member.headers.field(revision, member.appliedTerm),
+      etcdserverpb.encodeAuthStatusResponse({
+        enabled: auth.isEnabled,
+        authRevision: auth.revision,
+      }),
+    );
+  });
 }
 
 /**

@@ -105,7 +105,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
 
   const puts = new PutAdmission();
   const proposePut = (bytes: Uint8Array, call: UnaryCall): void => {
-    // Validate the encoded request, because its bytes enter the log unchanged.
+    // Validate the encoded request, because a put is never decoded into an object.
     if (!member.admitWrite(puts.read(bytes))) throw new RequestError("NoSpace");
     puts.check();
     admitLeasedPut(member, puts.leasedKeyBytes);

@@ -91,6 +91,12 @@ export function registerMaintenance(
       const { callers } = member;
       const isReading = request.action === etcdserverpb.AlarmAction.GET;
       const caller = isReading ? callers.known(call) : callers.admin(call);
+      const isActivation = request.action === etcdserverpb.AlarmAction.ACTIVATE;
+      if (isActivation && request.alarm === etcdserverpb.AlarmType.NONE) {
+        // The request has no effect, but an etcd 3.4 member would store the alarm or exit.
+        call.respond(member.headers.field(member.store.revision, member.appliedTerm));
+        return;
+      }
       member.proposeCall(RequestField.ALARM, bytes, call, caller);
     },
     maintenanceGate,

@@ -49,10 +49,12 @@ export interface ServedMember {
   readonly appliedTerm: number;
 
   /**
-   * Proposes a copy of the client's request bytes. Responds to the call with the entry's outcome
+   * Proposes a copy of the client's request bytes, re-encoded if other etcd releases could decode them
+   * differently. Responds to the call with the entry's outcome
    * once the entry is durable on a majority and applied.
    * @param caller - the caller against which the entry is authorized at apply time, or null if auth
    *   is disabled.
+   * @throws DecodeError if Go etcd would reject the bytes as malformed.
    */
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void;
 

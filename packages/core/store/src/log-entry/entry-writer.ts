@@ -1,7 +1,7 @@
 /**
- * Builds log entry data: an InternalRaftRequest containing the client's request bytes unchanged,
- * plus a header (the id and, if auth is enabled, the caller). docs/spec/apply.md 2. The request is
- * never re-encoded.
+ * Builds log entry data: an InternalRaftRequest containing the encoded request,
+ * plus a header (the id and, if auth is enabled, the caller). docs/spec/apply.md 2. A client's
+ * bytes must first pass through canonical-request.ts.
  */
 
 import { EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
