@@ -194,9 +194,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     notices,
     backlog,
     selfRemoval,
-    peerDown: (peerId) => {
-      if (failover.peerDown(peerId)) waiters.markOrphaned(loop.queuedProposalIds);
-    },
+    peerDown: (peerId) => failover.peerDown(peerId),
   });
   const transport = environment.openTransport({ memberId: id, clusterId }, receiver);
   outgoing.attach(transport);
@@ -347,7 +345,8 @@ function createRequests(
     ...way,
     requests,
     lessor: () => store.lessor,
-    confirmLeading: () => reads.confirm(),
+    isSoleLeader: () => reads.canReadNow,
+    confirmLeading: (options) => reads.confirm(options),
     forgetCheckpoint: (id) => leaseCheckpoints.forget(id),
     runSliced: (job) => new Promise((resolve, reject) => void jobs.run(job, resolve, reject)),
     stepKeys: store.readSizes.sliceKeys,

@@ -9,7 +9,7 @@ export function peerServices(
   member: Member,
   checkPromotion: (token: string) => Promise<void>,
 ): PeerServices {
-  const { jobs, leadership, leases, membership, reads, store } = member;
+  const { jobs, leases, membership, reads, store } = member;
   const caughtUp = (): Promise<void> =>
     new Promise((resolve, reject) => {
       reads.afterReadIndex((error) => {
@@ -45,10 +45,7 @@ export function peerServices(
       await checkPromotion(token);
       return await member.promote(id, () => Promise.resolve(token));
     },
-    renewLease: async (id) => {
-      if (!leadership.isTicking) await caughtUp();
-      return leases.renewHere(id);
-    },
+    renewLease: (id) => leases.renewHere(id),
     timeToLive: (question) => leases.timeToLiveHere(question),
   };
 }

@@ -28,7 +28,8 @@ test("a leader promotes its lessor once per term, even if more empty entries fol
     duties: { leading: () => {} },
     failure: { report: assert.fail },
     appliedLog: { applied: () => {} },
-    failover: { wasElectionEarly: false },
+    failover: { isRecent: false },
+    membership: { failOrphaned: () => {} },
     waiters: { failOrphaned: () => 0 },
     background: { snapshots: { applied: () => {} } },
   };
@@ -64,6 +65,7 @@ function loggingReactions(): { reactions: RaftEventHandler; lines: readonly stri
     logger: log,
     node: { term: 2 },
     leadership: { isLeader: false, leaderChanged: ignore },
+    failover: { isRecent: false },
     transfer: { leaderChanged: ignore },
     leases: { leaderChanged: ignore },
     duties: { publication: { check: ignore } },

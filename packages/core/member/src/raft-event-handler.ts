@@ -27,7 +27,7 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   /** The last term whose first entry was applied while that term was current. */
   #startedTerm = -1;
-  /** The leader that was last logged, or 0 for none. */
+  /** The current leader, or 0 for none. */
   #leaderId = 0n;
 
   constructor(parts: MemberParts, metrics: MemberMetrics) {
@@ -61,6 +61,7 @@ export class RaftEventHandler implements EffectLoopEvents {
     this.#startedTerm = entry.Term;
     if (leadership.isLeader) this.#onLeading();
     this.#metrics.proposalsFailed.add(waiters.failOrphaned());
+    this.#parts.membership.failOrphaned();
   }
 
   batchApplied(durationMs: number): void {
@@ -102,14 +103,23 @@ export class RaftEventHandler implements EffectLoopEvents {
   // Leaders ----------------------------------------------------------------------------------
 
   leaderChanged(leaderId: bigint): void {
-    const { duties, leadership, leases, store, transfer } = this.#parts;
-    this.#logLeaderChange(leaderId);
+    const { duties, failover, leadership, leases, store, transfer } = this.#parts;
     const wasLeader = leadership.isLeader;
+    // A follower's proposals survive a leadership transfer, because the old leader forwards them.
+    const isLost = wasLeader || leadership.hasLeaderTimedOut || failover.isRecent;
+    if (this.#leaderId !== 0n && isLost) this.#markOrphaned();
+    this.#logLeaderChange(leaderId);
     leadership.leaderChanged(leaderId);
     if (wasLeader && !leadership.isLeader) store.lessor.demote();
     transfer.leaderChanged(leaderId);
     if (leaderId !== 0n) leases.leaderChanged();
     duties.publication.check();
+  }
+
+  #markOrphaned(): void {
+    const { loop, membership, waiters } = this.#parts;
+    waiters.markOrphaned(loop.queuedProposalIds);
+    membership.markOrphaned(loop.queuedChangeIds);
   }
 
   /**
@@ -132,10 +142,10 @@ export class RaftEventHandler implements EffectLoopEvents {
    */
   #onLeading(): void {
     const { clock, duties, failover, failure, jobs, settings, store } = this.#parts;
-    // A partitioned former leader keeps renewing leases until it detects the partition, so extend
-    // all leases by that period. After an early election, also extend them by the election timeout
-    // that was skipped.
-    const extendMs = (failover.wasElectionEarly ? 2 : 1) * settings.electionTimeoutMs;
+    // A former leader that runs Go etcd or an earlier release acknowledges renewals until it detects
+    // that it is partitioned, so extend all leases by that period. After an early election, also
+    // extend them by the election timeout that was skipped.
+    const extendMs = (failover.isRecent ? 2 : 1) * settings.electionTimeoutMs;
     const failed = failure.report;
     promoteLessor({ lessor: store.lessor, jobs, clock, extendMs, failed });
     duties.leading();

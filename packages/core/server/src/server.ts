@@ -277,7 +277,6 @@ async function serve(
     const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }));
     const services = createServices(member, {
       timers: ports.timers,
-      nowMs: () => ports.clock.monotonicMs(),
       electionTimeoutMs: config.electionTimeoutMs,
       stopsOnDefrag: config.featureGates.StopGRPCServiceOnDefrag,
       progressNotifyIntervalMs: config.watchProgressNotifyIntervalMs,

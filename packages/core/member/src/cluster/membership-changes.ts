@@ -49,6 +49,8 @@ export class MembershipChanges implements Membership {
    * proposed again until it is applied.
    */
   readonly #due = new Map<bigint, () => void>();
+  /** Changes that were passed to a leader that has been lost. */
+  #orphanedIds: bigint[] = [];
 
   constructor(options: MembershipChangesOptions) {
     this.#options = options;
@@ -185,6 +187,19 @@ export class MembershipChanges implements Membership {
     this.#waiting.delete(id);
     this.#due.delete(id);
     settled?.(error);
+  }
+
+  /** Like `PendingRequests.markOrphaned`. Removals that are proposed again are exempt. */
+  markOrphaned(queuedIds: readonly bigint[]): void {
+    const isInFlight = (id: bigint): boolean => !queuedIds.includes(id) && !this.#due.has(id);
+    this.#orphanedIds = [...this.#waiting.keys()].filter(isInFlight);
+  }
+
+  /** Like `PendingRequests.failOrphaned`. */
+  failOrphaned(): void {
+    for (const id of this.#orphanedIds.splice(0)) {
+      this.#settle(id, new RequestError("TimeoutDueToLeaderFail"));
+    }
   }
 
   failAll(error: RequestError): void {

@@ -72,9 +72,11 @@ export interface Leading {
   /** True if this member is a learner, which does not vote. */
   readonly isLearner: boolean;
   /**
-   * False after a process pause. Another member may have become leader during the pause, so this
-   * member needs a read index before it serves a leader-only request.
+   * Whether a leader is known, or was lost so recently that an election is probably in progress.
+   * Requests that require a leader are accepted while this is true, and wait for the next leader.
    */
+  readonly expectsLeader: boolean;
+  /** False after a process pause, until the next tick. */
   readonly isTicking: boolean;
   /**
    * Time since the last contact with a leader, sampled at each tick. Infinity before the first
@@ -101,6 +103,11 @@ export interface Membership {
 
 /** Lease operations that only the leader can serve; forwarded to it if necessary. */
 export interface Leases {
+  /**
+   * Renews a lease synchronously and returns its TTL in seconds, if this member is the only voter.
+   * Returns null if the caller must use `renew`.
+   */
+  renewNow(id: bigint): number | null;
   /** Resolves with the granted TTL in seconds. */
   renew(id: bigint, isWanted: () => boolean): Promise<number>;
   timeToLive(

@@ -2,25 +2,47 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DiskLag } from "./disk-lag.ts";
 
-test("DiskLag reports excessive lag only while committed entries are not being persisted", () => {
-  const lag = new DiskLag(3);
-  const check = (stored: number, committed: number): boolean =>
-    lag.isTooLong({ stored, committed });
-  assert.deepEqual(
-    [check(5, 5), check(5, 5), check(5, 5), check(5, 5)],
-    [false, false, false, false],
-  );
-  // The disk is always behind, but makes progress.
-  for (let index = 5; index < 20; index++) assert.equal(check(index, index + 2), false);
-  assert.equal(check(30, 30), false);
-  assert.deepEqual([check(30, 40), check(31, 50), check(31, 60)], [false, false, true]);
-  assert.deepEqual(
-    [check(31, 60), check(31, 60), check(31, 60)],
-    [false, false, true],
-    "again later",
-  );
-  assert.equal(check(60, 60), false);
-  assert.deepEqual([check(60, 61), check(60, 61)], [false, false]);
-  lag.forget();
-  assert.deepEqual([check(60, 61), check(60, 61), check(60, 61)], [false, false, true]);
+const MAX_TICKS = 10;
+
+/**
+ * Appends one entry per tick. Each disk syncs back to back, and a sync covers the entries that
+ * existed when it started. Returns the first tick at which the lag is reported, or null.
+ */
+function firstReport(syncTicks: { leader: number; followers: number }, offset = 0): number | null {
+  const lag = new DiskLag(MAX_TICKS);
+  const storedAt = (tick: number, period: number, phase: number): number =>
+    Math.max(0, tick - ((tick + phase) % period) - period);
+  for (let tick = 1; tick < 500; tick++) {
+    const stored = storedAt(tick, syncTicks.leader, 0);
+    const committed = storedAt(tick, syncTicks.followers, offset);
+    if (lag.isTooLong({ last: tick, stored, committed })) return tick;
+  }
+  return null;
+}
+
+test("a disk that makes progress but takes 25 ticks per sync is reported", () => {
+  assert.equal(firstReport({ leader: 25, followers: 1 }), 1 + MAX_TICKS);
+});
+
+test("a disk that is slower than the followers' disks but within the limit is not reported", () => {
+  assert.equal(firstReport({ leader: 4, followers: 1 }), null);
+});
+
+test("equally slow disks are not reported, however their syncs are offset", () => {
+  for (let offset = 0; offset < 25; offset++) {
+    assert.equal(firstReport({ leader: 25, followers: 25 }, offset), null, `offset ${offset}`);
+  }
+});
+
+test("an entry that the followers cannot commit without the leader is not reported", () => {
+  const lag = new DiskLag(MAX_TICKS);
+  for (let i = 0; i < 100; i++) assert.ok(!lag.isTooLong({ last: 6, stored: 5, committed: 5 }));
+});
+
+test("reset() discards the lag of an earlier term", () => {
+  const lag = new DiskLag(2);
+  const check = (): boolean => lag.isTooLong({ last: 6, stored: 5, committed: 6 });
+  assert.deepEqual([check(), check(), check()], [false, false, true]);
+  lag.reset();
+  assert.deepEqual([check(), check(), check()], [false, false, true]);
 });

@@ -1,38 +1,54 @@
 /**
- * Detects a leader whose slow disk stalls the cluster. The symptom is an entry that the peers
- * stored and committed long ago but that the leader has not stored yet. Such a leader cannot apply
- * entries or respond to writes and lease renewals, but its heartbeats prevent the election of a
- * healthier member.
+ * Detects a leader whose disk is much slower than its followers' disks. The symptom is an entry
+ * that the followers stored and committed quickly, but that the leader still has not stored. Such a
+ * leader applies entries late, which delays its responses and the grants and expiry of all leases,
+ * but its heartbeats prevent the election of a healthier member.
  */
+
+/**
+ * How many times longer than the commit the local write must take. If all disks are equally slow,
+ * an entry that just misses the leader's sync takes twice as long, and another leader would be no
+ * better.
+ */
+const MIN_SLOWDOWN = 4;
+
+/** The end of the log at one tick. */
+interface Sample {
+  readonly index: number;
+  readonly tick: number;
+  /** The first tick at which `index` was committed. */
+  committedTick: number | null;
+}
+
 export class DiskLag {
   readonly #maxTicks: number;
-  /**
-   * The commit index that the local disk has yet to reach. It has no effect while the disk is
-   * caught up.
-   */
-  #awaitedIndex = 0;
-  #ticks = 0;
+  /** The samples that the local disk has not stored yet, oldest first. */
+  #samples: Sample[] = [];
+  #tick = 0;
 
+  /** @param maxTicks - how long a local write may take, however fast the followers are. */
   constructor(maxTicks: number) {
     this.#maxTicks = maxTicks;
   }
 
-  /**
-   * Call on each tick while this member is the leader. Returns true each time the disk has lagged
-   * for another `maxTicks` ticks.
-   */
-  isTooLong({ stored, committed }: { stored: number; committed: number }): boolean {
-    if (stored >= this.#awaitedIndex) {
-      this.#awaitedIndex = committed;
-      this.#ticks = 0;
+  /** Call on each tick while this member is the leader, with the log's indexes. */
+  isTooLong(log: { last: number; stored: number; committed: number }): boolean {
+    const tick = ++this.#tick;
+    this.#samples = this.#samples.filter(({ index }) => index > log.stored);
+    if (log.last > (this.#samples.at(-1)?.index ?? log.stored)) {
+      this.#samples.push({ index: log.last, tick, committedTick: null });
     }
-    if (stored >= this.#awaitedIndex || ++this.#ticks < this.#maxTicks) return false;
-    this.#ticks = 0;
-    return true;
+    for (const sample of this.#samples) {
+      if (sample.index <= log.committed) sample.committedTick ??= tick;
+    }
+    const [oldest] = this.#samples;
+    if (oldest?.committedTick == null) return false;
+    const commitTicks = oldest.committedTick - oldest.tick;
+    return tick - oldest.tick >= Math.max(this.#maxTicks, MIN_SLOWDOWN * commitTicks);
   }
 
-  /** Resets the state. Call when this member is not the leader. */
-  forget(): void {
-    this.#awaitedIndex = 0;
+  /** Call when this member is not the leader. */
+  reset(): void {
+    this.#samples.length = 0;
   }
 }

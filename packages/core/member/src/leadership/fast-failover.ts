@@ -49,19 +49,25 @@ export class FastFailover {
     this.#options = options;
   }
 
-  /** Whether the current term's election may have started before an election timeout had passed. */
-  get wasElectionEarly(): boolean {
-    return this.#lost !== null && this.#options.node.term === this.#lost.term + 1;
+  /**
+   * Whether a fast failover started less than an election timeout ago. A leader that is elected
+   * during that time is elected early.
+   */
+  get isRecent(): boolean {
+    const { clock, settings } = this.#options;
+    return (
+      this.#lost !== null && clock.monotonicMs() - this.#lost.atMs < settings.electionTimeoutMs
+    );
   }
 
-  /** Handles the transport's report that a peer is down. Returns true if it starts a failover. */
-  peerDown(peerId: bigint): boolean {
+  /** Handles the transport's report that a peer is down. */
+  peerDown(peerId: bigint): void {
     const { node, loop, links, clock, settings, logger } = this.#options;
     // Without pre-vote, a single follower's campaign would raise the term and depose the leader.
-    if (!settings.fastFailover || !settings.preVote || node.lead !== peerId) return false;
+    if (!settings.fastFailover || !settings.preVote || node.lead !== peerId) return;
     const atMs = clock.monotonicMs();
     // If the other links are down too, the cause is more likely the network or a shared proxy.
-    if (!links.hasQuorumSince(atMs)) return false;
+    if (!links.hasQuorumSince(atMs)) return;
     logger.info("leader closed all streams and refuses connections; starting fast failover", {
       "leader-id": peerId.toString(16),
     });
@@ -71,7 +77,6 @@ export class FastFailover {
       settings.heartbeatIntervalMs * (FIRST_DELAY + STAGGER * this.#earlierVotersCount()),
       settings.heartbeatIntervalMs * RETRY_DELAY,
     );
-    return true;
   }
 
   stop(): void {
@@ -102,14 +107,14 @@ export class FastFailover {
    * been broken.
    */
   #shouldCampaign(): boolean {
-    const { node, links, clock, settings } = this.#options;
+    const { node, links } = this.#options;
     const lost = this.#lost;
     return (
       lost !== null &&
       !node.isLearner &&
       node.lead === 0n &&
       node.term === lost.term &&
-      clock.monotonicMs() - lost.atMs < settings.electionTimeoutMs &&
+      this.isRecent &&
       links.hasQuorumSince(lost.atMs)
     );
   }

@@ -12,6 +12,7 @@ const ELECTION_MS = 1000;
 interface Site {
   voters: bigint[];
   leaderId: bigint;
+  term: number;
   /** The time at which each peer connected, by member ID. */
   connected: Map<bigint, number>;
 }
@@ -20,6 +21,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const site: Site = {
     voters: [1n, 2n, 3n],
     leaderId: 0n,
+    term: 1,
     connected: new Map(),
     ...state,
   };
@@ -28,6 +30,9 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const standing = { ms: 0 };
   const calls = { ticks: 0, campaigns: 0 };
   const node = {
+    get term() {
+      return site.term;
+    },
     tick: () => calls.ticks++,
     campaign: () => calls.campaigns++,
     status: () => ({ configuration: { voters: site.voters, votersOutgoing: [] } }),
@@ -148,6 +153,28 @@ test("only a leader with followers reports a late heartbeat", () => {
     time.advance(HEARTBEAT_MS);
     assert.equal(metrics.heartbeatSendFailures.value, isTold ? 1 : 0, `${leaderId} of ${voters}`);
     assert.equal(lines.length, isTold ? 1 : 0);
+  }
+});
+
+test("a leader is expected for two election timeouts after the last contact", () => {
+  const { part, time, lead } = leadership();
+  assert.equal(part.expectsLeader, false);
+  lead(2n);
+  time.advance(300);
+  lead(0n);
+  time.advance(2 * ELECTION_MS - 301);
+  assert.deepEqual([part.hasLeader, part.expectsLeader], [false, true]);
+  time.advance(1);
+  assert.equal(part.expectsLeader, false);
+});
+
+test("a leader that steps down expects a successor only if it has seen a later term", () => {
+  for (const term of [1, 2]) {
+    const { part, site, lead } = leadership();
+    lead(1n);
+    site.term = term;
+    lead(0n);
+    assert.equal(part.expectsLeader, term === 2);
   }
 });
 

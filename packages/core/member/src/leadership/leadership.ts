@@ -25,10 +25,10 @@ const ELECTION_ADVANCE_MS = 5000;
 const MAX_PAUSED_ELECTIONS = 5;
 
 /**
- * How long a leader's disk may lag, in election timeouts. Brief lags are tolerated: if all disks
- * are slow, every disk lags occasionally, and a different leader would be no better.
+ * The minimum interval between attempts to hand leadership to a member with a faster disk, in
+ * election timeouts. Writes wait during each attempt, for up to one election timeout.
  */
-const MAX_DISK_LAG_ELECTIONS = 3;
+const HANDOVER_INTERVAL_ELECTIONS = 3;
 
 export interface LeadershipOptions {
   readonly id: bigint;
@@ -53,7 +53,12 @@ export class Leadership implements Leading {
   readonly #diskLag: DiskLag;
   /** Number of leadership transfers attempted because the local disk was lagging. */
   #handoversCount = 0;
+  #nextHandoverMs = Number.NEGATIVE_INFINITY;
   #isLeader = false;
+  /** The term in which the current or last leader became known, and the time of that event. */
+  #elected = { term: 0, atMs: Number.NEGATIVE_INFINITY };
+  /** Until when an election is assumed to be in progress while no leader is known. */
+  #expectsLeaderUntilMs = Number.NEGATIVE_INFINITY;
   #isOnlyVoter = false;
   /** When this member last became leader; -Infinity if never. */
   #leadingSinceMs = Number.NEGATIVE_INFINITY;
@@ -71,7 +76,7 @@ export class Leadership implements Leading {
     const { clock, timers, settings } = options;
     const electionTicks = Math.floor(settings.electionTimeoutMs / settings.heartbeatIntervalMs);
     this.#pause = new ElectionPause(MAX_PAUSED_ELECTIONS * electionTicks);
-    this.#diskLag = new DiskLag(MAX_DISK_LAG_ELECTIONS * electionTicks);
+    this.#diskLag = new DiskLag(electionTicks);
     this.#ticker = new Ticker({
       clock,
       timers,
@@ -105,9 +110,23 @@ export class Leadership implements Leading {
     return this.#isOnlyVoter;
   }
 
-  /** Whether the last tick was recent, meaning that the process was not paused. */
   get isTicking(): boolean {
     return this.#ticker.isOnTime;
+  }
+
+  get expectsLeader(): boolean {
+    return this.hasLeader || this.#options.clock.monotonicMs() < this.#expectsLeaderUntilMs;
+  }
+
+  /** Whether the last leader has been silent for long enough to be replaced in an election. */
+  get hasLeaderTimedOut(): boolean {
+    const { clock, settings } = this.#options;
+    const silenceMs = clock.monotonicMs() - this.#lastContactMs;
+    return silenceMs >= settings.electionTimeoutMs - settings.heartbeatIntervalMs;
+  }
+
+  get #lastContactMs(): number {
+    return Math.max(this.#leaderContactMs, this.#elected.atMs);
   }
 
   get leaderSilenceMs(): number {
@@ -140,11 +159,22 @@ export class Leadership implements Leading {
 
   /** @param leaderId - 0 while there is no leader. */
   leaderChanged(leaderId: bigint): void {
-    const { id, clock, metrics } = this.#options;
+    const { id, clock, metrics, node, settings } = this.#options;
+    const nowMs = clock.monotonicMs();
     const wasLeader = this.#isLeader;
     this.#isLeader = leaderId === id;
-    if (leaderId !== 0n) metrics.leaderChanges.increment();
-    if (this.#isLeader && !wasLeader) this.#leadingSinceMs = clock.monotonicMs();
+    if (this.#isLeader && !wasLeader) this.#leadingSinceMs = nowMs;
+    if (leaderId !== 0n) {
+      metrics.leaderChanges.increment();
+      this.#elected = { term: node.term, atMs: nowMs };
+      return;
+    }
+    // A leader that steps down within its term has lost its quorum, so no election is in progress.
+    // A Go follower keeps its leader for up to two election timeouts after the last contact.
+    const hasLostQuorum = wasLeader && node.term === this.#elected.term;
+    this.#expectsLeaderUntilMs = hasLostQuorum
+      ? nowMs
+      : this.#lastContactMs + 2 * settings.electionTimeoutMs;
   }
 
   /** Returns the error that best explains why a proposal timed out. */
@@ -180,14 +210,15 @@ export class Leadership implements Leading {
 
   /** Transfers leadership if the local disk lags while the other members keep committing. */
   #watchDisk(nowMs: number): void {
-    const { id, links, logger, node } = this.#options;
+    const { id, links, logger, node, settings } = this.#options;
     if (!this.#isLeader) {
-      this.#diskLag.forget();
+      this.#diskLag.reset();
       this.#handoversCount = 0;
       return;
     }
-    const { storedIndex: stored, committedIndex: committed } = node;
-    if (!this.#diskLag.isTooLong({ stored, committed })) return;
+    const { lastIndex: last, storedIndex: stored, committedIndex: committed } = node;
+    if (!this.#diskLag.isTooLong({ last, stored, committed }) || nowMs < this.#nextHandoverMs)
+      return;
     const others = node
       .status()
       .progress.filter(
@@ -197,6 +228,7 @@ export class Leadership implements Leading {
     // Try the candidates round-robin, because the best candidate's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];
     if (target === undefined) return;
+    this.#nextHandoverMs = nowMs + HANDOVER_INTERVAL_ELECTIONS * settings.electionTimeoutMs;
     logger.warn("transferring leadership: the local disk is behind the followers' disks", {
       "stored-index": stored,
       "committed-index": committed,

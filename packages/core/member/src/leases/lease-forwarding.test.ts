@@ -52,6 +52,7 @@ function member(fields: { isFast?: boolean } = {}) {
     leaderUrls: () => state.leaderUrls,
     committedIndex: () => state.committed,
     appliedIndex: () => state.applied,
+    isSoleLeader: () => false,
     confirmLeading: () => state.confirm(),
     forgetCheckpoint: async (id) => void state.forgotten.push(id),
     runSliced: async (job) => {
@@ -171,6 +172,24 @@ test("a leader returns LeaseNotFound only after a quorum has confirmed its leade
     return Promise.resolve(true);
   };
   assert.equal(await leases.renewHere(ID), 60);
+});
+
+test("a leader acknowledges a renewal only after a quorum has confirmed its leadership", async () => {
+  const { leases, state, requests, time } = member();
+  state.isLeader = true;
+  assert.equal(leases.renewNow(ID), null);
+  const confirmations: ((isLeading: boolean) => void)[] = [];
+  state.confirm = () => new Promise((resolve) => void confirmations.push(resolve));
+  const [client, peer] = [watched(leases.renew(ID, WANTED)), watched(leases.renewHere(ID))];
+  await settled();
+  assert.deepEqual([client.outcome, peer.outcome], ["waiting", "waiting"]);
+  state.isLeader = false;
+  requests.responses.set(URL, { renewLease: () => 60 });
+  for (const resolve of confirmations) resolve(false);
+  await settled();
+  await time.advanceSettled(50);
+  assert.deepEqual([client.outcome, peer.outcome], [60, "NotPrimaryLessor"]);
+  assert.deepEqual(requests.requested, [`renewLease ${URL}`]);
 });
 
 test("renew() fails after the request timeout, with or without a leader", async () => {

@@ -6,11 +6,11 @@
  * progress. LeaseNotFound from the leader is final. The receiver first applies all entries it knows
  * to be committed, since one of them may grant the lease.
  *
- * A leader reports a lease as not found only after a quorum confirms its leadership. A removed or
- * partitioned leader keeps running for a while, and a new leader may grant leases during that time.
- *
- * Requests from the leader's own clients need only `renewHere`, which handles a lease that the
- * lessor does not know yet.
+ * A partitioned, paused or removed leader keeps running for a while after it has been replaced. A
+ * leader therefore acknowledges a renewal, or reports a lease as not found, only after a quorum
+ * confirms its leadership. The next leader is then elected after the renewal and restarts the
+ * lease's TTL, so the lease lasts its TTL without any assumption about timing.
+ * docs/decisions/0012-fast-failover.md.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -44,11 +44,10 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
   readonly runSliced: <Result>(job: Generator<void, Result>) => Promise<Result>;
   /** Number of a lease's keys processed per step of a sliced job. */
   readonly stepKeys: number;
-  /**
-   * Waits until all committed entries are applied, then resolves with whether a quorum still
-   * recognizes this member as the leader.
-   */
-  readonly confirmLeading: () => Promise<boolean>;
+  /** Whether this member is the leader and the only voter, and so cannot have been replaced. */
+  readonly isSoleLeader: () => boolean;
+  /** Resolves with whether a quorum confirms that this member has been the leader since the call. */
+  readonly confirmLeading: (options: { readonly waitsForApply: boolean }) => Promise<boolean>;
   /** Proposes an entry that clears a lease's checkpoint. */
   readonly forgetCheckpoint: (leaseId: bigint) => Promise<void>;
   /**
@@ -71,6 +70,13 @@ export class LeaseForwarding implements Leases {
   constructor(ports: LeaseForwardingPorts) {
     this.#ports = ports;
     this.#forwarding = new LeaderForwarding(ports);
+  }
+
+  renewNow(id: bigint): number | null {
+    const { lessor, clock, isSoleLeader } = this.#ports;
+    if (!isSoleLeader() || lessor().hasCheckpoint(id)) return null;
+    const outcome = lessor().renew(id, clock.monotonicMs());
+    return typeof outcome === "number" ? outcome : null;
   }
 
   /**
@@ -129,23 +135,30 @@ export class LeaseForwarding implements Leases {
    * TimeoutWaitAppliedIndex or Stopped.
    */
   async renewHere(id: bigint): Promise<number> {
-    const { lessor, clock, isLeader, forgetCheckpoint, isFast } = this.#ports;
+    const { lessor, clock, isLeader, isSoleLeader, forgetCheckpoint, isFast } = this.#ports;
     let isConfirmed = false;
+    let isCleared = false;
     for (;;) {
       if (!isLeader()) throw new RequestError("NotPrimaryLessor");
       if (!isFast || !lessor().exists(id)) await this.#forwarding.catchUp();
       const leases = lessor();
-      const hasCheckpoint = leases.hasCheckpoint(id);
+      const hasCheckpoint = !isCleared && leases.hasCheckpoint(id);
       const outcome = leases.renew(id, clock.monotonicMs());
       if (typeof outcome === "number") {
-        // The checkpoint holds a shorter TTL, which the next leader must not use.
-        if (hasCheckpoint) await forgetCheckpoint(id);
+        if (hasCheckpoint) {
+          // The checkpoint holds a shorter TTL, which the next leader must not use. Renew again
+          // afterwards, because the leader may change while the checkpoint is being cleared.
+          await forgetCheckpoint(id);
+          isCleared = true;
+          continue;
+        }
+        if (!isSoleLeader()) await this.#confirmLeading({ waitsForApply: false });
         return outcome;
       }
       if (outcome === "not primary") throw new RequestError("NotPrimaryLessor");
       if (outcome === "unknown") {
         if (isConfirmed) throw new RequestError("LeaseNotFound");
-        await this.#confirmLeading();
+        await this.#confirmLeading({ waitsForApply: true });
         isConfirmed = true;
         continue;
       }
@@ -166,7 +179,7 @@ export class LeaseForwarding implements Leases {
     for (;;) {
       if (!isLeader()) throw new RequestError("NotPrimaryLessor");
       await this.#forwarding.catchUp();
-      if (!lessor().exists(id)) await this.#confirmLeading();
+      if (!lessor().exists(id)) await this.#confirmLeading({ waitsForApply: true });
       const lease = this.#lookUp(id);
       if (lease === null) throw new RequestError("LeaseNotFound");
       if (!keys) return lease;
@@ -215,8 +228,8 @@ export class LeaseForwarding implements Leases {
     }
   }
 
-  async #confirmLeading(): Promise<void> {
-    if (!(await this.#ports.confirmLeading())) throw new RequestError("NotPrimaryLessor");
+  async #confirmLeading(options: { readonly waitsForApply: boolean }): Promise<void> {
+    if (!(await this.#ports.confirmLeading(options))) throw new RequestError("NotPrimaryLessor");
   }
 
   /** Retries in-flight requests on the new leader. */

@@ -208,6 +208,10 @@ export class EffectLoop {
   get queuedProposalIds(): readonly number[] {
     return this.#queue.queuedIds;
   }
+  /** IDs of the local conf changes that have not been passed to raft yet. */
+  get queuedChangeIds(): readonly bigint[] {
+    return this.#queue.queuedChangeIds;
+  }
   /** Whether a snapshot is replacing the store. */
   get isReplacingStore(): boolean {
     return this.#heldAppends !== null;

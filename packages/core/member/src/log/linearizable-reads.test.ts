@@ -71,7 +71,7 @@ test("afterReadIndex() waits for a read index round, or fails immediately if the
 test("whileLeading() calls back only if the member stayed leader throughout", () => {
   for (const [error, isLeader, term, isConfirmed] of [
     [null, true, 3, true],
-    [new RequestError("LeaderChanged"), true, 3, false],
+    [new RequestError("Timeout"), true, 3, false],
     [null, false, 3, false],
     [null, true, 4, false],
   ] as const) {

@@ -52,34 +52,41 @@ export class LinearizableReads implements Reading {
   }
 
   afterReadIndex(callback: (error: RequestError | null) => void): void {
+    this.#request(callback, true);
+  }
+
+  /**
+   * Checks whether a quorum confirms that this member has been the leader since this call. If it
+   * does, every later leader is elected after this call.
+   * @param options.waitsForApply - whether to wait until all committed entries are applied.
+   */
+  confirm(options: { readonly waitsForApply: boolean }): Promise<boolean> {
+    return new Promise((resolve) => this.#confirm(resolve, options.waitsForApply));
+  }
+
+  /** Like `confirm` with `waitsForApply`, but calls `confirmed` synchronously and only on success. */
+  whileLeading(confirmed: () => void): void {
+    this.#confirm((isLeading) => {
+      if (isLeading) confirmed();
+    }, true);
+  }
+
+  #confirm(callback: (isLeading: boolean) => void, waitsForApply: boolean): void {
+    const { loop, leadership } = this.#options;
+    const { term } = loop;
+    this.#request(
+      (error) => callback(error === null && leadership.isLeader && loop.term === term),
+      waitsForApply,
+    );
+  }
+
+  #request(callback: (error: RequestError | null) => void, waitsForApply: boolean): void {
     const { loop, readIndexes, clock } = this.#options;
     if (loop.hasStopped) {
       callback(new RequestError("Stopped"));
       return;
     }
-    readIndexes.add(callback, clock.monotonicMs());
+    readIndexes.add(callback, clock.monotonicMs(), waitsForApply);
     loop.schedule();
-  }
-
-  /**
-   * Checks whether a quorum still follows this member. Resolves with the result once all committed
-   * entries are applied.
-   */
-  confirm(): Promise<boolean> {
-    return new Promise((resolve) => {
-      this.afterReadIndex((error) => resolve(error === null));
-    });
-  }
-
-  /**
-   * Calls `confirmed` only if a quorum confirms that this member has been the leader since this
-   * call.
-   */
-  whileLeading(confirmed: () => void): void {
-    const { loop, leadership } = this.#options;
-    const { term } = loop;
-    this.afterReadIndex((error) => {
-      if (error === null && leadership.isLeader && loop.term === term) confirmed();
-    });
   }
 }

@@ -21,7 +21,7 @@ const LOW_BITS = 0xffff_ffff_ffffn;
 export class PendingRequests {
   readonly #prefix: number;
   readonly #pending = new SequenceMap<Pending>();
-  /** Proposals that were forwarded to a leader that has exited. */
+  /** Proposals that were passed to a leader that has been lost. */
   #orphanedIds: readonly number[] = [];
 
   constructor(prefix: number) {
@@ -73,7 +73,7 @@ export class PendingRequests {
   }
 
   /**
-   * Marks all pending proposals except `queuedIds` as orphaned, because the leader exited while
+   * Marks all pending proposals except `queuedIds` as orphaned, because the leader was lost while
    * they were in flight.
    */
   markOrphaned(queuedIds: readonly number[]): void {

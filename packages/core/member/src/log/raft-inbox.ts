@@ -89,6 +89,11 @@ export class RaftInbox {
     return this.#ids;
   }
 
+  /** IDs of the local conf changes that have not been passed to raft yet. */
+  get queuedChangeIds(): readonly bigint[] {
+    return this.#changes.map(({ change }) => change.id);
+  }
+
   add(idLow: number, data: Uint8Array): void {
     this.#entries.push(data);
     this.#ids.push(idLow);

@@ -75,7 +75,33 @@ test("an unknown context is ignored", () => {
   assert.deepEqual(log, []);
 });
 
-test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown error", () => {
+test("after a leader change, readers wait for a round with the new leader", () => {
+  const { reads, node, requested, log, reader } = setUp();
+  reads.add(reader("a"), 0);
+  reads.startRound(node, 0);
+  reads.leaderChanged();
+  reads.startRound(node, 1);
+  reads.confirmed({ index: 1, context: requested[0]! });
+  reads.release(1);
+  assert.deepEqual(log, []);
+  reads.confirmed({ index: 1, context: requested[1]! });
+  reads.release(1);
+  assert.deepEqual(log, ["a ok"]);
+});
+
+test("a reader that only needs the quorum does not wait for entries to be applied", () => {
+  const { reads, node, requested, log, reader } = setUp();
+  reads.add(reader("read"), 0);
+  reads.add(reader("renewal"), 0, false);
+  reads.startRound(node, 0);
+  reads.confirmed({ index: 5, context: requested[0]! });
+  reads.release(4);
+  assert.deepEqual(log, ["renewal ok"]);
+  reads.release(5);
+  assert.deepEqual(log, ["renewal ok", "read ok"]);
+});
+
+test("readers fail exactly once, with Timeout or the shutdown error", () => {
   const { reads, node, requested, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
@@ -93,12 +119,6 @@ test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown err
   reads.failAll(new RequestError("Stopped"));
   reads.release(5);
   reads.tick(node, 20_000);
-  assert.deepEqual(log.sort(), [
-    "a LeaderChanged",
-    "b Timeout",
-    "c Stopped",
-    "d Stopped",
-    "e Stopped",
-  ]);
+  assert.deepEqual(log.sort(), ["a Timeout", "b Timeout", "c Stopped", "d Stopped", "e Stopped"]);
   assert.equal(reads.waitingCount, 0);
 });

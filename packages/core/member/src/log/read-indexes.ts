@@ -3,8 +3,8 @@
  * index and are served once it has been applied. docs/spec/apply.md 10.
  *
  * A round is retried with a new ID every READ_INDEX_RETRY_MS, because raft drops requests silently.
- * Readers fail with LeaderChanged when the leader changes, and with Timeout after the request
- * timeout.
+ * If the leader changes, the readers wait for a round with the new leader. They fail with Timeout
+ * after the request timeout.
  */
 
 import { assert } from "@kvorum/base";
@@ -19,6 +19,7 @@ type Reader = (error: RequestError | null) => void;
 interface Waiting {
   readonly reader: Reader;
   readonly sinceMs: number;
+  readonly waitsForApply: boolean;
 }
 
 interface Round {
@@ -58,8 +59,9 @@ export class ReadIndexes {
     return this.#round === null && this.#gathering.length > 0;
   }
 
-  add(reader: Reader, nowMs: number): void {
-    this.#gathering.push({ reader, sinceMs: nowMs });
+  /** @param waitsForApply - if false, the reader is called as soon as a quorum has responded. */
+  add(reader: Reader, nowMs: number, waitsForApply = true): void {
+    this.#gathering.push({ reader, sinceMs: nowMs, waitsForApply });
   }
 
   /** Requests a read index for the waiting readers, unless a round is in flight. */
@@ -94,13 +96,18 @@ export class ReadIndexes {
     const round = this.#round;
     if (round === null || !round.contexts.has(keyOf(state.context))) return;
     this.#round = null;
-    this.#confirmed.push({ readers: round.readers, index: state.index });
+    const readers = round.readers.filter(({ waitsForApply }) => waitsForApply);
+    if (readers.length > 0) this.#confirmed.push({ readers, index: state.index });
+    if (readers.length === round.readers.length) return;
+    const immediate = round.readers.filter(({ waitsForApply }) => !waitsForApply);
+    this.#confirmed.unshift({ readers: immediate, index: 0 });
   }
 
+  /** Abandons the round in flight, because the old leader may never respond. */
   leaderChanged(): void {
     const round = this.#round;
     this.#round = null;
-    if (round !== null) failAll(round.readers, new RequestError("LeaderChanged"));
+    if (round !== null) this.#gathering = round.readers.concat(this.#gathering);
   }
 
   /** Serves the readers whose index is applied. */

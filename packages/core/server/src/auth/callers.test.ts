@@ -76,34 +76,22 @@ test("a certificate user's write succeeds while auth is being enabled", async ()
   assert.equal(await putDuringEnable({}), "etcdserver: user name is empty");
 });
 
-test("Authenticate and a write with a new token are retried after a leader change", async () => {
+test("Authenticate and a write with a new token wait for a read index", async () => {
   const member = memberWithRoot();
   member.canReadNow = false;
   const metadata = { token: `abc.${member.store.appliedIndex}` };
-  let changes = 0;
+  let error: RequestError | null = null;
   member.afterReadIndex = (callback) => {
-    if (changes-- > 0) {
-      callback(new RequestError("LeaderChanged"));
-      return;
-    }
     const request = { name: "root", simpleToken: "abc" };
     const entry = etcdserverpb.encodeInternalAuthenticateRequest(request);
     member.apply(AuthField.AUTHENTICATE, entry, null);
-    callback(null);
+    callback(error);
   };
-  const textAfter = async (
-    leaderChanges: number,
-    ...requested: Parameters<typeof member.call>
-  ): Promise<string> => {
-    changes = leaderChanges;
-    return (await member.call(...requested)).errorText;
-  };
-  assert.equal(await textAfter(3, "/etcdserverpb.KV/Put", put, { metadata }), "");
-  assert.equal(await textAfter(3, "/etcdserverpb.Auth/Authenticate", login), "");
-  assert.equal(
-    await textAfter(100, "/etcdserverpb.Auth/Authenticate", login),
-    "etcdserver: leader changed",
-  );
+  const logIn = () => member.call("/etcdserverpb.Auth/Authenticate", login);
+  assert.equal((await member.call("/etcdserverpb.KV/Put", put, { metadata })).errorText, "");
+  assert.equal((await logIn()).errorText, "");
+  error = new RequestError("Timeout");
+  assert.equal((await logIn()).errorText, "etcdserver: request timed out");
 });
 
 test("a bogus token with a future index is rejected after one read index, on streams too", async () => {

@@ -8,7 +8,6 @@ import type { KeyBrowser } from "@kvorum/store";
 import type { Identity } from "../auth/callers.ts";
 import type { PasswordCall, Passwords } from "../auth/passwords.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
-import { readIndexWithRetry } from "../services/unary.ts";
 import { Accounts } from "../v2/accounts.ts";
 
 export interface LocalCaller {
@@ -44,8 +43,6 @@ export interface UserAccess {
     readonly write: boolean;
   }[];
 }
-
-const OPEN = { isOpen: true };
 
 /** Errors are returned, not thrown, because an extension's bundle cannot use `instanceof` on them. */
 export class ReplicaView {
@@ -139,6 +136,14 @@ export class ReplicaView {
   }
 
   /**
+   * Whether a request that needs a leader should be attempted. Stays true during a short election,
+   * for which the request then waits.
+   */
+  get expectsLeader(): boolean {
+    return this.#member.expectsLeader;
+  }
+
+  /**
    * Runs `read` on the key store. `read` can fail only if the data is corrupt. Like any other
    * failed read, such a failure stops the member.
    */
@@ -187,7 +192,7 @@ export class ReplicaView {
 
   /** Resolves with null once this member has applied everything that was committed before the call. */
   readIndex(): Promise<RequestError | null> {
-    return new Promise((resolve) => readIndexWithRetry(this.#member, OPEN, resolve));
+    return new Promise((resolve) => this.#member.afterReadIndex(resolve));
   }
 
   /** Resolves with null if the password is correct. Correct passwords are cached until they change. */
@@ -201,7 +206,7 @@ export class ReplicaView {
     if (this.#passwords.isRemembered(password, storedHash())) return null;
     // The user may have just been added or changed through another member, so wait for a read
     // index. If there is no quorum, use the local state.
-    if (this.#member.hasLeader) await this.readIndex();
+    if (this.#member.expectsLeader) await this.readIndex();
     const hash = storedHash();
     try {
       const isCorrect = await this.#passwords.verifyAndRemember(password, hash, call);

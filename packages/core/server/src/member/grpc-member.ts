@@ -245,6 +245,9 @@ export class GrpcMember implements ServedMember {
   get isTicking(): boolean {
     return this.replica.leadership.isTicking;
   }
+  get expectsLeader(): boolean {
+    return this.replica.leadership.expectsLeader;
+  }
   get appliedTerm(): number {
     return this.store.appliedTerm;
   }

@@ -24,7 +24,7 @@ export function memberProbe(member: GrpcMember): MemberProbe {
     clusterVersion: () => member.versions.cluster,
     storageVersion: () => member.versions.storage || null,
     alarms: () => store.alarms.list(0).map(({ alarm }) => alarmKinds[alarm] ?? "UNKNOWN"),
-    hasLeader: () => member.hasLeader,
+    hasLeader: () => member.expectsLeader,
     // A joining member does not know its role until it has applied the entry that added it.
     isLearner: () => member.isLearner || store.members.get(member.id) === undefined,
     isAuthEnabled: () => store.auth.isEnabled,

@@ -13,7 +13,7 @@ import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, readIndexWithRetry, unary } from "./unary.ts";
+import { failCall, unary } from "./unary.ts";
 
 const service = "/etcdserverpb.Auth";
 
@@ -177,7 +177,7 @@ export function registerAuth(
         return;
       }
       // The stored password must reflect all changes made before the call.
-      readIndexWithRetry(member, call, (error) => {
+      member.afterReadIndex((error) => {
         try {
           if (error !== null) throw error;
           authenticate(member, request, call, options);

@@ -21,6 +21,8 @@ export interface ServiceOptions
     Omit<LeaseServiceOptions & WatchServiceOptions, "leaderMonitor" | "endless"> {
   readonly runSliced: RunSliced;
   readonly electionTimeoutMs: number;
+  /** @deprecated Ignored. The services use the member's clock. */
+  readonly nowMs?: () => number;
   /** Feature gate StopGRPCServiceOnDefrag: report unhealthy during defragmentation. */
   readonly stopsOnDefrag?: boolean;
 }

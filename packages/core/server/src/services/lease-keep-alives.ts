@@ -1,11 +1,12 @@
 /**
  * Serves one LeaseKeepAlive stream, sending one response per request, in order. A renewal is
- * synchronous on the leader. It is asynchronous on other members, or if the lease is unknown or
- * expiring. Requests that arrive during an asynchronous renewal are queued. Pausing reads does not
+ * synchronous on a sole voter. In a larger cluster it needs a round trip to a quorum, so several
+ * renewals are in flight concurrently and further requests are queued. Pausing reads does not
  * prevent them from arriving, because it only stops flow-control window updates. docs/spec/api.md
  * 5.
  */
 
+import { EMPTY_BYTES } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import type { ServedMember } from "./served-member.ts";
@@ -14,55 +15,67 @@ import { failStream } from "./unary.ts";
 /**
  * Maximum number of queued requests. The client's flow-control window allows only a few hundred.
  */
-const MAX_WAITING = 20_000;
+const MAX_QUEUED = 20_000;
+/** Maximum number of renewals in flight on the leader, where they share one heartbeat round. */
+const MAX_LOCAL_RENEWALS = 128;
+/** Maximum number of renewals in flight on a follower, where each occupies a peer connection. */
+const MAX_FORWARDED_RENEWALS = 4;
+
+interface Renewal {
+  readonly ID: bigint;
+  readonly header: Uint8Array;
+  /** Null while the renewal is in flight. */
+  result: { readonly TTL: number } | { readonly error: unknown } | null;
+}
 
 export class LeaseKeepAlives {
   readonly #member: ServedMember;
   readonly #call: StreamCall;
-  readonly #nowMs: () => number;
-  readonly #waiting: Uint8Array[] = [];
-  /** Whether an asynchronous renewal is in flight. */
-  #isBusy = false;
+  readonly #queued: Uint8Array[] = [];
+  /** The renewals whose responses have not been sent, in request order. */
+  readonly #renewals: Renewal[] = [];
+  /** Whether this member is applying the entry that the caller's token depends on. */
+  #isAwaitingToken = false;
+  #isOutputFull = false;
   #isHalfClosed = false;
 
-  constructor(member: ServedMember, call: StreamCall, nowMs: () => number) {
+  constructor(member: ServedMember, call: StreamCall) {
     this.#member = member;
     this.#call = call;
-    this.#nowMs = nowMs;
     call.onMessage((bytes) => {
-      if (!this.#isBusy) this.#take(bytes);
-      else if (this.#waiting.length < MAX_WAITING) this.#waiting.push(bytes.slice());
+      if (this.#queued.length === 0 && this.#hasCapacity) this.#start(bytes);
+      else if (this.#queued.length < MAX_QUEUED) this.#queued.push(bytes.slice());
       else this.#fail(new RequestError("TooManyRequests"));
+      if (this.#queued.length > 0 || this.#isOutputFull) call.pauseReading();
     });
     call.onDrain(() => {
-      if (!this.#isBusy) call.resumeReading();
+      this.#isOutputFull = false;
+      this.#advance();
     });
     call.onHalfClose(() => {
       this.#isHalfClosed = true;
-      if (!this.#isBusy) call.end();
+      this.#advance();
     });
   }
 
-  #take(bytes: Uint8Array): void {
-    const member = this.#member;
-    if (!member.callers.isTokenPending(this.#call) && member.isTicking) {
+  get #hasCapacity(): boolean {
+    const limit = this.#member.isLeader ? MAX_LOCAL_RENEWALS : MAX_FORWARDED_RENEWALS;
+    return !this.#isAwaitingToken && this.#renewals.length < limit;
+  }
+
+  #start(bytes: Uint8Array): void {
+    if (!this.#member.callers.isTokenPending(this.#call)) {
       this.#renew(bytes);
       return;
     }
-    // Wait for a read index, for two reasons. The caller can be identified only after this member
-    // has applied the entry that the caller's token depends on. Also, after a process pause, the
-    // member must confirm that it is still the leader.
     const kept = bytes.slice();
-    this.#begin();
-    member.afterReadIndex((error) => {
+    this.#isAwaitingToken = true;
+    this.#member.afterReadIndex((error) => {
       if (!this.#call.isOpen) return;
-      if (error !== null) {
-        this.#fail(error);
-        return;
-      }
-      this.#isBusy = false;
-      this.#renew(kept);
-      if (!this.#isBusy) this.#resume();
+      this.#isAwaitingToken = false;
+      if (error === null) this.#renew(kept);
+      else this.#fail(error);
+      this.#advance();
     });
   }
 
@@ -74,56 +87,61 @@ export class LeaseKeepAlives {
       if (caller !== null) store.auth.checkLeaseKeys(caller, ID, "write");
       // The revision is sampled before the renewal.
       const header = headers.field(store.revision, appliedTerm);
-      // If the log holds a checkpoint with a shorter TTL, the checkpoint must be cleared first.
-      // Otherwise the next leader would restore the shorter TTL.
-      const outcome = store.lessor.hasCheckpoint(ID)
-        ? "checkpointed"
-        : store.lessor.renew(ID, this.#nowMs());
-      if (typeof outcome === "number") {
-        this.#respond(ID, outcome, header);
+      const TTL = this.#renewals.length === 0 ? leases.renewNow(ID) : null;
+      if (TTL !== null) {
+        this.#respond(ID, TTL, header);
         return;
       }
-      this.#begin();
+      const renewal: Renewal = { ID, header, result: null };
+      this.#renewals.push(renewal);
+      const settle = (result: Renewal["result"]): void => {
+        renewal.result = result;
+        this.#advance();
+      };
       leases
         .renew(ID, () => this.#call.isOpen)
-        .catch((error: unknown) => {
-          if (isLeaseNotFound(error)) return 0;
-          throw error;
-        })
-        .then((ttl) => this.#respondLater(ID, ttl, header))
+        .then(
+          (TTL) => settle({ TTL }),
+          (error: unknown) => settle(isLeaseNotFound(error) ? { TTL: 0 } : { error }),
+        )
         .catch((error: unknown) => this.#fail(error));
     } catch (error) {
-      this.#fail(error);
+      this.#failAfterResponses(error);
     }
   }
 
-  #begin(): void {
-    this.#isBusy = true;
-    this.#call.pauseReading();
+  /** Sends the responses that are ready and starts queued requests. */
+  #advance(): void {
+    const call = this.#call;
+    while (this.#renewals[0]?.result != null) {
+      const { ID, header, result } = this.#renewals.shift()!;
+      if ("error" in result!) this.#fail(result.error);
+      else this.#respond(ID, result!.TTL, header);
+    }
+    while (call.isOpen && this.#queued.length > 0 && this.#hasCapacity) {
+      this.#start(this.#queued.shift()!);
+    }
+    if (!call.isOpen || this.#queued.length > 0) return;
+    if (!this.#isHalfClosed) {
+      if (this.#isOutputFull) call.pauseReading();
+      else call.resumeReading();
+    } else if (this.#renewals.length === 0 && !this.#isAwaitingToken) call.end();
   }
 
   #respond(ID: bigint, TTL: number, header: Uint8Array): void {
     const body = etcdserverpb.encodeLeaseKeepAliveResponse({ ID, TTL });
-    if (!this.#call.sendJoined(header, body)) this.#call.pauseReading();
+    if (!this.#call.sendJoined(header, body)) this.#isOutputFull = true;
   }
 
-  #respondLater(ID: bigint, TTL: number, header: Uint8Array): void {
-    this.#isBusy = false;
-    this.#respond(ID, TTL, header);
-    this.#resume();
-  }
-
-  #resume(): void {
-    while (!this.#isBusy && this.#waiting.length > 0 && this.#call.isOpen) {
-      this.#take(this.#waiting.shift()!);
-    }
-    if (this.#isBusy || !this.#call.isOpen) return;
-    if (this.#isHalfClosed) this.#call.end();
-    else this.#call.resumeReading();
+  /** Fails the stream once the earlier requests have their responses. */
+  #failAfterResponses(error: unknown): void {
+    if (this.#renewals.length === 0) this.#fail(error);
+    else this.#renewals.push({ ID: 0n, header: EMPTY_BYTES, result: { error } });
   }
 
   #fail(error: unknown): void {
-    this.#waiting.length = 0;
+    this.#queued.length = 0;
+    this.#renewals.length = 0;
     failStream(this.#member, this.#call, error);
   }
 }

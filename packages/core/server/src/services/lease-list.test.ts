@@ -42,7 +42,6 @@ class Site {
           this.step = () => false;
         };
       },
-      nowMs: () => 0,
       leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
       endless: new LongLivedStreams(new FakeTime()),
     });

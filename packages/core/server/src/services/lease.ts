@@ -23,8 +23,6 @@ import { failCall, gateError, streamGate, unary } from "./unary.ts";
 const service = "/etcdserverpb.Lease";
 
 export interface LeaseServiceOptions {
-  /** Returns the current monotonic time. */
-  readonly nowMs: () => number;
   readonly leaderMonitor: LeaderMonitor;
   readonly endless: LongLivedStreams;
   readonly runSliced: RunSliced;
@@ -76,7 +74,7 @@ export function registerLease(
       return;
     }
     options.leaderMonitor.guard(call, () => {});
-    new LeaseKeepAlives(member, call, options.nowMs);
+    new LeaseKeepAlives(member, call);
     options.endless.add(call, () => {});
   });
 

@@ -19,9 +19,3 @@ export const WITHDRAW_ATTEMPTS = 5;
  * never renewed.
  */
 export const OWN_LEASE_TTL_SECONDS = 60;
-
-/**
- * Maximum number of successive leaders that a call tries before it fails. Each attempt can take up
- * to the request timeout.
- */
-export const MAX_LEADERS_TRIED = 4;

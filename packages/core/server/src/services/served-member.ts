@@ -35,12 +35,10 @@ export interface ServedMember {
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly isLearner: boolean;
+  readonly isLeader: boolean;
   readonly hasLeader: boolean;
-  /**
-   * False after a process pause. Another member may have become the leader during the pause, so
-   * responses that only the leader may send must first wait for a read index.
-   */
-  readonly isTicking: boolean;
+  /** Whether calls that require a leader are accepted. Stays true during a short election. */
+  readonly expectsLeader: boolean;
 
   /** Stops the member after an unexpected error, which is any error other than a request error. */
   fail(error: unknown): void;
@@ -99,7 +97,7 @@ export interface ServedMember {
    * Lease operations that only the leader can serve. They are forwarded if this member is not the
    * leader.
    */
-  readonly leases: Pick<Leases, "renew" | "timeToLive">;
+  readonly leases: Pick<Leases, "renewNow" | "renew" | "timeToLive">;
 
   /**
    * Proposes a membership change and calls back once with the result when it is applied. There is

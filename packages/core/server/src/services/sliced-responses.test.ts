@@ -86,7 +86,6 @@ class Site {
     registerKv(this.#routes, this.member, this.jobs.run);
     registerLease(this.#routes, this.member, {
       runSliced: this.jobs.run,
-      nowMs: () => 0,
       leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
       endless: new LongLivedStreams(new FakeTime()),
     });

@@ -6,7 +6,6 @@
 import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import { MAX_LEADERS_TRIED } from "./limits.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
 
@@ -45,30 +44,13 @@ export function gateError(
   }
   const rejection = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
   if (rejection !== null) return rejection;
-  if (!member.hasLeader && call.metadata("hasleader") === "true") {
+  if (!member.expectsLeader && call.metadata("hasleader") === "true") {
     return new RequestError("NoLeader");
   }
   if (gate === streamGate && !member.heap.admits("stream", HEAP_COSTS.stream)) {
     return new RequestError("MemoryExhausted");
   }
   return null;
-}
-
-/**
- * Calls back after a read index, retrying with the next leader if the leader changes. Intended for
- * calls that Go clients do not retry themselves. The call must not have had any effect yet.
- */
-export function readIndexWithRetry(
-  member: Pick<ServedMember, "afterReadIndex">,
-  call: Pick<CallContext, "isOpen">,
-  callback: (error: RequestError | null) => void,
-  leadersLeft: number = MAX_LEADERS_TRIED,
-): void {
-  member.afterReadIndex((error) => {
-    if (error?.code === "LeaderChanged" && leadersLeft > 1 && call.isOpen) {
-      readIndexWithRetry(member, call, callback, leadersLeft - 1);
-    } else callback(error);
-  });
 }
 
 /**
@@ -87,7 +69,7 @@ export function afterTokenApplied(
     return;
   }
   const kept = bytes.slice();
-  readIndexWithRetry(member, call, (error) => {
+  member.afterReadIndex((error) => {
     try {
       if (error !== null) throw error;
       run(kept, call);

@@ -54,7 +54,8 @@ export class ServedMemberAlone implements ServedMember {
   readonly maxTxnOps = 128;
   readonly isLearner = false;
   readonly hasLeader = true;
-  readonly isTicking = true;
+  readonly isLeader = true;
+  readonly expectsLeader = true;
   canReadNow = true;
   readonly isReconfigurationStrict = false;
   readonly quotaBackendBytes = 2 ** 31;
@@ -109,7 +110,6 @@ export class ServedMemberAlone implements ServedMember {
     let tokens = 0;
     this.services = createServices(this, {
       timers: idleTimers,
-      nowMs: () => this.nowMs,
       electionTimeoutMs: 1000,
       progressNotifyIntervalMs: 1000,
       jitter: () => 0,
@@ -181,6 +181,10 @@ export class ServedMemberAlone implements ServedMember {
   }
 
   readonly leases: ServedMember["leases"] = {
+    renewNow: (id) => {
+      const outcome = this.store.lessor.renew(id, this.nowMs);
+      return typeof outcome === "number" ? outcome : null;
+    },
     renew: () => Promise.reject(new RequestError("LeaseNotFound")),
     timeToLive: ({ id, keys }) => {
       const { lessor } = this.store;

@@ -267,6 +267,19 @@ test("renew() restarts the full TTL on the primary", () => {
   assert.equal(f.lessor.counters.renewedTotal, 1);
 });
 
+test("renew() keeps the extension of a promotion, but a new lease does not get it", () => {
+  const f = new Fixture();
+  f.grant(1n, 10);
+  f.lessor.promote({ nowMs: f.nowMs, extendMs: 5000 });
+  f.grant(2n, 10);
+  f.nowMs += 1000;
+  for (const id of [1n, 2n]) f.lessor.renew(id, f.nowMs);
+  assert.deepEqual([f.remaining(1n), f.remaining(2n)], [14, 10]);
+  f.nowMs += 6000;
+  f.lessor.renew(1n, f.nowMs);
+  assert.equal(f.remaining(1n), 10);
+});
+
 test("renew() distinguishes unknown leases, expired leases and non-primary members", () => {
   const f = new Fixture();
   f.grant(1n, 10);

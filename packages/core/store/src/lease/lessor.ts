@@ -101,6 +101,8 @@ export class Lessor implements LeaseCommands {
    * demotion. Null outside such a period.
    */
   #leadership: symbol | null = null;
+  /** The time from which the last promotion counted TTLs, including its extension. */
+  #extendedUntilMs = 0;
 
   #table: LeaseTable;
   // Indexed by table row.
@@ -344,6 +346,7 @@ export class Lessor implements LeaseCommands {
     if (this.#leadership !== null) this.demote();
     const leadership = Symbol("leadership");
     this.#leadership = leadership;
+    this.#extendedUntilMs = nowMs + extendMs;
     for (const _ of this.#startAll({ nowMs, extendMs }, stepRows)) {
       yield;
       if (this.#leadership !== leadership) return;
@@ -369,6 +372,9 @@ export class Lessor implements LeaseCommands {
    * Restarts the lease with its full TTL. The renewal is not replicated. If `hasCheckpoint` was
    * true before the call, the caller must also propose a checkpoint of 0. Otherwise the next leader
    * would shorten the lease.
+   *
+   * A renewal keeps the extension from the promotion, because the former leader may still
+   * acknowledge a later renewal.
    */
   renew(id: bigint, nowMs: number): RenewOutcome {
     if (!this.#isPrimary) return "not primary";
@@ -376,7 +382,9 @@ export class Lessor implements LeaseCommands {
     if (row < 0) return "unknown";
     if (this.#endMs[row]! <= nowMs) return "expired";
     const ttlSeconds = this.#ttlSeconds[row]!;
-    this.#start(row, { ttlSeconds, nowMs });
+    const extendedEndMs = Math.min(this.#endMs[row]!, this.#extendedUntilMs + ttlSeconds * 1000);
+    this.#setEnd(row, Math.max(nowMs + ttlSeconds * 1000, extendedEndMs));
+    this.#planCheckpoint(row, nowMs);
     this.#renewedTotal++;
     return ttlSeconds;
   }

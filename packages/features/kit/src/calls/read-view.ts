@@ -73,7 +73,7 @@ async function countOf(calls: Calls, interval: Interval, revision: number, isSta
 
 /** Waits until the local member has applied everything that is committed. @throws Problem */
 export async function linearize({ host: { replica } }: Calls): Promise<void> {
-  if (replica.status().leaderId === 0n) throw new Problem("NoLeader");
+  if (!replica.expectsLeader) throw new Problem("NoLeader");
   const error = await replica.readIndex();
   if (error !== null) throw new Problem(error.code, error.message);
 }
