@@ -178,7 +178,6 @@ export class MemberIncarnation implements ServingIncarnation {
     this.node = captureNode(member);
     this.#services = createServices(member, {
       timers: process,
-      nowMs: () => process.monotonicMs(),
       electionTimeoutMs: settings.electionTimeoutMs,
       progressNotifyIntervalMs: this.options.progressNotifyIntervalMs,
       jitter: () => random.below(1000) / 1000,

@@ -8,6 +8,7 @@
 import { bytesToLatin1 } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { RawNode } from "@kvorum/raft";
+import { Member } from "@kvorum/server-core/member";
 import { type AppliedMarker, systemCodeOf, Wal } from "@kvorum/storage";
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";
@@ -475,6 +476,38 @@ export const plantedBugs: readonly PlantedBug[] = [
               header: { ...header, authRevision },
             });
             return original.call(this, { ...entry, data }, context, shouldYield);
+          },
+      ),
+  },
+  {
+    name: "renewal acknowledged without a quorum",
+    firstSeed: 4,
+    shape: shaped({ kinds: ["partition"] }, ({ settings }) => ({
+      auth: null,
+      settings: {
+        ...settings,
+        heartbeatIntervalMs: 50,
+        electionTimeoutMs: 500,
+        preVote: true,
+        fastFailover: true,
+      },
+    })),
+    plant: () =>
+      patch(
+        Member.prototype,
+        "start",
+        (original) =>
+          function start(this: Member) {
+            const { lessor } = this.store;
+            this.leases.renewNow = (id) => {
+              const outcome = lessor.renew(id, this.nowMs);
+              return typeof outcome === "number" ? outcome : null;
+            };
+            // The extension hides the bug in most failovers, so the leader discards it, as a Go
+            // leader does on the first renewal.
+            const promote = lessor.promoteInSteps.bind(lessor);
+            lessor.promoteInSteps = ({ nowMs }) => promote({ nowMs, extendMs: 0 });
+            return original.call(this);
           },
       ),
   },

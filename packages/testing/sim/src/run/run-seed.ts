@@ -11,9 +11,11 @@ import { AppliedLog } from "../checks/applied-log.ts";
 import { AuthStates } from "../checks/auth-states.ts";
 import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
+import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { RaftInvariants } from "../checks/raft-invariants.ts";
 import { SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
+import { LeaseHolder } from "../cluster/lease-holder.ts";
 import { calmDisk } from "../environment/disk.ts";
 import { calmNetwork, Network } from "../environment/network.ts";
 import { SimulatedCrash } from "../environment/process.ts";
@@ -100,6 +102,8 @@ class Run {
   readonly #recorder = new HistoryRecorder();
   readonly #clients: SimulatedClient[] = [];
   readonly #invariants = new RaftInvariants();
+  readonly #leaseDeadlines: LeaseDeadlines;
+  readonly #leaseHolder: LeaseHolder;
   readonly #applied: AppliedLog;
   readonly #violations: string[] = [];
   /** Members that clients may use. Null means all members, as in the fault phase. */
@@ -193,6 +197,13 @@ class Run {
     for (let number = 0; number < plan.clientsCount; number++) {
       this.#clients.push(this.#client(number, random()));
     }
+    this.#leaseDeadlines = new LeaseDeadlines(this.#cluster);
+    this.#leaseHolder = new LeaseHolder({
+      cluster: this.#cluster,
+      random: random(),
+      ttlSeconds: plan.leaseTtlSeconds,
+      acknowledged: (renewal) => this.#leaseDeadlines.acknowledged(renewal),
+    });
   }
 
   #client(number: number, random: SeededRandom): SimulatedClient {
@@ -235,6 +246,8 @@ class Run {
       await this.#until(untilMs, () => this.#auth.isIdle);
     }
     for (const client of this.#clients) client.start();
+    // The holder has no credentials.
+    if (plan.auth === null) this.#leaseHolder.start();
     await this.#simulate(plan.durationMs);
     this.#faults.end();
     this.#releases.pause();
@@ -378,6 +391,7 @@ class Run {
     const deadlineMs = this.#scheduler.nowMs + REPLACEMENT_MS;
     await this.#until(deadlineMs, () => this.#replacements.isIdle);
     for (const client of this.#clients) client.stop();
+    this.#leaseHolder.stop();
     if (this.#hasReleases) this.#releases.finish();
     const startedMs = this.#scheduler.nowMs;
     const areQuiet = (): boolean =>
@@ -524,6 +538,8 @@ class Run {
     } catch (error) {
       this.#violate(String(error));
     }
+    const earlyDeadline = this.#leaseDeadlines.check();
+    if (earlyDeadline !== null) this.#violate(earlyDeadline);
     if (this.#cluster.violations.length > 0 || this.#violations.length > 0) this.#isFinished = true;
   }
 
@@ -605,6 +621,7 @@ class Run {
         events: this.#scheduler.eventsCount,
         ...outcomes,
         watches: history.watches.length,
+        renewals: this.#leaseDeadlines.acknowledgedCount,
         revisions: log?.toRevision ?? 0,
         elections: this.#invariants.elections,
         starts: counts.starts,
