@@ -133,6 +133,9 @@ function* styleFindings({ raw, text }) {
   yield* citationFindings(root, raw);
   if (/\b(?:TODO|FIXME|XXX|HACK)\b(?!\(#\d+\))/.test(raw)) yield "a marker without an issue number";
   if (/\b(?:test|it|describe)\.(?:only|skip|todo)\b/.test(text)) yield "a focused or skipped test";
+  if (/\.stdin[?!]?\.end\([^)]/.test(text) && !/\.stdin[?!]?\.on\("error"/.test(text)) {
+    yield "a child may exit before it reads its input; use endInput, or handle EPIPE";
+  }
   if (/\.\.\.\{/.test(text)) {
     yield "spreading an object literal disables the check for excess properties";
   }

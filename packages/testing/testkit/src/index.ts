@@ -1,4 +1,5 @@
 /** The test and benchmark harness. Only tests, `sim` and `bench` import it. */
+export { endInput } from "./child-input.ts";
 export {
   type Agreement,
   Cluster,

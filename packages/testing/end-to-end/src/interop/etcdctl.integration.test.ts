@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { findProgram, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { endInput, findProgram, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { ServerFixture } from "./server-fixture.ts";
 
 const fixture = new ServerFixture(skipWithout("etcdctl"));
@@ -34,7 +34,7 @@ function run(args: readonly string[], input = ""): Promise<Output> {
         resolve({ code, stdout, stderr });
       },
     );
-    child.stdin?.end(input);
+    endInput(child, input);
   });
 }
 

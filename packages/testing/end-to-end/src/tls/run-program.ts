@@ -1,6 +1,7 @@
 /** Runs commands such as etcdctl and curl to completion. */
 
 import { execFile } from "node:child_process";
+import { endInput } from "@kvorum/testkit";
 
 export interface Output {
   readonly code: number;
@@ -31,6 +32,6 @@ export function runProgram(
         resolve({ code, stdout, stderr });
       },
     );
-    child.stdin?.end(input);
+    endInput(child, input);
   });
 }
