@@ -1,6 +1,7 @@
 /**
  * A single-line progress indicator that is redrawn in place on a terminal. Writes nothing if stderr
- * is a file or a pipe.
+ * is a file or a pipe, or if the output is machine-readable: under `docker run -t`, stdout and
+ * stderr are one stream.
  */
 
 import type { Terminal } from "./terminal.ts";
@@ -10,12 +11,15 @@ const ERASE_LINE = "\r\u001b[K";
 
 export class Progress {
   readonly #terminal: Terminal;
+  readonly #isEnabled: boolean;
   #action = "";
   #total = 0;
   #shownNs: bigint;
   #isShown = false;
 
-  constructor(terminal: Terminal) {
+  /** @param format - the value of `--write-out`. */
+  constructor(terminal: Terminal, format: string) {
+    this.#isEnabled = terminal.isInteractive === true && ["simple", "table"].includes(format);
     this.#terminal = terminal;
     this.#shownNs = terminal.monotonicNs();
   }
@@ -36,7 +40,7 @@ export class Progress {
    * unknown.
    */
   show(line: string): void {
-    if (this.#terminal.isInteractive !== true) return;
+    if (!this.#isEnabled) return;
     const nowNs = this.#terminal.monotonicNs();
     if (nowNs - this.#shownNs < INTERVAL_NS) return;
     this.#shownNs = nowNs;

@@ -38,7 +38,7 @@ export async function run(call: CommandCall): Promise<number> {
         "current-db-size-in-use": formatSize(sizeInUseBytes),
       });
       const startNs = terminal.monotonicNs();
-      const progress = new Progress(terminal);
+      const progress = new Progress(terminal, flags.string("write-out"));
       progress.begin(`defragmenting ${path}`, sizeInUseBytes);
       const after = await database.defragment((doneBytes) => progress.at(doneBytes));
       progress.end();

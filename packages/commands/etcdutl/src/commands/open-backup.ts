@@ -21,7 +21,7 @@ export async function openBackup(
   const file = await openToRead(call, path, options);
   if (call.flags.bool("skip-hash-check")) return file;
   const fileSystem = new NodeFileSystem();
-  const progress = new Progress(call.terminal);
+  const progress = new Progress(call.terminal, call.flags.string("write-out"));
   try {
     progress.begin(`verifying ${path}`, file.database.sizeBytes);
     const onProgress = (doneBytes: number): void => progress.at(doneBytes);

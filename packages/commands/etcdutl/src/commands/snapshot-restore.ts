@@ -29,7 +29,7 @@ export async function run(call: CommandCall): Promise<number> {
   if (bumpRevision > BigInt(Number.MAX_SAFE_INTEGER)) {
     throw badArguments(`--bump-revision ${bumpRevision} exceeds the maximum revision`);
   }
-  const progress = new Progress(terminal);
+  const progress = new Progress(terminal, flags.string("write-out"));
   const log = (message: string, fields: Parameters<typeof writeLog>[1]["fields"]): void => {
     progress.end();
     writeLog(terminal, { level: "info", caller: "restore/restore.ts", message, fields });

@@ -37,7 +37,7 @@ export async function run(call: CommandCall): Promise<number> {
   requireFile(path);
   const format = outputFormat(call.flags);
   const file = await openBackup(call, path, { exitCode: ExitCode.Error, timeoutNs: 0n });
-  const progress = new Progress(call.terminal);
+  const progress = new Progress(call.terminal, call.flags.string("write-out"));
   try {
     const { database } = file;
     progress.begin(`checking ${path}`, 2 * database.sizeBytes);

@@ -101,7 +101,7 @@ export class Session {
     this.terminal = call.terminal;
     this.format = outputFormat(call);
     this.signal = signal;
-    this.progress = new Progress(call.terminal);
+    this.progress = new Progress(call.terminal, this.format);
     this.#call = call;
   }
 
