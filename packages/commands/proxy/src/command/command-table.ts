@@ -47,7 +47,7 @@ const grpcProxy: readonly FlagSpec[] = [
   uint("max-concurrent-streams", "maximum number of concurrent streams per client", 4_294_967_295n),
   duration("dial-keepalive-time", "idle time before pinging the cluster; 0 disables pings"),
   duration("dial-keepalive-timeout", "time to wait for a ping response", 20n * SECOND_NS),
-  bool("permit-without-stream", "allow client pings without an active stream"),
+  bool("permit-without-stream", "no effect: clients may always ping without an active stream"),
   duration(
     "grpc-keepalive-min-time",
     "minimum interval allowed between client pings",

@@ -72,7 +72,6 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     http2: {
       maxConcurrentStreams: Math.min(flags.counter("max-concurrent-streams"), MAX_STREAMS),
       pingMinIntervalMs: flags.durationMs("grpc-keepalive-min-time"),
-      pingWithoutStreamsPermitted: flags.bool("permit-without-stream"),
       keepaliveIntervalMs: flags.durationMs("grpc-keepalive-interval"),
       keepaliveTimeoutMs: flags.durationMs("grpc-keepalive-timeout"),
     },

@@ -374,19 +374,21 @@ test("pings between responses, and infrequent pings with an open stream, are not
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
 });
 
-test("pings without an open stream must be two hours apart", () => {
-  const harness = peer();
-  for (let i = 0; i < 4; i++) {
-    harness.time.advance(60_000);
-    harness.send(frame(PING, 0, 0, new Uint8Array(8)));
-  }
-  assertCalmed(harness, "ping_flood");
-  const permitted = peer({ limits: { pingWithoutStreamsPermitted: true } });
-  for (let i = 0; i < 4; i++) {
-    permitted.time.advance(60_000);
-    permitted.send(frame(PING, 0, 0, new Uint8Array(8)));
-  }
-  assert.equal(permitted.connection.isEnded, false);
+test("an idle connection may ping at the minimum interval, with jitter, but not faster", () => {
+  const ping = (intervalMs: (index: number) => number) => {
+    const harness = peer();
+    for (let i = 0; i < 50 && !harness.connection.isEnded; i++) {
+      harness.time.advance(intervalMs(i));
+      harness.send(frame(PING, 0, 0, new Uint8Array(8)));
+    }
+    return harness;
+  };
+  const { pingMinIntervalMs } = DEFAULT_LIMITS;
+  assert.equal(ping((i) => pingMinIntervalMs + (i % 2 ? 50 : -50)).connection.isEnded, false);
+  assertCalmed(
+    ping(() => pingMinIntervalMs / 2),
+    "ping_flood",
+  );
 });
 
 test("a SETTINGS flood or an oversized SETTINGS frame closes the connection", () => {
@@ -401,7 +403,7 @@ test("a SETTINGS flood or an oversized SETTINGS frame closes the connection", ()
 test("unread control replies pause reading at 100 and close the connection at 1000", () => {
   const harness = peer({
     isStuck: true,
-    limits: { pingMinIntervalMs: 0, pingWithoutStreamsMinIntervalMs: 0, pingBurst: 1e9 },
+    limits: { pingMinIntervalMs: 0, pingBurst: 1e9 },
   });
   const ping = frame(PING, 0, 0, new Uint8Array(8));
   for (let i = 0; i < 98; i++) harness.send(ping);

@@ -104,18 +104,16 @@ export interface Http2Limits {
   readonly settingsPerSecond: number;
   readonly maxSettingsEntries: number;
   /**
-   * Minimum interval between client keepalive pings (flag). If no streams are open,
-   * `pingWithoutStreamsMinIntervalMs` applies instead. A ping that arrives too early counts as a
+   * Minimum interval between client keepalive pings (flag). Unlike in etcd, it also applies if
+   * no streams are open. A ping that arrives too early counts as a
    * strike, and more than `maxPingStrikes` strikes close the connection with `too_many_pings`. As
    * in grpc-go, the first ping after the server has sent anything on a stream is never a strike.
    */
   readonly pingMinIntervalMs: number;
-  readonly pingWithoutStreamsMinIntervalMs: number;
-  readonly pingWithoutStreamsPermitted: boolean;
   readonly maxPingStrikes: number;
   /**
    * Token bucket size for pings on a connection without traffic. It bounds their rate even if the
-   * minimum ping interval is very short. The bucket refills at one token per second.
+   * minimum ping interval is very short. The bucket refills at ten tokens per second.
    */
   readonly pingBurst: number;
   /**
@@ -241,8 +239,6 @@ export const DEFAULT_LIMITS: Http2Limits = {
   settingsPerSecond: 1,
   maxSettingsEntries: 32,
   pingMinIntervalMs: 5_000,
-  pingWithoutStreamsMinIntervalMs: 7_200_000,
-  pingWithoutStreamsPermitted: false,
   maxPingStrikes: 2,
   pingBurst: 20,
   priorityFramesPerStream: 100,

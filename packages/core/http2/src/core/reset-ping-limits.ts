@@ -12,6 +12,9 @@ import type { Http2Stream } from "./stream.ts";
 import { tickAt, ticksOf } from "./ticks.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
+/** The fraction of the minimum interval by which network delays may make a ping early. */
+const PING_JITTER = 0.1;
+
 export class ResetPingLimits {
   readonly #limits: Http2Limits;
   readonly #resets: TokenBucket;
@@ -35,7 +38,7 @@ export class ResetPingLimits {
       perSecond: limits.resetsPerSecond,
       nowMs,
     });
-    this.#pings = new TokenBucket({ burst: limits.pingBurst, perSecond: 1, nowMs });
+    this.#pings = new TokenBucket({ burst: limits.pingBurst, perSecond: 10, nowMs });
   }
 
   /** Records that a stream closed, for any reason. */
@@ -68,7 +71,7 @@ export class ResetPingLimits {
    * Records a ping. Returns false if the client has exceeded the ping limit. `framesSent` is used
    * to detect traffic since the previous ping.
    */
-  onPing(nowMs: number, framesSent: number, hasStreams: boolean): boolean {
+  onPing(nowMs: number, framesSent: number): boolean {
     const limits = this.#limits;
     const sinceMs = nowMs - this.#lastPingMs;
     this.#lastPingMs = nowMs;
@@ -77,9 +80,7 @@ export class ResetPingLimits {
       this.#pingStrikes = 0;
       return true;
     }
-    const isIdle = !hasStreams && !limits.pingWithoutStreamsPermitted;
-    const minMs = isIdle ? limits.pingWithoutStreamsMinIntervalMs : limits.pingMinIntervalMs;
-    if (sinceMs < minMs) this.#pingStrikes++;
+    if (sinceMs < (1 - PING_JITTER) * limits.pingMinIntervalMs) this.#pingStrikes++;
     return this.#pingStrikes <= limits.maxPingStrikes && this.#pings.take(nowMs);
   }
 }

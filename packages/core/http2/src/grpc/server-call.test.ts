@@ -125,7 +125,7 @@ test("respondInParts() streams one message and respects the client's flow contro
   assert.equal(harness.memory.usedBytes, 0);
 });
 
-test("a chunked response that fails midway ends with an error status, never OK", () => {
+test("a chunked response that fails midway resets the stream", () => {
   const { routes, calls } = kept();
   const harness = peer(routes).request(1, KEEP);
   calls[0]!.respondInParts(10);
@@ -135,7 +135,7 @@ test("a chunked response that fails midway ends with an error status, never OK",
     "HEADERS 1 :status=200 content-type=application/grpc",
     "DATA 1 5 bytes",
     "DATA 1 5 bytes",
-    "HEADERS 1 grpc-status=14 grpc-message=gone end",
+    "RST_STREAM 1 code 2",
   ]);
   assert.equal(calls[0]!.respondPart(ascii("world")), false);
   assert.deepEqual(harness.lines(), []);
@@ -154,7 +154,7 @@ test("a chunked response that fails early does not send later contents of its re
   memory.fill(2);
   harness.send(windowUpdate(1, 5000));
   assert.deepEqual(new Set(harness.data(1).subarray(5)), new Set([1]));
-  assert.equal(harness.field(1, "grpc-status"), "4");
+  assert.equal(harness.lines().at(-1), "RST_STREAM 1 code 8");
   assert.equal(harness.memory.usedBytes, 0);
 });
 

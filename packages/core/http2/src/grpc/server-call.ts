@@ -484,13 +484,23 @@ export class ServerCall
   fail(status: number, message: string): void {
     if (this.isOpen) {
       this.#finish(status);
-      this.#server.responses.finishFailed(this, {
-        status,
-        message,
-        headersSent: this.#headersSent,
-      });
+      this.#sendFailure(status, message);
     }
     this.releaseSlot();
+  }
+
+  /**
+   * Sends a failure status, or resets the stream if a message is incomplete. Trailers would end the
+   * stream normally in the middle of that message.
+   */
+  #sendFailure(status: number, message: string): void {
+    if (this.#awaitedBytes === 0) {
+      const headersSent = this.#headersSent;
+      this.#server.responses.finishFailed(this, { status, message, headersSent });
+    } else if (!this.#http.isEnded && !this.isGone) {
+      const isCanceled = status === GrpcStatus.DeadlineExceeded || status === GrpcStatus.Canceled;
+      this.#http.resetStream(this, isCanceled ? ErrorCode.CANCEL : ErrorCode.INTERNAL_ERROR);
+    }
   }
 
   #isSendable(length: number): boolean {
@@ -604,13 +614,8 @@ export class ServerCall
   onDeadline(nowMs: number): void {
     if (!this.isOpen) return;
     this.#http.setNow(nowMs);
-    const headersSent = this.#headersSent;
     this.#cancel("deadline");
-    this.#server.responses.finishFailed(this, {
-      status: GrpcStatus.DeadlineExceeded,
-      message: "context deadline exceeded",
-      headersSent,
-    });
+    this.#sendFailure(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
   }
 
   override onAborted(_code: number, reason: string | null): void {

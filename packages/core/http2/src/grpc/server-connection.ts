@@ -249,9 +249,9 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   onPing(): void {
-    const { nowMs, writer, streams } = this.http;
+    const { nowMs, writer } = this.http;
     const framesSent = writer.dataFramesSent + writer.headersSent;
-    if (this.#resetPingLimits.onPing(nowMs, framesSent, streams.size > 0)) return;
+    if (this.#resetPingLimits.onPing(nowMs, framesSent)) return;
     this.http.limit("ping_flood", "too_many_pings");
   }
 

@@ -38,9 +38,10 @@ test("sniffProtocol() rejects other input as early as possible", () => {
   }
 });
 
-test("sniffProtocol() waits for a request line of at most 4096 bytes", () => {
+test("sniffProtocol() leaves a request line of more than 4096 bytes to the HTTP/1 parser", () => {
   const line = `GET /${"x".repeat(MAX_REQUEST_LINE_BYTES)}`;
   assert.equal(sniffProtocol(ascii(line.slice(0, MAX_REQUEST_LINE_BYTES - 1))), "more");
-  assert.equal(sniffProtocol(ascii(line.slice(0, MAX_REQUEST_LINE_BYTES))), "other");
-  assert.equal(sniffProtocol(ascii(`${line} HTTP/1.1\r\n`)), "other");
+  assert.equal(sniffProtocol(ascii(line.slice(0, MAX_REQUEST_LINE_BYTES))), "http1");
+  assert.equal(sniffProtocol(ascii(`${line} HTTP/1.1\r\n`)), "http1");
+  assert.equal(sniffProtocol(ascii("x".repeat(MAX_REQUEST_LINE_BYTES))), "other");
 });

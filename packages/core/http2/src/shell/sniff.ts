@@ -2,13 +2,14 @@
 
 import { CLIENT_PREFACE } from "../core/protocol.ts";
 
-/** Detection stops if the request line is longer than this. */
+/** A request line that is longer than this is left to the HTTP/1 parser. */
 export const MAX_REQUEST_LINE_BYTES = 4096;
 
 /**
  * Result of protocol detection:
  * - `http2`: the bytes contain the complete client preface (HTTP/2 with prior knowledge).
- * - `http1`: the bytes contain a request line that ends in HTTP/1.0 or HTTP/1.1.
+ * - `http1`: the bytes contain a request line that ends in HTTP/1.0 or HTTP/1.1, or a method and
+ *   the start of a long target.
  * - `more`: more bytes are needed. The caller should keep reading for at most `prefaceTimeoutMs`.
  * - `other`: the protocol is neither HTTP/2 nor HTTP/1. The caller should close the connection.
  */
@@ -40,7 +41,8 @@ export function sniffProtocol(bytes: Uint8Array): SniffedProtocol {
     else if (byte < 0x20 && byte !== 0x0d) return "other";
     if (byte === 0x20 && i === 0) return "other";
   }
-  return bytes.length >= MAX_REQUEST_LINE_BYTES ? "other" : "more";
+  if (bytes.length < MAX_REQUEST_LINE_BYTES) return "more";
+  return spaces === 1 || spaces === 2 ? "http1" : "other";
 }
 
 /** Checks for `METHOD target HTTP/1.x`. `end` is the offset of the line feed. */
