@@ -9,7 +9,7 @@
  */
 
 import type { Server as HttpServer } from "node:http";
-import type { Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 
 interface StreamHandle {
@@ -20,8 +20,8 @@ interface StreamHandle {
 }
 
 /** Returns the socket's native handle, or null once the socket is destroyed. */
-function handleOf(socket: Socket): StreamHandle | null {
-  return (socket as Socket & { readonly _handle?: StreamHandle | null })._handle ?? null;
+function handleOf(socket: Socket | Server): StreamHandle | null {
+  return (socket as { readonly _handle?: StreamHandle | null })._handle ?? null;
 }
 
 // Optimizations --------------------------------------------------------------------------------
@@ -96,6 +96,19 @@ export function takenBytes(socket: Socket): number {
  */
 export function rawSocketOf(socket: TLSSocket): Socket | null {
   return (socket as TLSSocket & { readonly _parent?: Socket })._parent ?? null;
+}
+
+/** Returns the descriptor on which a server listens, or -1 if it is closed or has none. */
+export function listeningDescriptorOf(server: Server): number {
+  return handleOf(server)?.fd ?? -1;
+}
+
+/**
+ * Returns the descriptor of the connection that carries a TLS socket, or -1 if it is closed or has
+ * none. Bytes written to it bypass the encryption.
+ */
+export function transportDescriptorOf(socket: TLSSocket): number {
+  return handleOf(socket)?.fd ?? -1;
 }
 
 /** Lets an HTTP server send a response after the client has half-closed the connection. */

@@ -6,6 +6,7 @@ export {
   HttpTimeoutError,
   readBody,
 } from "./http/http-client.ts";
+export { listening, listenTcp, type TcpAddress } from "./listen.ts";
 export { CachingResolver } from "./resolver/caching-resolver.ts";
 export { listedNamesOfAddress, queryNamesOfAddress } from "./resolver/names-of-address.ts";
 export { lookUpSrv, type SrvLookupOptions } from "./resolver/srv-lookup.ts";
@@ -21,9 +22,9 @@ export {
   watchFile,
   watchTlsFiles,
 } from "./tls/files.ts";
-export { chainLimitation, servingLimitation } from "./tls/limitations.ts";
+export { servingLimitation } from "./tls/limitations.ts";
 export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
-export { peerChain, withTlsPrefix } from "./tls/peer-chain.ts";
+export { verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
 export { pemCertificates } from "./tls/pem.ts";
 export { defaultCas, systemCas } from "./tls/system-cas.ts";
 export { type Certificate, parseCertificate } from "./x509/certificate.ts";

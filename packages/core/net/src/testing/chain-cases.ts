@@ -110,16 +110,11 @@ const trustAnchors: readonly MatrixCase[] = [
     const lower = pki.intermediate(middle);
     return files([root], pki.leaf(lower), middle, lower, pki.root({ commonName: "unrelated" }));
   }),
-  row(
-    "two intermediates in the wrong order, with the leaf's issuer last",
-    ALL,
-    (pki) => {
-      const { root, middle } = threeLevels(pki);
-      const lower = pki.intermediate(middle);
-      return files([root], pki.leaf(lower), middle, lower);
-    },
-    { acceptedByKvorum: NONE },
-  ),
+  row("two intermediates in the wrong order, with the leaf's issuer last", ALL, (pki) => {
+    const { root, middle } = threeLevels(pki);
+    const lower = pki.intermediate(middle);
+    return files([root], pki.leaf(lower), middle, lower);
+  }),
   row("the CA has the same subject as the leaf", ALL, (pki) => {
     const root = pki.root();
     return files([root], pki.leaf(root, { commonName: root.commonName }));
@@ -141,17 +136,12 @@ const trustAnchors: readonly MatrixCase[] = [
     return files([crossSign(a, b), crossSign(b, a)], pki.leaf(a));
   }),
   row("a version 1 root", ALL, direct({ root: { version: 1, extensions: [] } })),
-  row(
-    "the second of two presented intermediates with one key leads to the root",
-    ALL,
-    (pki) => {
-      const { root, middle, leaf } = threeLevels(pki);
-      const other = pki.root({ commonName: "retired root" });
-      const twin = pki.root({ commonName: middle.commonName, keys: middle.keys, issuer: other });
-      return files([root], leaf, twin, middle);
-    },
-    { acceptedByKvorum: NONE },
-  ),
+  row("the second of two presented intermediates with one key leads to the root", ALL, (pki) => {
+    const { root, middle, leaf } = threeLevels(pki);
+    const other = pki.root({ commonName: "retired root" });
+    const twin = pki.root({ commonName: middle.commonName, keys: middle.keys, issuer: other });
+    return files([root], leaf, twin, middle);
+  }),
   row("signed by another CA", NONE, (pki) =>
     files([pki.root()], pki.leaf(pki.root({ commonName: "stranger" }))),
   ),

@@ -71,7 +71,9 @@ export const layoutCases: readonly MatrixCase[] = [
     pem.concat(encodePem("CERTIFICATE", der.subarray(0, 100))),
   ),
   caFile("empty", NONE, () => ""),
-  caFile("a byte order mark", NONE, ({ pem }) => `\uFEFF${pem}`, CONVERTED),
+  caFile("a byte order mark", NONE, ({ pem }) => `\uFEFF${probeCa.pem}\uFEFF${pem}`, {
+    acceptedByKvorum: ALL,
+  }),
   caFile("UTF-16", NONE, ({ pem }) => Buffer.from(`\uFEFF${pem}`, "utf16le"), CONVERTED),
   caFile("DER", NONE, ({ der }) => der, CONVERTED),
   keyPair("one file with the key first, and CRLF", ALL, ({ key }, chain) => ({
@@ -88,6 +90,22 @@ export const layoutCases: readonly MatrixCase[] = [
     (leaf, cert) => ({ cert, key: exportKey(leaf, "pkcs1").replaceAll("RSA PRIVATE", "PRIVATE") }),
     { keys: "rsa-2048" },
   ),
+  keyPair(
+    "a byte order mark",
+    NONE,
+    ({ key }, chain) => ({ cert: `\uFEFF${chain}`, key: `\uFEFF${key}` }),
+    { acceptedByKvorum: ALL },
+  ),
+  {
+    name: "key pair: the intermediate is only in the CA file",
+    accepted: NONE,
+    acceptedByKvorum: ALL,
+    build: (pki) => {
+      const root = pki.root();
+      const [remote, local] = [pairOf(pki.leaf(root)), pairOf(localLeaf())];
+      return { ca: root.pem + localIssuer.pem, remote, local };
+    },
+  },
   keyPair("the intermediate before the leaf", NONE, ({ pem, key }) => ({
     cert: localIssuer.pem + pem,
     key,

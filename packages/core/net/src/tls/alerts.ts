@@ -1,7 +1,9 @@
-/** Formats TLS alerts (RFC 8446, section 6) as Go does, and encodes alerts to send to a client. */
+/** Formats TLS alerts (RFC 8446, section 6) as Go does, and encodes alerts to send. */
 
 import { createCipheriv, createHmac } from "node:crypto";
+import { writeSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
+import { transportDescriptorOf } from "@kvorum/base/node-internals";
 
 export const Alert = {
   HandshakeFailure: 40,
@@ -53,8 +55,34 @@ export function remoteAlertText(error: Error): string | null {
  * does not contain that secret.
  */
 export function serverTrafficSecret(line: Buffer): Buffer | null {
-  const hex = /^SERVER_TRAFFIC_SECRET_0 \w+ (\w+)/.exec(line.toString("latin1"))?.[1];
-  return hex === undefined ? null : Buffer.from(hex, "hex");
+  return secretOf("SERVER_TRAFFIC_SECRET_0", line);
+}
+
+function secretOf(label: string, line: Buffer): Buffer | null {
+  const [name, , hex] = line.toString("latin1").trim().split(" ");
+  return name === label && hex !== undefined ? Buffer.from(hex, "hex") : null;
+}
+
+/**
+ * Returns a function that notifies the server that its certificate was rejected. It must be called
+ * during the `secureConnect` event, when a TLS 1.3 client has sent nothing under its handshake
+ * traffic key. A TLS 1.2 handshake is complete by then, so no alert is sent.
+ */
+export function rejectionAlerter(socket: TLSSocket): () => void {
+  let secret: Buffer | null = null;
+  socket.on("keylog", (line) => {
+    secret ??= secretOf("CLIENT_HANDSHAKE_TRAFFIC_SECRET", line);
+  });
+  return () => {
+    const record = secret === null ? null : fatalAlertRecord(socket, Alert.BadCertificate, secret);
+    const descriptor = transportDescriptorOf(socket);
+    if (record === null || descriptor < 0) return;
+    try {
+      writeSync(descriptor, record);
+    } catch {
+      // The server has disconnected. The caller reports the rejection, which is the real cause.
+    }
+  };
 }
 
 /**

@@ -13,9 +13,9 @@ import { CertificateError } from "../x509/certificate-error.ts";
 import { hostMismatch, matchesHost } from "../x509/host-name.ts";
 import { TrustStore } from "../x509/trust-store.ts";
 import { type Chain, verifyChain } from "../x509/verify.ts";
-import { remoteAlertText } from "./alerts.ts";
+import { rejectionAlerter, remoteAlertText } from "./alerts.ts";
 import { secureContextOptions, type TlsProtocol } from "./context.ts";
-import { peerChain, withTlsPrefix } from "./peer-chain.ts";
+import { peerChain, verifyPeer, withTlsPrefix } from "./peer-chain.ts";
 import { pemCertificates } from "./pem.ts";
 
 /**
@@ -77,9 +77,9 @@ export function connectTls(
 ): TLSSocket {
   const { options, trusted } = prepared.get(settings) ?? prepare(settings);
   const host = settings.serverName || (target.host ?? "localhost");
-  const check = (peer: Partial<DetailedPeerCertificate>): Error | undefined => {
+  const check = (verify: () => Chain | null): Error | undefined => {
     try {
-      const leaf = withTlsPrefix(() => verifyServer(peerChain(peer), trusted));
+      const leaf = withTlsPrefix(() => leafOf(verify()));
       (settings.checkIdentity ?? checkHost)(leaf, host);
       return undefined;
     } catch (error) {
@@ -93,16 +93,21 @@ export function connectTls(
     // Server Name Indication does not allow IP addresses.
     ...(isIP(host) === 0 ? { servername: host } : {}),
     rejectUnauthorized: isVerified && trusted === null,
-    checkServerIdentity: (_, peer) => (isVerified && trusted === null ? check(peer) : undefined),
+    checkServerIdentity: (_, peer) =>
+      isVerified && trusted === null ? check(() => reverify(peer)) : undefined,
   });
   socket.on("error", (error: Error) => {
     error.message = remoteAlertText(error) ?? error.message;
   });
+  if (!isVerified || trusted === null) return socket.once("secureConnect", onVerified);
+  const sendAlert = rejectionAlerter(socket);
   socket.once("secureConnect", () => {
-    const error =
-      isVerified && trusted !== null ? check(socket.getPeerCertificate(true)) : undefined;
+    const error = check(() => verifyPeer(socket, { trusted, role: "server", nowMs: Date.now() }));
     if (error === undefined) onVerified();
-    else socket.destroy(error);
+    else {
+      sendAlert();
+      socket.destroy(error);
+    }
   });
   return socket;
 }
@@ -139,16 +144,16 @@ function prepare(settings: TlsSettings): Prepared {
   return result;
 }
 
-/**
- * Verifies the server's chain. If `trusted` is null, the runtime has already verified the chain, so
- * its last certificate is the trust anchor.
- */
-function verifyServer(chain: Chain | null, trusted: TrustStore | null): Certificate {
+/** Applies Go's rules to a chain that the runtime has verified, and that ends with its anchor. */
+function reverify(peer: Partial<DetailedPeerCertificate>): Chain | null {
+  const chain = peerChain(peer);
+  if (chain === null) return null;
+  const trusted = new TrustStore([chain.at(-1)!.raw]);
+  verifyChain(chain, { trusted, role: "server", nowMs: Date.now() });
+  return chain;
+}
+
+function leafOf(chain: Chain | null): Certificate {
   if (chain === null) throw new CertificateError("the server presented no certificate");
-  verifyChain(chain, {
-    trusted: trusted ?? new TrustStore([chain.at(-1)!.raw]),
-    role: "server",
-    nowMs: Date.now(),
-  });
   return chain[0];
 }

@@ -6,6 +6,7 @@
 import { DEFAULT_CIPHERS, type SecureContextOptions, type SecureVersion } from "node:tls";
 import { encodeDer, Tag } from "../x509/der.ts";
 import type { TrustStore } from "../x509/trust-store.ts";
+import { localChain } from "./local-chain.ts";
 import { CERTIFICATE, encodePem } from "./pem.ts";
 
 export interface TlsProtocol {
@@ -24,19 +25,21 @@ const SIGNATURE_SCHEMES = [
 
 /**
  * @param options - `acceptedCas` lists the CAs that a listener names in its certificate request. A
- *   client with several certificates uses this list to choose a certificate.
+ *   client with several certificates uses this list to choose a certificate. `ca` only supplies
+ *   the intermediates that `cert` lacks.
  */
 export function secureContextOptions(options: {
+  readonly ca?: string | Uint8Array;
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
   readonly protocol?: TlsProtocol;
   readonly acceptedCas?: TrustStore;
 }): SecureContextOptions {
-  const { cert, key, protocol, acceptedCas } = options;
+  const { ca, cert, key, protocol, acceptedCas } = options;
   return {
     minVersion: "TLSv1.2",
     ...protocol,
-    ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),
+    ...(cert === undefined ? {} : { cert: localChain(cert, ca) }),
     ...(key === undefined ? {} : { key: Buffer.from(key) }),
     // Use security level 0, because higher levels reject certificates that Go accepts, and the
     // default level differs between Node versions. The other restrictions that the higher levels

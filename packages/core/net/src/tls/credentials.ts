@@ -24,8 +24,6 @@ export interface KeyPair {
   readonly key: Buffer;
 }
 
-const UTF8_BOM_BEFORE_BLOCK = Buffer.from("\uFEFF-----BEGIN");
-
 /**
  * Returns the certificates of a PEM bundle as canonical PEM. Other blocks are ignored.
  * @param options - isLenient: tolerate certificates that are well-formed but that Go cannot parse.
@@ -80,11 +78,9 @@ export function decodePrivateKey(der: Buffer): KeyObject | null {
 }
 
 function certificatesOf(input: TlsInput, ifNone: string): Buffer[] {
-  // Go silently skips a block that follows a byte order mark. Report such a block as an error, even
-  // if the file has other certificates.
   const certificates = pemCertificates(input.bytes);
-  if (certificates.length > 0 && !input.bytes.includes(UTF8_BOM_BEFORE_BLOCK)) return certificates;
-  throw missingBlock(certificates.length > 0 ? "unreadable certificate" : ifNone, input);
+  if (certificates.length === 0) throw missingBlock(ifNone, input);
+  return certificates;
 }
 
 function privateKeyOf(input: TlsInput): KeyObject {
@@ -106,7 +102,6 @@ function missingBlock(problem: string, { name, bytes }: TlsInput): TlsInputError
 
 /** Returns a hint about a common mistake that explains why a file lacks the expected PEM block. */
 function formatHint(bytes: Buffer): string | null {
-  if (bytes.includes(UTF8_BOM_BEFORE_BLOCK)) return "remove the byte order mark before -----BEGIN";
   if (/^(fffe|feff)/.test(bytes.toString("hex", 0, 2))) return "it is UTF-16; save it as ASCII";
   if (looksLikeDer(bytes)) return "it is DER or PKCS #12; convert it to PEM";
   const labels = new Set(pemBlocks(bytes).map(({ label }) => label));

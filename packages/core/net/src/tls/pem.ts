@@ -9,9 +9,12 @@ export interface PemBlock {
 
 export const CERTIFICATE = "CERTIFICATE";
 
-/** Both markers must start a line, so a block that is indented or commented out is skipped. */
+/**
+ * Both markers must start a line, so a block that is indented or commented out is skipped. Unlike
+ * in Go, a UTF-8 byte order mark may precede a block.
+ */
 const BLOCK =
-  /(?<=^|\n)-----BEGIN ([^\n-]+)-----[ \t\r]*\n((?:[^\n:]+:[^\n]*\n)*)([A-Za-z\d+/= \t\r\n]*)(?<=\n)-----END \1-----[ \t\r]*(?=\n|$)/g;
+  /(?<=^|\n)(?:\xEF\xBB\xBF|\uFEFF)?-----BEGIN ([^\n-]+)-----[ \t\r]*\n((?:[^\n:]+:[^\n]*\n)*)([A-Za-z\d+/= \t\r\n]*)(?<=\n)-----END \1-----[ \t\r]*(?=\n|$)/g;
 
 /** Returns the well-formed blocks. Text between blocks is ignored. */
 export function pemBlocks(input: string | Uint8Array): PemBlock[] {

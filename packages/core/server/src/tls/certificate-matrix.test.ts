@@ -15,10 +15,8 @@ import {
   listenerAccepts,
   writeCaseFiles,
 } from "@kvorum/net/testing";
-import { testConfig } from "../testing/test-server.ts";
-import { createTls } from "./create-tls.ts";
 import { peerDialing } from "./peer-dialing.ts";
-import { anyProtocol, noFiles, openSite, recordingLogger, tlsTime } from "./testing/tls-fixture.ts";
+import { anyProtocol, noFiles, openSite } from "./testing/tls-fixture.ts";
 
 const cases = buildMatrix();
 
@@ -36,7 +34,7 @@ for (const name of ["client", "peer"] as const) {
       (one) => kvorumAccepts(one, name),
       (one) => {
         const { caFile: trustedCaFile, ...paths } = writeCaseFiles(t, one.files);
-        const files = { ...paths, trustedCaFile, skipClientSanVerification: name === "client" };
+        const files = { ...paths, trustedCaFile };
         return openSite(t, { name, files }).then(
           ({ port }) => listenerAccepts(port, one.files),
           rejected,
@@ -64,24 +62,3 @@ test("the peer dialer agrees with Go", (t) =>
         await once(socket.resume(), "close").catch(() => socket.destroy());
       }).catch(rejected),
   ));
-
-test("startup fails and names the file if only Go can build the peer certificate chain", async (t) => {
-  const limited = cases.filter((one) => one.acceptedByKvorum?.length === 0);
-  assert.equal(limited.length, 2);
-  for (const { files } of limited) {
-    const { certFile, keyFile, caFile } = writeCaseFiles(t, { ca: files.ca, local: files.remote });
-    const flags = [
-      `--peer-cert-file=${certFile}`,
-      `--peer-key-file=${keyFile}`,
-      `--peer-trusted-ca-file=${caFile}`,
-    ];
-    const time = tlsTime();
-    const config = testConfig({ dataDir: `${certFile}.data`, flags });
-    await assert.rejects(
-      createTls(config, recordingLogger().logger, { clock: time, timers: time }),
-      {
-        message: /cert\.pem: the chain needs an intermediate CA .* add it to the trusted CA file$/,
-      },
-    );
-  }
-});

@@ -9,14 +9,11 @@ import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
 import {
-  chainLimitation,
   listedNamesOfAddress,
   namesBeyondHostsFile,
   queryNamesOfAddress,
-  TlsInputError,
   type TlsProtocol,
   type TlsSettings,
-  watchTlsFiles,
 } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../config/cipher-suites.ts";
@@ -115,7 +112,6 @@ export async function createTls(
     // Other members may have https URLs even if this one does not.
     checkFiles(peer.files);
     const dialPeer = peerDialing({ ...peer, protocol, domain: ports.peerDomain ?? null });
-    checkPeerChains(peer.files, ports.clock.wallMs());
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
     const client = await clientSide([
       ...listenClientUrls,
@@ -200,21 +196,6 @@ function checkFiles(files: TlsFiles): void {
     throw new Error(
       `AllowedCNs and AllowedHostnames are mutually exclusive (cns=[${allowedCommonNames.join(" ")}], hostnames=[${allowedHostnames.join(" ")}])`,
     );
-  }
-}
-
-/** @throws TlsInputError if other Kvorum members would reject a chain that Go members accept */
-function checkPeerChains(files: TlsFiles, nowMs: number): void {
-  const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile: caFile } = files;
-  const uses = [
-    { role: "server", certFile, keyFile },
-    { role: "client", certFile: clientCertFile || certFile, keyFile: clientKeyFile || keyFile },
-  ] as const;
-  for (const use of caFile === "" ? [] : uses) {
-    const { cert, ca } = watchTlsFiles({ ...use, caFile })();
-    if (cert === undefined || ca === undefined) continue;
-    const limitation = chainLimitation({ cert, ca }, { role: use.role, nowMs });
-    if (limitation !== null) throw new TlsInputError(`${use.certFile}: ${limitation}`);
   }
 }
 

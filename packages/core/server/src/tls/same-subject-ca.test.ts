@@ -58,7 +58,6 @@ test("a client is rejected if its certificate is invalid or signed by another CA
     await issue({}, stranger),
     await issue(past),
     await issue({ usages: ["serverAuth"] }),
-    await issue({ names: ["127.0.0.9"] }),
   ];
   for (const [index, { cert, key }] of wrong.entries()) {
     assert.doesNotMatch((await visit(port, { cert, key })).response, served, `client ${index}`);

@@ -12,7 +12,6 @@ import type { Clock, Timers } from "@kvorum/base";
 import {
   type Chain,
   memoizeLast,
-  peerChain,
   pemCertificates,
   secureContextOptions,
   servingLimitation,
@@ -21,7 +20,7 @@ import {
   TlsInputError,
   type TlsProtocol,
   TrustStore,
-  verifyChain,
+  verifyPeer,
   watchTlsFiles,
   withTlsPrefix,
 } from "@kvorum/net";
@@ -74,7 +73,8 @@ export class ServerSide {
     this.identity = {
       allowedCommonNames: files.allowedCommonNames,
       allowedHostnames: files.allowedHostnames,
-      skipsAddress: files.skipClientSanVerification,
+      // As in etcd, only a peer must connect from an address that its certificate names.
+      skipsAddress: options.name === "client" || files.skipClientSanVerification,
       revoked,
     };
     const read = watchTlsFiles({ ...files, caFile: files.trustedCaFile });
@@ -105,10 +105,9 @@ export class ServerSide {
    */
   verifyClient(socket: TLSSocket): Chain {
     return withTlsPrefix(() => {
-      const chain = peerChain(socket.getPeerCertificate(true));
-      if (chain === null) throw new IdentityRejected(NO_CERTIFICATE);
       const { trusted } = this.#load();
-      verifyChain(chain, { trusted, role: "client", nowMs: this.clock.wallMs() });
+      const chain = verifyPeer(socket, { trusted, role: "client", nowMs: this.clock.wallMs() });
+      if (chain === null) throw new IdentityRejected(NO_CERTIFICATE);
       return chain;
     });
   }

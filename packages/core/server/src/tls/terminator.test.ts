@@ -159,7 +159,7 @@ test("untrusted or unusable client certificates are rejected", async (t) => {
   assert.deepEqual(site.served, []);
 });
 
-test("a certificate for another address is rejected, and its SANs are logged", async (t) => {
+test("only a peer is rejected for a certificate of another address, and its SANs are logged", async (t) => {
   const { pair, caFile } = prepare(t);
   const away = await authority.issue({ commonName: "away", names: ["10.0.0.1"] });
   const named = await authority.issue({ commonName: "named", names: ["*.members.example"] });
@@ -169,15 +169,20 @@ test("a certificate for another address is rejected, and its SANs are logged", a
     addresses: async () => [],
   };
   const files = { ...pair, trustedCaFile: caFile };
-  const site = await openSite(t, { files, resolver });
+  const site = await openSite(t, { name: "peer", files, resolver });
   assert.doesNotMatch((await visit(site.port, away)).response, ok);
   assert.match((await visit(site.port, named)).response, ok);
   assert.deepEqual(site.served, ["named"]);
   assert.equal(site.lines.length, 1);
   assert.equal(site.lines[0]!.error, "x509: certificate is valid for 10.0.0.1, not 127.0.0.1");
   assert.deepEqual(site.lines[0]!["ip-addresses"], ["10.0.0.1"]);
-  const lax = await openSite(t, { files: { ...files, skipClientSanVerification: true } });
+  const lax = await openSite(t, {
+    name: "peer",
+    files: { ...files, skipClientSanVerification: true },
+  });
   assert.match((await visit(lax.port, away)).response, ok);
+  const clientSite = await openSite(t, { files });
+  assert.match((await visit(clientSite.port, away)).response, ok);
 });
 
 test("the connection is closed if name resolution times out", async (t) => {
@@ -189,6 +194,7 @@ test("the connection is closed if name resolution times out", async (t) => {
     return new Promise(() => {});
   };
   const site = await openSite(t, {
+    name: "peer",
     files: { ...pair, trustedCaFile: caFile },
     resolver: { listed: () => [], reverse: never, addresses: never },
   });

@@ -2,9 +2,8 @@
 
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { connect } from "node:tls";
 import { EndpointError, parseEndpoint, type TlsOptions } from "@kvorum/client";
-import { pemCertificates } from "@kvorum/net";
+import { connectTls, pemCertificates } from "@kvorum/net";
 import type { CertificateEvidence } from "../../evidence/evidence.ts";
 
 const USAGES = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };
@@ -57,23 +56,16 @@ export async function presentedCertificate(
   if (address === null) return [];
   const { host, port } = address;
   const { cert, key } = options.tls;
-  const socket = connect({
-    host,
-    port,
-    rejectUnauthorized: false,
-    ...(isIP(host) ? {} : { servername: host }),
-    ...(cert === undefined || key === undefined
-      ? {}
-      : { cert: Buffer.from(cert), key: Buffer.from(key) }),
-  });
-  const certificate = await new Promise<X509Certificate | undefined>((resolve) => {
-    socket.setTimeout(options.timeoutMs, () => resolve(undefined));
-    socket.on("error", () => resolve(undefined));
+  const pair = cert === undefined || key === undefined ? {} : { cert, key };
+  const der = await new Promise<Buffer | undefined>((resolve) => {
+    const socket = connectTls({ host, port }, { ...pair, isServerVerified: false }, () => {
+      resolve(socket.getPeerCertificate().raw);
+      socket.destroy();
+    });
+    socket.setTimeout(options.timeoutMs, () => socket.destroy());
     socket.on("close", () => resolve(undefined));
-    socket.on("secureConnect", () => resolve(socket.getPeerX509Certificate()));
   });
-  socket.destroy();
-  return certificate === undefined ? [] : [describe(role, certificate, host)];
+  return der === undefined ? [] : [describe(role, new X509Certificate(der), host)];
 }
 
 function tlsAddress(url: string): { host: string; port: number } | null {
