@@ -16,6 +16,7 @@ async function start(t: TestContext, upgrade: UpgradeHandler | null = null) {
   const endpoint = new HttpEndpoint({
     handler: (exchange) => waiting.shift()!(exchange),
     upgrade,
+    maxIncompleteHeadersBytes: 10_000,
     handlerFailed: (error) => assert.fail(String(error)),
   });
   const listener = createServer((socket) => endpoint.server.emit("connection", socket));
@@ -188,4 +189,56 @@ test("a closing endpoint waits for a response even if the next pipelined request
   }
   assert.match(await response, /hello$/);
   await closed;
+});
+
+const PARTIAL = `GET / HTTP/1.1\r\nHost: a\r\nX-Long: ${"x".repeat(6000)}`;
+const POST = "POST / HTTP/1.1\r\nHost: a\r\n";
+
+for (const [name, before] of [
+  ["on a new connection", ""],
+  ["after a request", REQUEST],
+  ["after a body", `${POST}Content-Length: 3\r\n\r\nabc`],
+  ["after a chunked body", `${POST}Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n`],
+] as const) {
+  test(`incomplete headers ${name} count toward a shared limit`, async (t) => {
+    const { next, open } = await start(t);
+    const sockets = [open().resume(), open().resume()];
+    t.after(() => sockets.map((socket) => socket.destroy()));
+    for (const socket of sockets) {
+      if (before !== "") void next().then((exchange) => exchange.respond(200, ""));
+      socket.write(before + PARTIAL);
+    }
+    await Promise.any(sockets.map((socket) => once(socket, "close")));
+    const requested = next();
+    sockets.find((socket) => !socket.destroyed)!.write("\r\n\r\n");
+    assert.equal((await requested).header("x-long")?.length, 6000);
+  });
+}
+
+test("request bodies do not count toward the limit on incomplete headers", async (t) => {
+  const { next, open } = await start(t);
+  const socket = open();
+  t.after(() => socket.destroy());
+  for (let i = 0; i < 3; i++) {
+    const requested = next();
+    socket.write(`${POST}Content-Length: 200000\r\n\r\n${"x".repeat(200_000)}`);
+    const exchange = await requested;
+    exchange.readBody({ onChunk: () => {}, onEnd: () => exchange.respond(200, "") });
+    assert.match(String(await once(socket, "data")), /^HTTP\/1.1 200/);
+  }
+});
+
+test("a request with an ignored upgrade keeps its body", async (t) => {
+  const { next, open } = await start(t, () => false);
+  for (const protocol of ["h2c", "websocket"]) {
+    const requested = next();
+    const socket = open();
+    socket.write(
+      `${POST}Connection: Upgrade\r\nUpgrade: ${protocol}\r\nContent-Length: 3\r\n\r\nabc`,
+    );
+    const exchange = await requested;
+    exchange.readBody({ onChunk: (chunk) => exchange.respond(200, chunk), onEnd: () => {} });
+    assert.match(String(await once(socket, "data")), /\r\n\r\nabc$/);
+    socket.destroy();
+  }
 });

@@ -13,12 +13,14 @@ import type { Duplex } from "node:stream";
 import { allowHttpHalfOpen, takenBytes } from "@kvorum/base/node-internals";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
+import { IncompleteHeaders } from "./incomplete-headers.ts";
 import {
   HEADERS_TIMEOUT_MS,
   IDLE_TIMEOUT_MS,
   LINGER_MS,
   MAX_HEADER_BYTES,
   MAX_HEADER_FIELDS,
+  MAX_INCOMPLETE_HEADERS_BYTES,
   MAX_QUEUED_OUTPUT_BYTES,
   MAX_REJECTED_BYTES,
 } from "./limits.ts";
@@ -43,6 +45,8 @@ export interface HttpEndpointOptions {
   readonly handlerFailed: (error: unknown) => void;
   /** Defaults to IDLE_TIMEOUT_MS. */
   readonly idleTimeoutMs?: number;
+  /** Defaults to MAX_INCOMPLETE_HEADERS_BYTES. */
+  readonly maxIncompleteHeadersBytes?: number;
 }
 
 export class HttpEndpoint {
@@ -58,12 +62,17 @@ export class HttpEndpoint {
    * For each WebSocket, the number of bytes that its socket had read at the time of the upgrade.
    */
   readonly #webSockets = new WeakMap<Duplex, number>();
+  readonly #headers: IncompleteHeaders;
   #onEmpty: (() => void) | null = null;
   #isClosing = false;
 
   constructor(options: HttpEndpointOptions) {
     this.#options = options;
-    this.server = createServer({
+    this.#headers = new IncompleteHeaders(
+      options.maxIncompleteHeadersBytes ?? MAX_INCOMPLETE_HEADERS_BYTES,
+    );
+    // Not passed as a literal, because the types of Node.js 20 lack `shouldUpgradeCallback`.
+    const serverOptions = {
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT_MS,
       // The request body of a watch may stay open for the lifetime of the watch. The gateway
@@ -71,12 +80,20 @@ export class HttpEndpoint {
       requestTimeout: 0,
       keepAliveTimeout: options.idleTimeoutMs ?? IDLE_TIMEOUT_MS,
       noDelay: true,
-    });
+      // Node.js 26 consumes the body of an upgrade request, so `#upgrade` could not parse it again.
+      // Versions that ignore this option leave the body in the socket.
+      shouldUpgradeCallback: isWebSocketHandshake,
+    };
+    this.server = createServer(serverOptions);
     this.server.maxHeadersCount = MAX_HEADER_FIELDS;
     this.server.timeout = 0;
     allowHttpHalfOpen(this.server);
-    this.server.on("connection", (socket: Duplex) => this.#track(socket));
+    this.server.on("connection", (socket: Socket) => {
+      this.#track(socket);
+      this.#headers.add(socket, () => this.#evict(socket));
+    });
     this.server.on("request", (request, response) => {
+      this.#headers.parsed(request);
       if (options.direct?.(request, response) === true) return;
       const exchange = new NodeExchange(request, response, MAX_QUEUED_OUTPUT_BYTES);
       this.#responses.set(request.socket, response);
@@ -208,8 +225,17 @@ export class HttpEndpoint {
     socket.setTimeout(LINGER_MS, () => socket.destroy());
   }
 
+  /** Closes a connection immediately, because only that frees the headers in its parser. */
+  #evict(socket: Socket): void {
+    if (socket.writable && !this.#responses.has(socket)) {
+      socket.write("HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n");
+    }
+    socket.destroy();
+  }
+
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    const isWebSocket = /^websocket$/i.test(request.headers.upgrade ?? "");
+    this.#headers.remove(socket);
+    const isWebSocket = isWebSocketHandshake(request);
     try {
       if (isWebSocket && this.#options.upgrade?.(request, socket, head) === true) {
         this.#webSockets.set(socket, request.socket.bytesRead - head.length);
@@ -226,6 +252,11 @@ export class HttpEndpoint {
     this.server.emit("connection", socket);
     socket.resume();
   }
+}
+
+function isWebSocketHandshake({ headers }: IncomingMessage): boolean {
+  const hasBody = "transfer-encoding" in headers || Number(headers["content-length"] ?? 0) > 0;
+  return !hasBody && /^websocket$/i.test(headers.upgrade ?? "");
 }
 
 /** Rebuilds the request line and headers without the upgrade-related headers. */

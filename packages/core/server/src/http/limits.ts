@@ -5,6 +5,11 @@
  */
 export const MAX_HEADER_BYTES = 1024 * 1024;
 /**
+ * Maximum total size of incomplete request headers per HTTP server. If it is exceeded, a connection
+ * of the client with the most buffered bytes gets a 503 response and is closed.
+ */
+export const MAX_INCOMPLETE_HEADERS_BYTES = 32 << 20;
+/**
  * Time allowed from a connection's first byte to the end of the request headers. On timeout, the
  * server responds with 408 and closes.
  */

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
+import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
@@ -53,7 +53,9 @@ async function openSite(t: TestContext, idleTimeoutMs: number): Promise<Site> {
   return { port: listener.port, time, listener, open };
 }
 
-test("ClientListener relies on Node.js to spread a burst of accepts over iterations", async (t) => {
+test("a burst of connections is accepted in a few iterations, up to the limit", {
+  skip: process.platform !== "linux",
+}, async (t) => {
   const clientsCount = 160;
   const time = new FakeTime();
   const scheduler = new Scheduler({ clock: time, timers: time });
@@ -62,15 +64,49 @@ test("ClientListener relies on Node.js to spread a burst of accepts over iterati
   const address = { url: "http://127.0.0.1:0", host: "127.0.0.1", port: 0, path: null };
   const listener = new ClientListener({ address, maxConnections: clientsCount, held });
   await listener.listen();
-  const clients = Array.from({ length: clientsCount }, () => connect(listener.port, "127.0.0.1"));
+  const clients = Array.from({ length: clientsCount + 1 }, () =>
+    connect(listener.port, "127.0.0.1").resume(),
+  );
+  const overLimit = Promise.any(clients.map((client) => once(client, "close")));
   t.after(() => {
     for (const client of clients) client.destroy();
     return listener.close();
   });
+  let acceptingIterations = 0;
   for (let before = 0; before < clientsCount; before = accepted.callCount()) {
     await setImmediate();
-    assert.ok(accepted.callCount() - before <= 32, "too many accepts in one iteration");
+    if (accepted.callCount() > before) acceptingIterations++;
   }
+  assert.ok(acceptingIterations <= 10, `${acceptingIterations} iterations`);
+  await overLimit;
+  assert.equal(accepted.callCount(), clientsCount);
+  for (const call of accepted.calls) assert.equal(call.arguments[1].remoteAddress, "127.0.0.1");
+});
+
+const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
+  addresses?.some(({ address }) => address === "::1"),
+);
+
+for (const isPortShared of process.platform === "linux" ? [false, true] : [false]) {
+  test(`0.0.0.0 also accepts IPv6 connections (shared port: ${isPortShared})`, {
+    skip: hasIpv6 ? false : "this host has no IPv6",
+  }, async (t) => {
+    const address = { url: "http://0.0.0.0:0", host: "0.0.0.0", port: 0, path: null };
+    const listener = new ClientListener({ address, maxConnections: 10, isPortShared });
+    await listener.listen();
+    t.after(() => listener.close());
+    const accept = (socket: Socket): void => void socket.resume().end(socket.remoteAddress!);
+    listener.serve({ http: null, http2: { accept } });
+    for (const host of ["127.0.0.1", "::1"]) {
+      assert.equal(await text(connect(listener.port, host)), host);
+    }
+  });
+}
+
+test("a long URL on a new connection gets a response", async (t) => {
+  const socket = await (await openSite(t, 1000)).open();
+  socket.write(`GET /${"k".repeat(5000)} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`);
+  assert.match(await text(socket), /^HTTP\/1.1 200 .*hello$/s);
 });
 
 test("ClientListener reads a limited number of first requests per iteration, and eventually all of them", async (t) => {

@@ -15,10 +15,12 @@ import net from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { type Http2Server, sniffProtocol, systemClock, systemTimers } from "@kvorum/http2";
+import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
 import { TlsTerminator } from "../tls/terminator.ts";
+import { drainBacklog } from "./backlog.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 
@@ -31,8 +33,24 @@ const SNIFF_TIMEOUT_MS = 10_000;
  */
 const KEEP_ALIVE_MS = 30_000;
 
+const SOCKET_OPTIONS = {
+  noDelay: true,
+  highWaterMark: 1 << 18,
+  keepAlive: true,
+  keepAliveInitialDelay: KEEP_ALIVE_MS,
+};
+
+/** The length of the kernel's queue of connections that have not been accepted. */
+const BACKLOG = 4096;
+
 /** The minimum time charged to the scheduler's budget for a connection's first request. */
 const MIN_FIRST_REQUEST_COST_MS = 0.25;
+
+/**
+ * First requests are started in batches of this size. The requests of open connections are not
+ * time-sliced, so smaller batches would put new connections at a disadvantage on a busy member.
+ */
+const FIRST_REQUESTS_BATCH = 64;
 
 /** The first byte of every TLS connection: a handshake record. */
 const TLS_HANDSHAKE_RECORD = 0x16;
@@ -44,6 +62,8 @@ export interface ListenAddress {
   readonly port: number;
   /** The path of a Unix socket. If set, it is used instead of the host and port. */
   readonly path: string | null;
+  /** Whether `0.0.0.0` excludes IPv6, because another listener binds an IPv6 address on the port. */
+  readonly isIpv4Only?: boolean;
 }
 
 export interface ClientListenerOptions {
@@ -86,7 +106,10 @@ export class ClientListener {
    * also send their first requests at the same time.
    */
   readonly #firstRequests: ConnectionStarts;
-  readonly #server: net.Server;
+  readonly #maxConnections: number;
+  #connectionsCount = 0;
+  /** The listening sockets. */
+  #bound: readonly net.Server[] = [];
   readonly #undecided = new Set<net.Socket>();
   /** Connections accepted before the member was ready. */
   readonly #held: HeldConnections;
@@ -97,19 +120,16 @@ export class ClientListener {
     this.#servesPlain = options.servesPlain ?? this.#tls === null;
     this.#timers = options.timers ?? systemTimers;
     const loop = { clock: options.clock ?? systemClock, timers: this.#timers };
-    this.#firstRequests = new ConnectionStarts(loop, MIN_FIRST_REQUEST_COST_MS);
+    this.#firstRequests = new ConnectionStarts(
+      loop,
+      MIN_FIRST_REQUEST_COST_MS,
+      FIRST_REQUESTS_BATCH,
+    );
     this.#isPortShared = options.isPortShared ?? false;
     this.#held =
       options.held ??
       new HeldConnections({ maxCount: options.maxConnections, scheduler: Scheduler.of(loop) });
-    const socketOptions = {
-      noDelay: true,
-      highWaterMark: 1 << 18,
-      keepAlive: true,
-      keepAliveInitialDelay: KEEP_ALIVE_MS,
-    };
-    this.#server = net.createServer(socketOptions, (socket) => this.#accept(socket));
-    this.#server.maxConnections = options.maxConnections;
+    this.#maxConnections = options.maxConnections;
   }
 
   /** Whether TLS connections are served. */
@@ -127,23 +147,21 @@ export class ClientListener {
    * @throws the system error, such as EADDRINUSE.
    */
   async listen(): Promise<void> {
-    const { host, port, path } = this.address;
-    if (path !== null) await removeStaleSocket(path);
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject);
-      this.#server.once("listening", () => {
-        this.#server.off("error", reject);
-        this.#server.on("error", () => {
-          // A failed accept (out of file descriptors) affects only that connection.
-        });
-        resolve();
-      });
-      const backlog = 4096;
-      if (path !== null) this.#server.listen({ path });
-      else if (this.#isPortShared)
-        this.#server.listen({ fd: bindSharedPort({ host, port }), backlog });
-      else this.#server.listen({ host, port, backlog });
-    });
+    const { host, port, path, isIpv4Only = false } = this.address;
+    const bind = (address: TcpAddress): Promise<net.Server> =>
+      this.#bind(this.#isPortShared ? { fd: bindSharedPort(address) } : address);
+    if (path !== null) {
+      await removeStaleSocket(path);
+      this.#bound = [await this.#bind({ path })];
+    } else if (isIpv4Only) this.#bound = [await bind({ host, port })];
+    else this.#bound = await listenTcp({ host, port }, bind);
+  }
+
+  #bind(address: TcpAddress | { path: string } | { fd: number }): Promise<net.Server> {
+    const server = net.createServer(SOCKET_OPTIONS, (socket) => this.#accept(socket));
+    drainBacklog(server, SOCKET_OPTIONS);
+    // For a descriptor, Node.js reads the backlog only from the second argument.
+    return listening(server.listen(address, BACKLOG));
   }
 
   /**
@@ -167,7 +185,7 @@ export class ClientListener {
 
   /** The bound port. Useful if the OS chose it. */
   get port(): number {
-    const address = this.#server.address();
+    const address = this.#bound[0]?.address() ?? null;
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
@@ -179,16 +197,19 @@ export class ClientListener {
     for (const socket of this.#undecided) socket.destroy();
     this.#held.drop(this);
     this.#terminator?.close();
-    return new Promise((resolve) => {
-      this.#server.close(() => resolve());
-      // Resolve now. Node's close callback would wait for all connections to close, but the
-      // protocol servers own those connections.
-      resolve();
-    });
+    // Node's close callback would wait for the connections, which the protocol servers own.
+    for (const server of this.#bound) server.close();
+    return Promise.resolve();
   }
 
   #accept(socket: net.Socket): void {
     socket.on("error", ignoreError);
+    if (this.#connectionsCount >= this.#maxConnections) {
+      socket.destroy();
+      return;
+    }
+    this.#connectionsCount++;
+    socket.once("close", () => this.#connectionsCount--);
     if (this.#servers === null) this.#held.add(this, socket);
     else this.#take(socket);
   }

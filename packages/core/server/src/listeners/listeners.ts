@@ -3,6 +3,7 @@
  * plaintext and a TLS URL, one listener serves both. docs/spec/http.md 1.
  */
 
+import { isIPv6 } from "node:net";
 import { Scheduler } from "@kvorum/base";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -87,7 +88,10 @@ export function listenersOf(
   const byUrl = new Map<ServerUrl, ClientListener>();
   const listeners = [...groups.values()].map((group) => {
     const listener = new ClientListener({
-      address: toAddress(group[0]!),
+      address: {
+        ...toAddress(group[0]!),
+        isIpv4Only: urls.some(({ hostname, port }) => port === group[0]!.port && isIPv6(hostname)),
+      },
       ...limits,
       tls: group.some(isSecureUrl) ? side : null,
       servesPlain: !group.every(isSecureUrl),

@@ -1,11 +1,12 @@
 /**
- * C library calls that Node.js does not expose: memory locking, scheduler time slices and shared
- * ports.
+ * C library calls that Node.js does not expose: memory locking, scheduler time slices, shared
+ * ports and accepting connections.
  */
 
 import { readFileSync } from "node:fs";
 import { isIP, isIPv6 } from "node:net";
 import { getSystemErrorMap } from "node:util";
+import type { TcpAddress } from "@kvorum/net";
 import { type Koffi, loadKoffi } from "@kvorum/telemetry";
 
 type Call = (...values: readonly unknown[]) => number;
@@ -135,18 +136,31 @@ export function replaceProcess(argv: readonly string[], environment: NodeJS.Proc
 
 const AF_INET = 2;
 const AF_INET6 = 10;
-/** SOCK_STREAM, SOCK_NONBLOCK, SOCK_CLOEXEC. */
-const STREAM_SOCKET = 1 | 0x800 | 0x80000;
+/** SOCK_NONBLOCK and SOCK_CLOEXEC. */
+const SOCKET_FLAGS = 0x800 | 0x80000;
+const STREAM_SOCKET = 1 | SOCKET_FLAGS;
 const SOL_SOCKET = 1;
 const SO_REUSEADDR = 2;
 const SO_REUSEPORT = 15;
+const IPPROTO_IPV6 = 41;
+const IPV6_V6ONLY = 26;
+
+/**
+ * Returns a function that accepts a connection on a non-blocking listening socket. The function
+ * returns the connection's descriptor, or -1 if no connection can be accepted now.
+ * @throws SystemCallError
+ */
+export function connectionAcceptor(): (listener: number) => number {
+  const accept = new Library("accept4").call("int accept4(int, void *, void *, int)");
+  return (listener) => accept(listener, null, null, SOCKET_FLAGS);
+}
 
 /**
  * Binds a socket with SO_REUSEPORT, so that other sockets of the same user can bind the same
  * address. The caller is responsible for listening on the returned descriptor and for closing it.
  * @throws SystemCallError
  */
-export function bindSharedPort({ host, port }: { host: string; port: number }): number {
+export function bindSharedPort({ host, port, ipv6Only = false }: TcpAddress): number {
   const library = new Library("bind");
   const address = socketAddress(host, port);
   const family = address.length === 16 ? AF_INET : AF_INET6;
@@ -157,6 +171,7 @@ export function bindSharedPort({ host, port }: { host: string; port: number }): 
   const isBound =
     setOption(descriptor, SOL_SOCKET, SO_REUSEADDR, on, on.length) === 0 &&
     setOption(descriptor, SOL_SOCKET, SO_REUSEPORT, on, on.length) === 0 &&
+    (!ipv6Only || setOption(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, on, on.length) === 0) &&
     library.call("int bind(int, const void *, uint32_t)")(descriptor, address, address.length) ===
       0;
   if (isBound) return descriptor;
