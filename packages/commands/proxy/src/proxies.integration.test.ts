@@ -8,10 +8,10 @@ import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
-import { kv, lease, WatchConnection } from "@kvorum/client";
+import { kv, lease, WatchConnection, watchMethod } from "@kvorum/client";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
-import { findProgram, kvorumServer, withCluster } from "@kvorum/testkit";
+import { endInput, findProgram, kvorumServer, withCluster } from "@kvorum/testkit";
 import { followEndpoints, initialEndpoints } from "./endpoints/member-endpoints.ts";
 import { parseRemote, Remotes } from "./gateway/remotes.ts";
 import { TcpGateway } from "./gateway/tcp-gateway.ts";
@@ -96,7 +96,7 @@ test("Go's etcdctl works through a namespaced proxy as it does with a member", {
       const child = spawn("etcdctl", ["--endpoints", `127.0.0.1:${port}`, ...words], {
         env: { ...process.env, ETCDCTL_API: "3" },
       });
-      child.stdin.end(input);
+      endInput(child, input);
       let output = "";
       child.stdout.on("data", (chunk: Buffer) => {
         output += chunk.toString();
@@ -294,6 +294,28 @@ test("both proxies keep working after all of their initial members are replaced"
       for (const one of [client, gatewayClient]) one.close();
       follower?.stop();
       gateway.close();
+      await close();
+    }
+  });
+});
+
+test("a watch continues after the client half-closes its stream", { skip }, async () => {
+  await withCluster({ programs: [program!] }, async ({ members: [member] }) => {
+    const { port, close } = await startProxy([member!.clientUrl]);
+    const client = connect(port);
+    try {
+      const stream = await client.stream(watchMethod, { timeoutMs: 30_000 });
+      stream.send({ createRequest: { key: bytes("key") } });
+      stream.halfClose();
+      let eventsCount = 0;
+      for await (const { created, events } of stream) {
+        if (created) await client.unary(kv.put, { key: bytes("key") });
+        eventsCount += events.length;
+        if (eventsCount > 0) break;
+      }
+      assert.equal(eventsCount, 1);
+    } finally {
+      client.close();
       await close();
     }
   });

@@ -3,10 +3,12 @@
  * end between client and member. See docs/spec/proxies.md 1.
  */
 
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import type { TimerHandle, Timers } from "@kvorum/base";
+import { listening, listenTcp } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import { GATEWAY_DIAL_TIMEOUT_MS, GATEWAY_KEEP_ALIVE_MS } from "../limits.ts";
+import { splice } from "../splice.ts";
 import type { Remote, Remotes } from "./remotes.ts";
 
 export interface TcpGatewayOptions {
@@ -21,35 +23,30 @@ export interface TcpGatewayOptions {
 
 export class TcpGateway {
   readonly #options: TcpGatewayOptions;
-  readonly #server: Server;
+  #servers: readonly Server[] = [];
   readonly #sockets = new Set<Socket>();
   #timer: TimerHandle | null = null;
 
   constructor(options: TcpGatewayOptions) {
     this.#options = options;
-    const socketOptions = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true };
-    this.#server = createServer(socketOptions, (socket) => void this.#forward(socket));
   }
 
   /** Resolves with the bound port. @throws the system's error */
   async listen(): Promise<number> {
     const { host, port } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject);
-      this.#server.listen({ host, port }, () => {
-        this.#server.off("error", reject);
-        resolve();
-      });
-    });
+    const socketOptions = { allowHalfOpen: true, pauseOnConnect: true, noDelay: true };
+    const accept = (socket: Socket): void => void this.#forward(socket);
+    this.#servers = await listenTcp({ host, port }, (address) =>
+      listening(createServer(socketOptions, accept).listen(address)),
+    );
     this.#retryLater();
-    const address = this.#server.address();
-    return address !== null && typeof address === "object" ? address.port : port;
+    return (this.#servers[0]!.address() as AddressInfo).port;
   }
 
   /** Stops listening and closes all connections. */
   close(): void {
     this.#timer?.cancel();
-    this.#server.close();
+    for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
 
@@ -70,7 +67,7 @@ export class TcpGateway {
         member.destroy();
         return;
       }
-      join(client, member);
+      splice(client, member);
       return;
     }
     client.destroy();
@@ -107,7 +104,7 @@ export class TcpGateway {
         }
       }),
     );
-    if (this.#server.listening) this.#retryLater();
+    if (this.#servers[0]!.listening) this.#retryLater();
   }
 }
 
@@ -122,12 +119,4 @@ function dial({ host, port }: Remote): Promise<Socket> {
       resolve(socket);
     });
   });
-}
-
-/** Pipes two sockets together, propagating a half-close in each direction independently. */
-function join(client: Socket, member: Socket): void {
-  client.pipe(member);
-  member.pipe(client);
-  client.on("close", () => member.destroy());
-  member.on("close", () => client.destroy());
 }

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer, get } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
@@ -62,23 +63,17 @@ test("GrpcTunnel does not mark a member as failed if the client disconnects", as
   const member = await silentMember(t);
   const { endpoints, failed } = endpointsOf(`https://127.0.0.1:${member.port}`);
   const tunnel = new GrpcTunnel({ endpoints, tls: () => ({}), dialTimeoutMs: 0 });
-  let done = (): void => {};
-  const isDone = new Promise<void>((resolve) => {
-    done = resolve;
-  });
   const listeners = createServer((socket) => {
     socket.on("error", () => {});
     tunnel.accept(socket, null);
-    // Once the connection to the member has also closed, the tunnel decides whether the member
-    // failed. It then destroys the client socket a second time.
-    socket.on("close", () => t.mock.method(socket, "destroy", () => done()));
   });
   const client = connect(await listening(t, listeners), "127.0.0.1");
   const taken = await member.taken;
   await once(taken, "data");
   client.resetAndDestroy();
-  taken.resume();
-  await isDone;
+  // The tunnel decides whether the member failed when its connection to the member closes.
+  await once(taken.resume(), "close");
+  await setImmediate();
   assert.deepEqual(failed, []);
 });
 

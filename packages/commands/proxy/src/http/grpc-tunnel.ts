@@ -6,6 +6,7 @@
 
 import { connect as connectPlain, type Socket } from "node:net";
 import { connectTls, type TlsSettings } from "@kvorum/net";
+import { splice } from "../splice.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 
 /** Idle time on a connection to a member before the OS sends TCP keepalive probes. */
@@ -30,6 +31,7 @@ export class GrpcTunnel {
   /** @param seen - bytes that were already read from the socket */
   accept(client: Socket, seen: Uint8Array | null): void {
     client.pause();
+    client.allowHalfOpen = true;
     if (seen !== null) client.unshift(seen);
     this.#clients.add(client);
     client.on("close", () => this.#clients.delete(client));
@@ -56,7 +58,7 @@ export class GrpcTunnel {
       member.setTimeout(0);
       member.setNoDelay(true);
       member.setKeepAlive(true, KEEP_ALIVE_MS);
-      client.pipe(member).pipe(client);
+      splice(client, member);
     };
     const member =
       protocol === "https:"
@@ -68,14 +70,14 @@ export class GrpcTunnel {
     });
     member.on("close", () => {
       // A client disconnect does not mean that the member has failed.
-      if (isConnected || client.destroyed) client.destroy();
-      else {
-        // A member that rejects the tunnel, for example for a missing certificate, may still accept
-        // HTTP requests.
-        if (!isRejected) endpoints.fail(url);
-        this.#connect(client, others);
-      }
+      if (isConnected || client.destroyed) return;
+      // A member that rejects the tunnel, for example for a missing certificate, may still accept
+      // HTTP requests.
+      if (!isRejected) endpoints.fail(url);
+      this.#connect(client, others);
     });
-    client.on("close", () => member.destroy());
+    client.on("close", () => {
+      if (!isConnected) member.destroy();
+    });
   }
 }

@@ -6,8 +6,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, type MetricsRegistry } from "@kvorum/telemetry";
+import { respondAfterHalfClose } from "../half-closed.ts";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
-import { respondAfterHalfClose } from "./half-closed.ts";
 import { type ForwardingTimeouts, HttpForwarding, respondWithError } from "./http-forwarding.ts";
 import { MAX_CONNECTIONS } from "./limits.ts";
 import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";

@@ -47,11 +47,7 @@ class WatchStream {
     this.caller = { token: tokenOf(call), requireLeader: needsLeader(call) };
     call.onCancel(() => this.#leaveAll());
     call.onDrain(() => this.#resume());
-    call.onHalfClose(() => {
-      // etcd closes the stream when the client half-closes it.
-      this.#leaveAll();
-      call.end();
-    });
+    // As on a member, the watches continue after the client half-closes the stream.
     call.onMessage((message) => this.#receive(pb.decodeWatchRequest(message)));
   }
 
