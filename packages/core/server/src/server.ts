@@ -30,6 +30,7 @@ import { checkPromotion } from "./auth/promotion-credentials.ts";
 import { signedTokenOptions, TokenOptionsError } from "./auth/signed-token-options.ts";
 import { noTokens, SignedTokens, type TokenAuthority } from "./auth/signed-tokens.ts";
 import { randomTokenPrefix } from "./auth/token-prefix.ts";
+import { enableAuthAtBootstrap, readRootPassword } from "./bootstrap-auth.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
@@ -134,6 +135,7 @@ async function start(
   const peerDomain = srvDomain === "" ? null : { name: srvDomain, isHostEnough: isRestart };
   const tls = await openTls(config, logger, { ...ports, peerDomain });
   const tokens = openTokens(config, logger, ports);
+  const rootPassword = readRootPassword(config.rootPasswordFile, logger);
   logSettings(config, logger, isRestart);
   const names = new CachingResolver(ports);
   const listeners = createListeners(config, tls, maxClientConnections());
@@ -154,6 +156,7 @@ async function start(
       listeners,
       tls,
       tokens,
+      rootPassword,
       names,
       bootstrap,
       isRestart,
@@ -222,6 +225,7 @@ interface Foundation {
   readonly names: CachingResolver;
   /** The token authority, or null if tokens are issued through the Raft log. */
   readonly tokens: TokenAuthority | null;
+  readonly rootPassword: string | null;
   /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
   /**
@@ -235,7 +239,7 @@ async function serve(
   config: ServerConfig,
   logger: Logger,
   ports: ServerDependencies,
-  { listeners, tls, tokens, names, bootstrap, isRestart }: Foundation,
+  { listeners, tls, tokens, rootPassword, names, bootstrap, isRestart }: Foundation,
 ): Promise<RunningServer> {
   const registry = new MetricsRegistry();
   const metrics = createServerMetrics(registry);
@@ -366,6 +370,9 @@ async function serve(
     const started = member.start();
     if (!member.hasLeader) ports.awaitingLeader?.();
     await started;
+    if (rootPassword !== null) {
+      await enableAuthAtBootstrap(member, rootPassword, { routes, logger, timers: ports.timers });
+    }
     routeClients(logger, listeners, http2, edges);
     extensions.setReady();
     const stopWatching = watchLoop(member.loopHolds, { ...ports, files: linuxFiles });

@@ -298,10 +298,21 @@ function judge(
     log.fatal("invalid configuration", { error: started.rejection });
     return exit(1);
   }
-  const extensionError = validateExtensions(context.extensions ?? [], config);
+  const extensionError = validateExtensions(
+    context.extensions ?? [],
+    config,
+    draft.extensionVariables,
+    (feature, error) =>
+      log.warn("ignoring an environment variable of a disabled feature", { feature, error }),
+  );
   if (extensionError !== null) {
     log.warn("failed to verify flags", { error: extensionError });
     return exit(1);
+  }
+  if (context.environment["ETCD_ROOT_PASSWORD"] && config.rootPasswordFile === "") {
+    early.warn(
+      "ETCD_ROOT_PASSWORD does not enable authentication; unless it is already enabled, any client has full access. Use --root-password-file",
+    );
   }
   for (const [message, url] of ignoredTlsWarnings(config)) log.warn(message, { url });
   return { action: "start", config, log };

@@ -39,6 +39,8 @@ export class SettingsDraft {
   readonly extensionFlags: FlagTable;
   /** The values of the extension flags that were set. */
   readonly extensionValues: { [name: string]: unknown } = {};
+  /** The extension flags that have an environment variable, each with its parse error or null. */
+  readonly extensionVariables = new Map<string, string | null>();
 
   constructor(extensionFlags: FlagTable = {}) {
     this.extensionFlags = extensionFlags;

@@ -57,11 +57,19 @@ export function applyEnvironment(
     const value = environment[name];
     if (value === undefined || value === "" || name === "ETCD_VERSION") continue;
     if (givenFlags.has(flag)) continue;
+    const isExtension = Object.hasOwn(draft.extensionFlags, flag);
+    if (isExtension) draft.extensionVariables.set(flag, null);
     try {
       draft.setText(flag, value);
     } catch (cause) {
       if (!(cause instanceof ValueError)) throw cause;
-      error = `invalid value ${quoteText(withoutUrlPasswords(value))} for ${name}: ${cause.message}`;
+      const message = `invalid value ${quoteText(withoutUrlPasswords(value))} for ${name}: ${cause.message}`;
+      if (isExtension) {
+        // Whether this is fatal depends on whether the extension is enabled.
+        draft.extensionVariables.set(flag, message);
+        continue;
+      }
+      error = message;
     }
     notices.push({
       level: "info",

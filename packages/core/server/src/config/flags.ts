@@ -171,6 +171,7 @@ const table = {
 
   "auth-token": of("Authentication", "text", "simple", "Auth token type: 'simple', or 'jwt,' followed by options."),
   "bcrypt-cost": of("Authentication", "uint", 10, "bcrypt cost factor for password hashing, 4 to 31."),
+  "root-password-file": of("Authentication", "text", "", "Create the user root with the password in this file and enable authentication before serving clients."),
   "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires."),
 
   "logger": of("Logging", "text", "zap", "Logger to use. Only 'zap' is supported."),

@@ -150,6 +150,8 @@ export interface ServerConfig {
   readonly authToken: string;
   /** 4 to 31. */
   readonly bcryptCost: number;
+  /** Empty if authentication is not enabled at startup. */
+  readonly rootPasswordFile: string;
   readonly authTokenTtlSeconds: number;
 
   readonly logLevel: string;
@@ -310,6 +312,7 @@ export function toServerConfig(
     hostWhitelist: settings["host-whitelist"],
     authToken: settings["auth-token"],
     bcryptCost: bcryptCost >= 4 && bcryptCost <= 31 ? bcryptCost : DEFAULT_BCRYPT_COST,
+    rootPasswordFile: settings["root-password-file"],
     authTokenTtlSeconds: settings["auth-token-ttl"],
     logLevel: settings["log-level"],
     enablePprof: settings["enable-pprof"] || settings["log-level"] === "debug",
