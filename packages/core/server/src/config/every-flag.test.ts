@@ -131,7 +131,7 @@ for (const flag of flagNames) {
     const draft = drafted(flag, sampleOf(flag));
     const notices = draft.settle();
     if (ofTheStart.has(flag)) {
-      const start = sourceOf(["server"], ["flags.ts", "config-file.ts"]);
+      const start = sourceOf(["core/server"], ["flags.ts", "config-file.ts"]);
       assert.ok(
         start.includes(`"${flag}"`) || start.includes(`settings.${flag}`),
         "the flag is never read",
