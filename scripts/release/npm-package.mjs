@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { CLIENT_MODULE } from "../bundle-client.mjs";
 import { writeDeclarations } from "../declarations.mjs";
 import { output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
@@ -50,7 +51,7 @@ export function packClient({ folder, work }) {
     cpSync(join(root, path), join(stage, path));
   }
   cpSync(join(root, "deploy/client/README.md"), join(stage, "README.md"));
-  writeDeclarations(["client/library/dist/index"], join(stage, "dist/types"));
+  writeDeclarations([CLIENT_MODULE], join(stage, "dist/types"));
   const { version, keywords, license, type, engines, main, types, exports } = readManifest();
   const manifest = {
     name: "kvorum-client",

@@ -349,8 +349,11 @@ test("a git URL installs the same package", { skip: skipWithout("git") || noRepo
   assert.match(run("npx", ["etcdctl", "version"], project), /^etcdctl version: /);
   const loaded = 'const { Etcd } = require("kvorum"); console.log(Etcd.name)';
   assert.equal(run(process.execPath, ["-e", loaded], project), "Etcd\n");
-  const ofPackages = readdirSync(join(installed, "packages"), { recursive: true }).map(String);
-  const others = ofPackages.filter((path) => !/^[^/]+(?:\/README\.md)?$/.test(path));
+  const ofPackages = readdirSync(join(installed, "packages"), {
+    recursive: true,
+    withFileTypes: true,
+  });
+  const others = ofPackages.filter((entry) => entry.isFile() && entry.name !== "README.md");
   assert.deepEqual(others, [], "the package contains source files");
 });
 
