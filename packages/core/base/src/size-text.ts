@@ -14,6 +14,15 @@ export function formatSize(sizeBytes: number): string {
   return `${shown} ${SIZE_UNITS[exponent]}`;
 }
 
+/** Parses a size such as `512MiB`, `2GB` or `1000000`. Returns null if it is invalid. */
+export function parseSize(text: string): number | null {
+  const match = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(i?))?B?$/i.exec(text);
+  if (match === null) return null;
+  const [, amount, unit = "", binary] = match;
+  const exponent = unit === "" ? 0 : "KMGT".indexOf(unit.toUpperCase()) + 1;
+  return Number(amount) * (binary ? 1024 : 1000) ** exponent;
+}
+
 /** Go prints 20.5 as 20 and 21.5 as 22. */
 function roundHalfEven(value: number): number {
   const floor = Math.floor(value);

@@ -39,6 +39,7 @@ import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
+import { admitKeyOperation } from "./extensions/intercepted-exchange.ts";
 import { clusterFinder } from "./extensions/membership-hooks.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-response.ts";
@@ -310,6 +311,7 @@ async function serve(
           member,
           name: config.name,
           appends: member.appends,
+          admit: admitKeyOperation,
           passwords,
           logger,
           timers: ports.timers,

@@ -46,7 +46,7 @@ export {
   type KeyspaceRequest,
 } from "./keyspace-v2/keyspace-request.ts";
 export type { KeyspaceWatch } from "./keyspace-v2/keyspace-watchers.ts";
-export { type ByteText, cleanPath } from "./keyspace-v2/tree-node.ts";
+export { type ByteText, cleanPath, treeOf } from "./keyspace-v2/tree-node.ts";
 export type { PinnedRange } from "./kv/pinned-range.ts";
 export type { PinnedRead, ReadRequest, RecordPosition } from "./kv/pinned-read.ts";
 export { checkRange, checkRangeStream, isSortedRange } from "./kv/range-plan.ts";
@@ -121,6 +121,7 @@ export {
 export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
+export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";
 export type { ReadSizes } from "./read-limits.ts";
 export type { ApplyOutcome, CompactionRequested, StoreResponse } from "./response.ts";
 export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./seams.ts";

@@ -35,7 +35,7 @@ import { writeIndexCheckpoint } from "./mvcc/index-checkpoint.ts";
 import { KeyBrowser } from "./mvcc/key-browser.ts";
 import { hashKv, type StoredHash } from "./mvcc/kv-hash.ts";
 import { COMPACTION_SLICE_REVISIONS } from "./mvcc/limits.ts";
-import { MvccCounters, MvccStore } from "./mvcc/mvcc-store.ts";
+import { MvccCounters, MvccStore, type SizeObserver } from "./mvcc/mvcc-store.ts";
 import { restoreMvcc } from "./mvcc/restore.ts";
 import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
@@ -159,6 +159,7 @@ export class Store {
    * before 3.5 store neither the term nor the raft configuration in the database.
    */
   reload(backend: Backend, at?: InstalledSnapshot): void {
+    const { sizeObserver } = this.#mvcc;
     this.#mvcc.sink = null;
     this.#checkpointsBegun++;
     this.#backend = backend;
@@ -179,6 +180,14 @@ export class Store {
     }
     this.watchHub.resynchronise(this.#mvcc);
     this.#mvcc.sink = this.watchHub;
+    this.#mvcc.sizeObserver = sizeObserver;
+    sizeObserver?.replaced();
+  }
+
+  /** Sets the only observer of key sizes. It must not throw or access the store. */
+  observeSizes(observer: SizeObserver): void {
+    assert(this.#mvcc.sizeObserver === null, "the store already has a size observer");
+    this.#mvcc.sizeObserver = observer;
   }
 
   // State ------------------------------------------------------------------------------------

@@ -144,7 +144,7 @@ export class ResponseWriter {
    */
   finishFailed(
     stream: Http2Stream,
-    failure: { status: number; message: string; headersSent: boolean },
+    failure: { status: number; message: string; detail?: string | undefined; headersSent: boolean },
   ): void {
     if (this.#http.isEnded || stream.isGone) return;
     const block = new HeaderBlockWriter();
@@ -154,6 +154,12 @@ export class ResponseWriter {
     block.field("grpc-status", String(failure.status));
     if (failure.message !== "") {
       block.field("grpc-message", encodeGrpcMessage(failure.message.slice(0, MAX_STATUS_TEXT)));
+    }
+    if (failure.detail !== undefined) {
+      block.field(
+        "kvorum-error-detail",
+        encodeGrpcMessage(failure.detail.slice(0, MAX_STATUS_TEXT)),
+      );
     }
     this.#http.sending.finish(stream, block.take());
   }

@@ -74,8 +74,12 @@ export interface UnaryCall extends CallContext {
    * to backpressure.
    */
   onDrain(callback: () => void): void;
-  /** Responds with a non-OK status. */
-  fail(status: number, message: string): void;
+  /**
+   * Responds with a non-OK status.
+   * @param detail - explains an error whose message must stay fixed because clients compare it. It
+   *   is sent in the trailer `kvorum-error-detail`.
+   */
+  fail(status: number, message: string, detail?: string): void;
 }
 
 /** A call with any number of messages in both directions. */
@@ -99,7 +103,7 @@ export interface StreamCall extends CallContext {
   /** Finishes the call with status OK after all queued messages. */
   end(): void;
   /** Finishes the call with a non-OK status after all queued messages. */
-  fail(status: number, message: string): void;
+  fail(status: number, message: string, detail?: string): void;
 }
 
 export type UnaryHandler = (request: Uint8Array, call: UnaryCall) => void;

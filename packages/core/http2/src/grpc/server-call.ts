@@ -481,10 +481,10 @@ export class ServerCall
     this.releaseSlot();
   }
 
-  fail(status: number, message: string): void {
+  fail(status: number, message: string, detail?: string): void {
     if (this.isOpen) {
       this.#finish(status);
-      this.#sendFailure(status, message);
+      this.#sendFailure(status, message, detail);
     }
     this.releaseSlot();
   }
@@ -493,10 +493,10 @@ export class ServerCall
    * Sends a failure status, or resets the stream if a message is incomplete. Trailers would end the
    * stream normally in the middle of that message.
    */
-  #sendFailure(status: number, message: string): void {
+  #sendFailure(status: number, message: string, detail?: string): void {
     if (this.#awaitedBytes === 0) {
       const headersSent = this.#headersSent;
-      this.#server.responses.finishFailed(this, { status, message, headersSent });
+      this.#server.responses.finishFailed(this, { status, message, detail, headersSent });
     } else if (!this.#http.isEnded && !this.isGone) {
       const isCanceled = status === GrpcStatus.DeadlineExceeded || status === GrpcStatus.Canceled;
       this.#http.resetStream(this, isCanceled ? ErrorCode.CANCEL : ErrorCode.INTERNAL_ERROR);

@@ -25,8 +25,16 @@ export class CallRequest implements InterceptedRequest {
     this.#credentials = call;
   }
 
-  reject(status: number, message: string): void {
-    this.#interception.reject(status, message);
+  get isOpen(): boolean {
+    return this.#call.isOpen;
+  }
+
+  reject(status: number, message: string, detail?: string): void {
+    this.#interception.reject(status, message, detail);
+  }
+
+  defer(): () => void {
+    return this.#interception.defer();
   }
 
   header(name: string): string | undefined {

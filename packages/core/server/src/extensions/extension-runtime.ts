@@ -10,6 +10,7 @@ import { assert, type Clock, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { PeerRequests } from "@kvorum/peer";
+import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { Principal } from "../auth/callers.ts";
 import type { Passwords } from "../auth/passwords.ts";
@@ -222,6 +223,8 @@ export class ExtensionRuntime {
             }
           }),
         ),
+      observeSizes: (observer) =>
+        onAttach(({ store }) => store.observeSizes(guardSizeObserver(observer, supervisor))),
       retainLog: (retention) => onAttach(({ replica }) => replica.appliedLog.retain(retention)),
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
@@ -290,5 +293,22 @@ function guardHandler(
       if (exchange.hasBegun) exchange.destroy();
       else plainError(exchange, 500, "500 Internal Server Error");
     });
+  };
+}
+
+/** An exception during apply would stop the member. */
+function guardSizeObserver(observer: SizeObserver, supervisor: Supervisor): SizeObserver {
+  const guarded = <Result>(run: () => Result): Result | undefined => {
+    try {
+      return run();
+    } catch (error) {
+      supervisor.report("size observer", error);
+      return undefined;
+    }
+  };
+  return {
+    covers: (key) => guarded(() => observer.covers(key)) ?? false,
+    resized: (key, before, after) => guarded(() => observer.resized(key, before, after)),
+    replaced: () => guarded(() => observer.replaced()),
   };
 }

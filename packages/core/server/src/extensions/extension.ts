@@ -8,6 +8,7 @@ import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
 import type { LogRetention } from "@kvorum/storage";
+import type { SizeObserver } from "@kvorum/store";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { FoundCluster } from "../cluster/bootstrap.ts";
 import type { FindClusterDependencies } from "../cluster/first-start.ts";
@@ -107,6 +108,11 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * other members, and entries that are applied again after a crash. Call it in `start`.
    */
   onApplied(listener: AppliedListener): void;
+  /**
+   * Reports each change to the size of the keys that `observer` covers, while the entry is applied.
+   * Only one extension may call it, in `start`.
+   */
+  observeSizes(observer: SizeObserver): void;
   /**
    * Prevents WAL segments from being deleted while the extension still needs to read them from
    * `replica.directories.wal`. Must be called in `start`.

@@ -18,6 +18,7 @@ export type { RouteHandler } from "../http/route-table.ts";
 export { processHeap } from "../memory/process-heap.ts";
 export { LocalCallError, type LocalStream } from "../services/local-call.ts";
 export { Form, FormError } from "../v2/form.ts";
+export type { KeyOperation } from "../v2/key-admission.ts";
 export type {
   Extension,
   ExtensionHost,

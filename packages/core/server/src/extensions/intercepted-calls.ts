@@ -17,48 +17,62 @@ import type { EntryTimes, Waiter } from "@kvorum/member";
 import { GrpcStatus, type RequestError } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import { InnerCall } from "../services/local-calls.ts";
-import type { Interception } from "./interceptor-chain.ts";
+import type { WatcherAccount } from "../services/watch.ts";
+import { type Interception, rejectionText } from "./interceptor-chain.ts";
 
 /** Returns a copy of `routes` whose handlers run `intercept` first. */
 export function interceptRoutes(
   routes: GrpcRoutes,
   intercept: (call: CallContext) => Interception | null,
 ): GrpcRoutes {
-  /** Returns the call to pass to the handler, or null if an interceptor rejected the call. */
   const admit = <Call extends UnaryCall | StreamCall>(
+    request: Uint8Array,
     call: Call,
-    request: Uint8Array | null,
     Observed: new (call: Call, interception: Interception) => Call,
-  ): Call | null => {
+    handler: (request: Uint8Array, call: Call) => void,
+  ): void => {
     const interception = intercept(call);
-    if (interception === null) return call;
-    if (request !== null) interception.received(request);
+    if (interception === null) {
+      handler(request, call);
+      return;
+    }
+    interception.received(request);
     const observed = new Observed(call, interception);
-    const { rejection } = interception;
-    if (rejection === null) return observed;
-    observed.fail(rejection.status, rejection.message);
-    return null;
+    if (!interception.isDeferred) {
+      if (!failIfRejected(observed, interception)) handler(request, observed);
+      return;
+    }
+    const kept = interception.rejection === null ? new Uint8Array(request) : EMPTY_BYTES;
+    interception.onResume = () => {
+      if (!call.isOpen) interception.reject(GrpcStatus.Canceled, "context canceled");
+      if (!failIfRejected(observed, interception)) handler(kept, observed);
+    };
   };
   const intercepted = new GrpcRoutes();
   for (const { path, unaryHandler, serverStreamHandler, bidiStreamHandler } of routes.all()) {
     if (unaryHandler !== null) {
-      intercepted.unary(path, (request, call) => {
-        const admitted = admit(call, request, ObservedUnaryCall);
-        if (admitted !== null) unaryHandler(request, admitted);
-      });
+      intercepted.unary(path, (request, call) =>
+        admit(request, call, ObservedUnaryCall, unaryHandler),
+      );
     } else if (serverStreamHandler !== null) {
-      intercepted.serverStream(path, (request, call) => {
-        const admitted = admit(call, request, ObservedStreamCall);
-        if (admitted !== null) serverStreamHandler(request, admitted);
-      });
+      intercepted.serverStream(path, (request, call) =>
+        admit(request, call, ObservedStreamCall, serverStreamHandler),
+      );
     } else if (bidiStreamHandler !== null) {
       intercepted.bidiStream(path, (call) => {
-        const admitted = admit(call, null, ObservedStreamCall);
-        if (admitted !== null) bidiStreamHandler(admitted);
+        const interception = intercept(call);
+        const observed = interception === null ? call : new ObservedStreamCall(call, interception);
+        if (interception === null || !failIfRejected(observed, interception))
+          bidiStreamHandler(observed);
       });
     }
   }
   return intercepted;
+}
+
+function failIfRejected(call: UnaryCall | StreamCall, { rejection }: Interception): boolean {
+  if (rejection !== null) call.fail(rejection.status, rejection.message, rejection.detail);
+  return rejection !== null;
 }
 
 /** Information about the entry that is being applied, for the waiters of observed calls. */
@@ -168,9 +182,9 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements Call
     this.call.onDrain(callback);
   }
 
-  fail(status: number, message: string): void {
+  fail(status: number, message: string, detail?: string): void {
     this.finish(status, message);
-    this.call.fail(status, message);
+    this.call.fail(status, message, detail);
   }
 
   /**
@@ -218,21 +232,45 @@ class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
   }
 }
 
-class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall {
+class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall, WatcherAccount {
+  #isPausedByHandler = false;
+
   get bufferedBytes(): number {
     return this.call.bufferedBytes;
   }
 
   onMessage(callback: (message: Uint8Array) => void): void {
-    this.call.onMessage((message) => {
-      this.interception.received(message);
-      const { rejection } = this.interception;
-      if (rejection === null) callback(message);
+    const { call, interception } = this;
+    const deliver = (message: Uint8Array): void => {
+      if (interception.rejection === null) callback(message);
       else if (this.isOpen) {
-        this.fail(rejection.status, rejection.message);
+        failIfRejected(this, interception);
         this.canceled?.("canceled");
       }
+    };
+    call.onMessage((message) => {
+      interception.received(message);
+      if (!interception.isDeferred) {
+        deliver(message);
+        return;
+      }
+      const kept = new Uint8Array(message);
+      call.pauseReading();
+      interception.onResume = () => {
+        if (!this.isOpen) return;
+        deliver(kept);
+        if (!this.#isPausedByHandler) call.resumeReading();
+      };
     });
+  }
+
+  admitWatcher(): { status: number; message: string } | null {
+    const rejection = this.interception.watcherStarting();
+    return rejection && { status: rejection.status, message: rejectionText(rejection) };
+  }
+
+  releaseWatchers(count: number): void {
+    this.interception.watchersEnded(count);
   }
 
   onHalfClose(callback: () => void): void {
@@ -250,11 +288,13 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
   }
 
   pauseReading(): void {
+    this.#isPausedByHandler = true;
     this.call.pauseReading();
   }
 
   resumeReading(): void {
-    this.call.resumeReading();
+    this.#isPausedByHandler = false;
+    if (!this.interception.isDeferred) this.call.resumeReading();
   }
 
   end(): void {

@@ -6,7 +6,31 @@ import { httpStatusOf } from "../gateway/status-response.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler } from "../http/route-table.ts";
-import { Interception, type InterceptorChain } from "./interceptor-chain.ts";
+import type { KeyAdmission, KeyOperation } from "../v2/key-admission.ts";
+import { respondRejection } from "../v2/key-errors.ts";
+import { Interception, type InterceptorChain, rejectionText } from "./interceptor-chain.ts";
+
+/** Maps each observed exchange to the function that reports its operation to the observers. */
+const admissions = new WeakMap<HttpExchange, (operation: KeyOperation) => Interception>();
+
+export const admitKeyOperation: KeyAdmission = (exchange, operation, proceed) => {
+  const interception = admissions.get(exchange)?.(operation);
+  if (interception === undefined) {
+    proceed();
+    return;
+  }
+  const decide = (): void => {
+    const { rejection } = interception;
+    if (rejection === null) proceed();
+    else respondRejection(exchange, httpStatusOf(rejection.status), rejectionText(rejection));
+  };
+  if (!interception.isDeferred) decide();
+  else {
+    interception.onResume = () => {
+      if (!interception.isFinished) decide();
+    };
+  }
+};
 
 /** @param principalOf - returns the sender that `handler` authenticated for an exchange. */
 export function interceptHandler(
@@ -27,13 +51,23 @@ export function interceptHandler(
       peer: { address: exchange.remoteAddress, tlsCommonName: exchange.tlsCommonName },
       header: (name: string) => exchange.header(name),
       principal: () => (isDecided ? principalOf(observed) : null),
-      reject: (status: number, message: string) => interception.reject(status, message),
+      reject: (status: number, message: string, detail?: string) =>
+        interception.reject(status, message, detail),
+      defer: () => interception.defer(),
+      get isOpen() {
+        return !interception.isFinished;
+      },
     };
     if (!chain.run(request, interception)) {
       handler(exchange, path, query);
     } else if (interception.rejection === null) {
       observed = observe(exchange, interception, () => {
         isDecided = true;
+      });
+      admissions.set(observed, (operation) => {
+        isDecided = true;
+        interception.v2Operation(operation);
+        return interception;
       });
       handler(observed, path, query);
     } else {
@@ -53,9 +87,10 @@ function observe(
 ): HttpExchange {
   let httpStatus = 0;
   let v2Index = 0;
+  let responseBytes = 0;
   const finish = (status: number): void => {
     onDecided();
-    interception.finished({ status, message: "", httpStatus, v2Index });
+    interception.finished({ status, message: "", httpStatus, v2Index, responseBytes });
   };
   exchange.onGone(() => finish(GrpcStatus.Canceled));
   const overrides: Partial<HttpExchange> = {
@@ -65,6 +100,7 @@ function observe(
     },
     respond(status, body, options) {
       httpStatus = status;
+      responseBytes += body.length;
       finish(GrpcStatus.OK);
       exchange.respond(status, body, options);
     },
@@ -73,6 +109,10 @@ function observe(
       onDecided();
       interception.responseStarted(status);
       exchange.begin(status);
+    },
+    write(chunk) {
+      responseBytes += chunk.length;
+      return exchange.write(chunk);
     },
     end() {
       finish(GrpcStatus.OK);

@@ -3,6 +3,7 @@
  * server.
  */
 
+import type { KeyOperation } from "../v2/key-admission.ts";
 import type {
   InterceptedRequest,
   Interceptor,
@@ -63,6 +64,9 @@ const received: Event<Uint8Array, null> = (observer, message) => observer.receiv
 const sent: Event<Uint8Array, Uint8Array> = (observer, head, body) => observer.sent?.(head, body);
 const settled: Event<SettledProposal, null> = (observer, one) => observer.proposalSettled?.(one);
 const started: Event<number, null> = (observer, status) => observer.responseStarted?.(status);
+const operation: Event<KeyOperation, null> = (observer, one) => observer.v2Operation?.(one);
+const watcherStarting: Event<null, null> = (observer) => observer.watcherStarting?.();
+const watchersEnded: Event<number, null> = (observer, count) => observer.watchersEnded?.(count);
 const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.finished?.(outcome);
 
 /**
@@ -71,8 +75,11 @@ const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.fi
  */
 export class Interception {
   rejection: RequestOutcome | null = null;
+  isFinished = false;
+  isDeferred = false;
+  /** Continues a deferred request. */
+  onResume: (() => void) | null = null;
   #observers: Link | null = null;
-  #isFinished = false;
 
   get isObserved(): boolean {
     return this.#observers !== null;
@@ -82,8 +89,34 @@ export class Interception {
     this.#observers = { observer, onError, next: this.#observers };
   }
 
-  reject(status: number, message: string): void {
-    this.rejection = { status, message };
+  reject(status: number, message: string, detail?: string): void {
+    this.rejection = { status, message, detail };
+  }
+
+  defer(): () => void {
+    this.isDeferred = true;
+    return () => {
+      const { onResume } = this;
+      this.isDeferred = false;
+      this.onResume = null;
+      onResume?.();
+    };
+  }
+
+  v2Operation(one: KeyOperation): void {
+    this.#notify(operation, one, null);
+  }
+
+  /** Returns the rejection of the watcher, if any. It does not apply to the rest of the stream. */
+  watcherStarting(): RequestOutcome | null {
+    this.#notify(watcherStarting, null, null);
+    const { rejection } = this;
+    this.rejection = null;
+    return rejection;
+  }
+
+  watchersEnded(count: number): void {
+    this.#notify(watchersEnded, count, null);
   }
 
   received(message: Uint8Array): void {
@@ -104,8 +137,8 @@ export class Interception {
 
   /** Reports the request's outcome to the observers. Only the first call has an effect. */
   finished(outcome: RequestOutcome): void {
-    if (this.#isFinished) return;
-    this.#isFinished = true;
+    if (this.isFinished) return;
+    this.isFinished = true;
     this.#notify(finished, outcome, null);
   }
 
@@ -119,3 +152,7 @@ export class Interception {
     }
   }
 }
+
+/** Returns a rejection's message and detail as one string, for errors that clients do not compare. */
+export const rejectionText = ({ message, detail }: RequestOutcome): string =>
+  detail === undefined ? message : `${message}: ${detail}`;

@@ -3,6 +3,7 @@
 import type { Peer } from "@kvorum/http2";
 import type { EntryPhases } from "@kvorum/member";
 import type { Principal } from "../auth/callers.ts";
+import type { KeyOperation } from "../v2/key-admission.ts";
 
 /**
  * Called synchronously for each request. May return an observer, which receives events until the
@@ -32,7 +33,7 @@ export interface InterceptedRequest {
   /**
    * Returns the verified sender, or null if the sender is not known yet. The sender is unknown
    * until this member has applied the log entry that issued the request's token. For a v2 request,
-   * the sender is unknown until there is a response.
+   * the sender is unknown until `v2Operation` or the response.
    */
   principal(): Principal | null;
   /**
@@ -41,9 +42,19 @@ export interface InterceptedRequest {
    *
    * If an interceptor calls this method, later interceptors are skipped. For a gRPC call, an
    * observer may also call it in `received`. The call is then closed before the handler sees the
-   * message.
+   * message. So may an observer in `v2Operation`, and before it resumes a deferred request.
+   *
+   * @param detail - explains a `message` that must stay fixed because clients compare it.
    */
-  reject(status: number, message: string): void;
+  reject(status: number, message: string, detail?: string): void;
+  /**
+   * Holds back the current message until the returned function is called. Only an observer may call
+   * it, in `received` of a gRPC call or in `v2Operation`. A stream reads no further messages during
+   * that time. If the request is already rejected, the rejection is delayed and the message is not kept.
+   */
+  defer(): () => void;
+  /** False once the client has canceled the request or disconnected. */
+  readonly isOpen: boolean;
 }
 
 /** Receives the events of one request. Byte arrays are valid only during the callback. */
@@ -64,6 +75,15 @@ export interface RequestObserver {
    * proposal fails.
    */
   proposalSettled?(proposal: SettledProposal): void;
+  /** Called when a request to the v2 store has been parsed and authorized. */
+  v2Operation?(operation: KeyOperation): void;
+  /**
+   * Called before a Watch stream creates a watcher. Rejecting the request here cancels only that
+   * watcher.
+   */
+  watcherStarting?(): void;
+  /** Called when watchers that were not rejected have been canceled. It may follow `finished`. */
+  watchersEnded?(count: number): void;
   /** Called when a streamed v2 response, such as a watch, sends its status. */
   responseStarted?(httpStatus: number): void;
   /** Called at most once. A request that is canceled before it has any effect may never finish. */
@@ -92,7 +112,8 @@ export interface RequestOutcome {
   /** The gRPC status. For v2, it is OK whenever a response was sent; see `httpStatus`. */
   readonly status: number;
   readonly message: string;
-  /** The total size of the gRPC response messages. */
+  readonly detail?: string | undefined;
+  /** The total size of the gRPC response messages, or of the body of a v2 response. */
   readonly responseBytes?: number;
   readonly httpStatus?: number;
   /** The `X-Etcd-Index` header of a v2 response. */

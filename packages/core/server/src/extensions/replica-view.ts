@@ -44,7 +44,6 @@ export interface UserAccess {
   }[];
 }
 
-/** Errors are returned, not thrown, because an extension's bundle cannot use `instanceof` on them. */
 export class ReplicaView {
   readonly #member: GrpcMember;
   readonly #passwords: Passwords;
@@ -99,8 +98,13 @@ export class ReplicaView {
    * Direct access to the keys. Check the caller's permission with a Range call before returning any
    * of this data.
    */
-  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore" | "newestChange" | "measure"> = {
+  readonly keys: Pick<
+    KeyBrowser,
+    "seek" | "read" | "changeBefore" | "newestChange" | "measure" | "countLive" | "valueBytes"
+  > = {
     measure: (after, visit) => this.#browse((keys) => keys.measure(after, visit)),
+    countLive: (range) => this.#browse((keys) => keys.countLive(range)),
+    valueBytes: (key) => this.#browse((keys) => keys.valueBytes(key)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
     newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
@@ -110,12 +114,19 @@ export class ReplicaView {
    * Direct access to the leases. Attached keys are latin1 strings. Check the caller's permission
    * before returning a key.
    */
-  get leases(): Pick<GrpcMember["store"]["lessor"], "attachedKeys" | "keysCount" | "listInSteps"> {
+  get leases(): Pick<
+    GrpcMember["store"]["lessor"],
+    "attachedKeys" | "exists" | "keysCount" | "listInSteps"
+  > {
     return this.#member.store.lessor;
   }
   /** A key or directory of the v2 store. `key` is a latin1 string. Check `isV2AuthEnabled` first. */
   v2Node(key: string): ReturnType<GrpcMember["store"]["keyspace"]["userNode"]> {
     return this.#member.store.keyspace.userNode(key);
+  }
+  /** Increases whenever the v2 store changes. */
+  get v2Index(): number {
+    return this.#member.store.keyspace.index;
   }
   get isV2AuthEnabled(): boolean {
     return new Accounts(this.#member.store.keyspace).isEnabled;

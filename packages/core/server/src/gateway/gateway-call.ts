@@ -300,8 +300,11 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#output.end();
   }
 
-  fail(status: number, message: string): void {
+  fail(status: number, message: string, detail?: string): void {
     if (this.#phase === "over") return;
+    if (detail !== undefined && !this.#hasBegun) {
+      this.#options.exchange.setHeader("Kvorum-Error-Detail", headerText(detail));
+    }
     this.#finish(status);
     this.#respondFailure(status, message);
   }

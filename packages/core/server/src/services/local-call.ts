@@ -12,13 +12,22 @@ import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
 export class LocalCallError extends Error {
   override readonly name = "LocalCallError";
   readonly status: number;
+  readonly detail: string | undefined;
   /** True if the handler succeeded but its response exceeded the caller's `maxResponseBytes`. */
   readonly isResponseTooLarge: boolean;
 
-  constructor(status: number, message: string, { isResponseTooLarge = false } = {}) {
+  constructor(
+    status: number,
+    message: string,
+    {
+      isResponseTooLarge = false,
+      detail,
+    }: { isResponseTooLarge?: boolean; detail?: string | undefined } = {},
+  ) {
     super(message);
     this.isResponseTooLarge = isResponseTooLarge;
     this.status = status;
+    this.detail = detail;
   }
 }
 
@@ -211,9 +220,9 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     if (this.isOpen) this.#close();
   }
 
-  fail(status: number, message: string): void {
+  fail(status: number, message: string, detail?: string): void {
     if (!this.isOpen) return;
-    this.#error = new LocalCallError(status, message);
+    this.#error = new LocalCallError(status, message, { detail });
     this.#close();
   }
 

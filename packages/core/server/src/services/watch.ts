@@ -58,6 +58,13 @@ export interface WatchServiceOptions {
   readonly jitter: () => number;
 }
 
+/** Implemented by a call that an interceptor observes. */
+export interface WatcherAccount {
+  /** Counts a new watcher, or returns the error that rejects it. */
+  admitWatcher(): Pick<RequestError, "status" | "message"> | null;
+  releaseWatchers(count: number): void;
+}
+
 export interface WatchStreamsGauge {
   openStreams: number;
 }
@@ -92,7 +99,7 @@ export function registerWatch(
 
 class WatchStream {
   readonly #member: ServedMember;
-  readonly #call: StreamCall;
+  readonly #call: StreamCall & Partial<WatcherAccount>;
   readonly #options: WatchServiceOptions;
   /** Cleans up after the call has finished for any reason. */
   readonly #end: () => void;
@@ -144,6 +151,7 @@ class WatchStream {
     for (const { watcher } of this.#watchers.values()) {
       if (watcher !== null) this.#member.store.watchHub.cancel(watcher);
     }
+    this.#call.releaseWatchers?.(this.#watchers.size);
     this.#watchers.clear();
   }
 
@@ -244,6 +252,11 @@ class WatchStream {
     return cancelReasonOf(error);
   }
 
+  #interceptorRejection(): string | null {
+    const error = this.#call.admitWatcher?.() ?? null;
+    return error === null ? null : cancelReasonOf(error);
+  }
+
   #create(request: etcdserverpb.WatchCreateRequest): void {
     const cancelReason =
       request.watchId !== 0n &&
@@ -254,7 +267,8 @@ class WatchStream {
       this.#permissionDenial(request) ??
       watchRejection(request) ??
       cancelReason ??
-      this.#memoryRejection(request);
+      this.#memoryRejection(request) ??
+      this.#interceptorRejection();
     if (rejection !== null) {
       this.respond({
         watchId: NO_WATCH_ID,
@@ -291,6 +305,7 @@ class WatchStream {
     if (state === undefined) return;
     if (state.watcher !== null) this.#member.store.watchHub.cancel(state.watcher);
     this.#watchers.delete(id);
+    this.#call.releaseWatchers?.(1);
     this.respond({ watchId: id, canceled: true });
   }
 
@@ -375,7 +390,7 @@ class StreamWatcher implements WatchSink {
 }
 
 /** Formats an error as Go formats a gRPC status. */
-function cancelReasonOf(error: RequestError): string {
+function cancelReasonOf(error: Pick<RequestError, "status" | "message">): string {
   return `rpc error: code = ${grpcStatusName(error.status)} desc = ${error.message}`;
 }
 

@@ -4,6 +4,7 @@
  * See docs/spec/v2-api.md 8.
  */
 
+import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
 import { type ErrorCode, errorTable, type RequestError } from "@kvorum/proto";
 import {
   type ByteText,
@@ -78,6 +79,12 @@ export function respondKeyError(
       limitStatuses[error.code],
     );
   }
+}
+
+/** Responds to a request that an interceptor rejected. */
+export function respondRejection(exchange: HttpExchange, httpStatus: number, reason: string): void {
+  const bytes = bytesToLatin1(utf8ToBytes(reason));
+  respond(exchange, { ...requestErrors.raftInternal, reason: bytes, index: 0 }, httpStatus);
 }
 
 /** Strips the internal root prefix, so that paths appear as users know them. */

@@ -20,6 +20,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access } from "./access.ts";
 import { Form, FormError } from "./form.ts";
+import type { KeyAdmission, KeyOperation } from "./key-admission.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { type KeyRequest, readKeyRequest } from "./key-request.ts";
 import { SHORT_FORM_CHARS } from "./limits.ts";
@@ -36,6 +37,7 @@ export interface KeysApiOptions {
   readonly member: V2Member;
   readonly writes: WriteAdmission;
   readonly access: Access;
+  readonly admit: KeyAdmission;
   readonly bodies: BodyReading;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
@@ -106,7 +108,9 @@ export class KeysApi {
       access.checkKey(exchange, wish, (isAllowed) =>
         this.#guarded(exchange, () => {
           if (!isAllowed) throw new KeyRequestError("unauthorized", "Insufficient credentials");
-          this.#carryOut(exchange, request);
+          this.#options.admit(exchange, operationOf(request), () =>
+            this.#guarded(exchange, () => this.#carryOut(exchange, request)),
+          );
         }),
       );
     });
@@ -263,4 +267,13 @@ export class KeysApi {
       respondKeyError(exchange, error);
     }
   }
+}
+
+function operationOf({ path, change, isWatch, isQuorum }: KeyRequest): KeyOperation {
+  const key = path.slice(USER_ROOT.length);
+  if (change === null) return { kind: isWatch && !isQuorum ? "watch" : "read", key, valueBytes: 0 };
+  if (change.method === "DELETE") return { kind: "delete", key, valueBytes: 0 };
+  const kind =
+    change.isRefresh === true ? "refresh" : change.method === "POST" ? "append" : "write";
+  return { kind, key, valueBytes: change.value?.length ?? 0 };
 }

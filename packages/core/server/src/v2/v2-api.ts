@@ -17,6 +17,7 @@ import { AccountChanges } from "./account-changes.ts";
 import { Accounts } from "./accounts.ts";
 import { AuthApi } from "./auth-api.ts";
 import { respondNewToken } from "./discovery-tokens.ts";
+import type { KeyAdmission } from "./key-admission.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { KeysApi } from "./keys-api.ts";
 import { respondLogLevel } from "./log-level.ts";
@@ -36,6 +37,7 @@ export interface V2ApiOptions {
   readonly appends: AppendStatistics;
   readonly passwords: Passwords;
   readonly timers: Timers;
+  readonly admit?: KeyAdmission;
   readonly scheduler: Scheduler;
   readonly logger: { level: LogLevel };
   /** --client-cert-auth. */
@@ -54,7 +56,7 @@ export class V2Api {
   readonly #newToken: (exchange: HttpExchange, query: string) => void;
 
   constructor(options: V2ApiOptions) {
-    const { member, passwords } = options;
+    const { member, passwords, admit = (_exchange, _operation, proceed) => proceed() } = options;
     const accounts = new Accounts(member.store.keyspace);
     const access = new Access({ ...options, accounts });
     const bodies = new BodyReading(options.timers);
@@ -65,6 +67,7 @@ export class V2Api {
       member,
       writes,
       access,
+      admit,
       bodies,
       timers: options.timers,
       scheduler: options.scheduler,
@@ -73,7 +76,9 @@ export class V2Api {
     this.#stats = new StatsApi(options);
     this.#auth = new AuthApi({ accounts, access, changes, bodies, clusterId: member.clusterId });
     this.#newToken = (exchange, query) =>
-      respondNewToken(exchange, query, { member, writes, access });
+      admit(exchange, { kind: "append", key: "/", valueBytes: 0 }, () =>
+        respondNewToken(exchange, query, { member, writes, access }),
+      );
     this.#logLevel = (exchange) =>
       respondLogLevel(exchange, { access, bodies, logger: options.logger });
   }

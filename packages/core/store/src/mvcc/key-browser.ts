@@ -7,7 +7,7 @@
 import { EMPTY_BYTES, equalBytes } from "@kvorum/base";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { KeyRange } from "./key-index.ts";
-import type { MvccStore } from "./mvcc-store.ts";
+import { type MvccStore, NO_VALUE } from "./mvcc-store.ts";
 
 /** Keys that one step visits before it returns. */
 const MAX_KEYS_PER_STEP = 512;
@@ -104,6 +104,31 @@ export class KeyBrowser {
       if (isSpent()) return last;
     }
     return null;
+  }
+
+  /** Returns the size of a key's newest value, or NO_VALUE. */
+  valueBytes(key: Uint8Array): number {
+    const id = this.#mvcc.index.find(key, 0, key.length);
+    return id < 0 ? NO_VALUE : this.#mvcc.liveValueBytes(id);
+  }
+
+  /**
+   * Counts the first live keys of `range`, and the bytes of their keys and values, in the state that
+   * a `SizeObserver` sees. `next` is the key to continue from, or null at the end of the range.
+   */
+  countLive(range: KeyRange): { keys: number; bytes: number; next: Uint8Array | null } {
+    const { index } = this.#mvcc;
+    const cursor = index.cursor(range);
+    let [keys, bytes] = [0, 0];
+    for (let visited = 0, id = cursor.next(); id >= 0; visited++, id = cursor.next()) {
+      if (visited === MAX_KEYS_PER_STEP || bytes >= MEASURED_BYTES) {
+        return { keys, bytes, next: index.keyBytes(id) };
+      }
+      if (!index.isLive(id)) continue;
+      keys++;
+      bytes += index.keyBytesCount(id) + this.#mvcc.liveValueBytes(id);
+    }
+    return { keys, bytes, next: null };
   }
 
   /** Returns a copy of the entry as of `revision`, or null if the key did not exist. */

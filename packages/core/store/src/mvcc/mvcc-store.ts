@@ -75,6 +75,18 @@ export class MvccCounters {
   }
 }
 
+/** The value size that stands for a key that does not exist. */
+export const NO_VALUE = -1;
+
+/** Is notified of each change to the live keys that it covers. Keys are latin1 strings. */
+export interface SizeObserver {
+  covers(key: string): boolean;
+  /** The sizes are those of the key's value, or NO_VALUE. */
+  resized(key: string, beforeBytes: number, afterBytes: number): void;
+  /** A snapshot has replaced all keys. */
+  replaced(): void;
+}
+
 export type RecordSource = Pick<Backend, "getRevision">;
 
 /** Reads a record that the index refers to. @throws CorruptionError if it is missing. */
@@ -103,6 +115,7 @@ export class MvccStore implements HistoryReader {
    * being restored.
    */
   sink: RevisionSink | null = null;
+  sizeObserver: SizeObserver | null = null;
   #revision = 1;
   #compactRevision = -1;
   #writeRevision = 0;
@@ -328,6 +341,7 @@ export class MvccStore implements HistoryReader {
       record.leaseHigh = oldHigh;
     }
     const bytes = writeRecord(record, this.slab);
+    if (this.sizeObserver !== null) this.#reportSize(id, record.valueEnd - record.valueStart);
     if (record.leaseLow !== oldLow || record.leaseHigh !== oldHigh) {
       const key = index.key(id);
       if ((oldLow | oldHigh) !== 0) this.leases.detach(index.lease(id), key);
@@ -382,7 +396,15 @@ export class MvccStore implements HistoryReader {
     this.#writeTombstone(id);
   }
 
+  /** Must be called before the index is updated. */
+  #reportSize(id: number, afterBytes: number): void {
+    const observer = this.sizeObserver!;
+    const key = this.index.key(id);
+    if (observer.covers(key)) observer.resized(key, this.liveValueBytes(id), afterBytes);
+  }
+
   #writeTombstone(id: number): void {
+    if (this.sizeObserver !== null) this.#reportSize(id, NO_VALUE);
     const { index } = this;
     const record = this.#record;
     const keyLength = index.keyBytesCount(id);
@@ -409,6 +431,14 @@ export class MvccStore implements HistoryReader {
    */
   recordAt(main: number, sub: number): Uint8Array {
     return requireRecord(this.backend, main, sub);
+  }
+
+  /** Returns the size of a key's newest value, even if its write is paused, or NO_VALUE. */
+  liveValueBytes(id: number): number {
+    const { index } = this;
+    if (!index.isLive(id)) return NO_VALUE;
+    this.#reader.read(this.recordAt(index.modRevision(id), index.modSub(id)));
+    return this.#reader.valueEnd - this.#reader.valueStart;
   }
 
   /**

@@ -24,6 +24,8 @@ function failedPut(status: number, message: string, isApplied = false): AuditEve
       target: "",
       peer: { address: "", tlsCommonName: null },
       header: () => undefined,
+      isOpen: true,
+      defer: () => () => {},
       principal: () => null,
       reject() {},
     },
