@@ -24,6 +24,7 @@ const features = {
   "features/doctor": feature("commands/etcdctl"),
   "features/example": feature(),
   "features/join": feature(),
+  "features/limits": feature(),
   "features/plain-api": feature(),
   "features/pprof": feature(),
   "features/space": feature(),

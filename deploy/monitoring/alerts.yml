@@ -259,3 +259,26 @@ groups:
           severity: warning
         annotations:
           summary: "The backups of {{ $labels.instance }} have not been verified for two days."
+  - name: kvorum-limits
+    rules:
+      - alert: KvorumRequestsOverLimit
+        expr: rate(kvorum_limit_exceeded_total{action="rejected"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} rejects requests over {{ $labels.limit }}. Run kvorum top."
+      - alert: KvorumPrefixQuotaNearlyFull
+        expr: max by (job, prefix) (kvorum_prefix_quota_used_ratio) > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The keys under {{ $labels.prefix }} use over 90% of their quota."
+      - alert: KvorumLimitsFileInvalid
+        expr: kvorum_limits_file_invalid == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its limits file, and uses the previous limits."

@@ -95,6 +95,10 @@ export class ProcessTerminal implements Terminal {
     return this.#isInteractive;
   }
 
+  get isOutputInteractive(): boolean {
+    return isatty(1) && process.env["TERM"] !== "dumb";
+  }
+
   writeOut(data: string | Uint8Array): void {
     writeAll(1, data);
   }

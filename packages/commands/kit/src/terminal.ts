@@ -21,6 +21,8 @@ export interface Terminal {
   writeError(text: string): void;
   /** Whether stderr is a terminal on which a line can be overwritten. */
   readonly isInteractive?: boolean;
+  /** Whether stdout is a terminal whose screen can be cleared. */
+  readonly isOutputInteractive?: boolean;
   /** Reads the rest of stdin, up to EOF. */
   readInput(): Uint8Array;
   /** Reads one line from stdin and strips the trailing newline, if any. Returns null at EOF. */

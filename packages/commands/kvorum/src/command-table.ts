@@ -5,11 +5,13 @@ import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
 import { memberCommand } from "@kvorum/join/commands";
+import { topCommand } from "@kvorum/limits/commands";
 
 const commands: readonly Command[] = [
   backupCommand,
   doctorCommand,
   usageCommand,
+  topCommand,
   memberCommand,
   launched("etcd", "Runs a member"),
   launched("etcdctl", "Sends requests to a cluster"),

@@ -118,7 +118,7 @@ test("a healthy, busy cluster has no findings at the default thresholds", () => 
   assert.deepEqual([status, findings], ["ok", []]);
   assert.deepEqual(
     checks.filter((check) => check.status !== "ok").map(({ id }) => id),
-    ["consistency", "backups"],
+    ["callers", "consistency", "backups"],
   );
 });
 
@@ -220,4 +220,26 @@ constructor 1
     ]),
     { "setting:heartbeat-interval": 50, "setting:auto-compaction": 0 },
   );
+});
+
+test("a caller is named only if it has most of a heavy load", () => {
+  const caller = (name: string, requestsPerSecond: number) => ({
+    kind: "user" as const,
+    name,
+    requestsPerSecond,
+    receivedBytesPerSecond: 0,
+    sentBytesPerSecond: 0,
+    requests: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    watches: 0,
+    leases: 0,
+    exceeded: 0,
+    lastLimit: null,
+  });
+  const summaries = (...callers: ReturnType<typeof caller>[]) =>
+    diagnosis({ member: { callers } }).findings.map(({ summary }) => summary);
+  assert.deepEqual(summaries(caller("a", 900), caller("b", 100)), ['The user "a" dominates m1']);
+  assert.deepEqual(summaries(caller("a", 900), caller("b", 600)), []);
+  assert.deepEqual(summaries(caller("a", 90)), []);
 });

@@ -3,6 +3,7 @@
 import type { Evidence } from "./evidence/evidence.ts";
 import { availability, certificates } from "./rules/availability.ts";
 import { backups } from "./rules/backups.ts";
+import { dominantCaller } from "./rules/callers.ts";
 import { cpu, network, slowDisk } from "./rules/latency.ts";
 import { memory, storms, watchers } from "./rules/load.ts";
 import { consistency, identity, membership, settings } from "./rules/membership.ts";
@@ -24,6 +25,7 @@ const RULES: readonly Rule[] = [
   memory,
   watchers,
   storms,
+  dominantCaller,
   consistency,
   backups,
   settings,

@@ -1,5 +1,6 @@
 /** The code that features share inside a member. `./command` has the counterpart for subcommands. */
 
+export { adminMethod } from "./calls/admin-call.ts";
 export { type Caller, Calls } from "./calls/calls.ts";
 export {
   asBuffer,
@@ -64,6 +65,7 @@ export {
   type Parameters,
   percentDecode,
 } from "./http/parameters.ts";
+export { ESSENTIAL_METADATA, READ_ADMISSION, type ReadAdmission } from "./http/read-admission.ts";
 export {
   type ApiRequest,
   jsonReply,
@@ -97,7 +99,15 @@ export {
   Problem,
   type ProblemType,
   problemOfCall,
+  QUOTA_EXCEEDED,
 } from "./problems.ts";
+export { ReloadedFile } from "./reloaded-file.ts";
+export {
+  addUsage,
+  CALLERS_CALL,
+  type CallersReport,
+  type CallerUsage,
+} from "./usage/callers-report.ts";
 export {
   type KeyUsage,
   prefixOf,

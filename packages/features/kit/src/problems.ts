@@ -38,6 +38,7 @@ const kinds = {
   Stopped: [503, "Member is shutting down", "Retry on another member."],
   Unavailable: [503, "Request cannot be served now", "Retry after the delay in Retry-After, or on another member."],
   MemberUnreachable: [502, "Other member is unreachable", "This member must reach the other one at its advertised client URLs, and trust its certificate. Otherwise, send the request to that member directly."],
+  QuotaExceeded: [507, "Prefix quota is exceeded", "Delete keys under the prefix, or raise the limit that the detail names in --limits-file."],
   NoSpace: [507, "Database quota is exceeded", "Delete keys, compact, defragment, and then disarm the NOSPACE alarm."],
 } as const satisfies { readonly [code: string]: Kind };
 
@@ -131,12 +132,25 @@ const codesByText = new Map(
  * Converts the status of a failed gRPC call to a Problem. A failed read never has an effect,
  * regardless of the error.
  */
-export function problemOfCall(status: number, message: string, kind: "read" | "write"): Problem {
+/** The start of the error message of a write that exceeds the quota of a prefix. */
+export const QUOTA_EXCEEDED = "etcdserver: prefix quota exceeded";
+
+export function problemOfCall(
+  status: number,
+  message: string,
+  kind: "read" | "write",
+  detail?: string,
+): Problem {
   const code = codesByText.get(message);
-  const known = code ?? fallbackCodes[status];
+  const known =
+    code ?? (message.startsWith(QUOTA_EXCEEDED) ? "QuotaExceeded" : fallbackCodes[status]);
   const ofWrite = code ? errorTable[code].outcome : known ? "did not happen" : "may have happened";
   const outcome = kind === "read" ? "did not happen" : ofWrite;
-  return new Problem(known ?? "Unavailable", message, { outcome, isFromCall: true });
+  return new Problem(
+    known ?? "Unavailable",
+    detail === undefined ? message : `${message}: ${detail}`,
+    { outcome, isFromCall: true },
+  );
 }
 
 /** For errors that are not in the table, such as a rejection by an interceptor. */

@@ -7,6 +7,7 @@ import { catalog, consul, dns } from "@kvorum/discovery";
 import { diagnosis } from "@kvorum/doctor";
 import { example } from "@kvorum/example";
 import { join } from "@kvorum/join";
+import { limits } from "@kvorum/limits";
 import { plainApi } from "@kvorum/plain-api";
 import { pprof } from "@kvorum/pprof";
 import type { Extension } from "@kvorum/server-core/extension";
@@ -17,6 +18,7 @@ import { tracing } from "@kvorum/tracing";
 export const extensions: readonly Extension[] = [
   tracing,
   audit,
+  limits,
   pprof,
   plainApi,
   catalog,

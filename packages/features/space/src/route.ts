@@ -29,6 +29,7 @@ export const getMaintenance = route({
   method: "GET",
   path: "/maintenance",
   summary: "Report the state of automatic maintenance on every member",
+  isEssential: true,
   query: {},
   responses: {
     200: jsonResponse(

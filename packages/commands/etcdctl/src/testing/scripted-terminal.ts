@@ -8,6 +8,7 @@ export class ScriptedTerminal implements Terminal {
   readonly env: { readonly [name: string]: string | undefined };
   readonly envNames: readonly string[];
   isInteractive = false;
+  isOutputInteractive = false;
   readonly slept: number[] = [];
   #input: Uint8Array;
   #out: Uint8Array[] = [];

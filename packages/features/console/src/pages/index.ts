@@ -32,6 +32,7 @@ export const pages: readonly PageDefinition[] = [
   // Operations
   { id: "backups", title: "Backups", group: "Operations", icon: icons.DatabaseBackup, needsRoot: true, load: () => import("./backups/page.tsx") },
   { id: "maintenance", title: "Maintenance", group: "Operations", icon: icons.Wrench, load: () => import("./maintenance/page.tsx") },
+  { id: "callers", title: "Callers", group: "Operations", icon: icons.Activity, needsRoot: true, load: () => import("./callers/page.tsx") },
   { id: "doctor", title: "Doctor", group: "Operations", icon: icons.Stethoscope, needsRoot: true, load: () => import("./doctor/page.tsx") },
   { id: "audit", title: "Audit log", group: "Operations", icon: icons.ScrollText, needsRoot: true, load: () => import("./audit/page.tsx") },
 ];

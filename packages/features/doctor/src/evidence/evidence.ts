@@ -1,6 +1,6 @@
 /** The observations of a collector, as plain JSON. Only the `writes` field contains etcd keys. */
 
-import type { Values } from "@kvorum/feature-kit";
+import type { CallerUsage, Values } from "@kvorum/feature-kit";
 
 export type { Values };
 
@@ -50,6 +50,8 @@ export interface MemberEvidence {
   readonly clockOffsetMs: readonly [min: number, max: number] | null;
   readonly certificates: readonly CertificateEvidence[];
   readonly hash: { revision: number; compactRevision: number; hash: number } | null;
+  /** Absent if the member does not track usage, or does not report it to this user. */
+  readonly callers?: readonly CallerUsage[] | undefined;
 }
 
 export interface WriteCount {

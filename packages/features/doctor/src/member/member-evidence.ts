@@ -4,6 +4,7 @@ import { pause } from "@kvorum/client";
 import { readMetrics } from "@kvorum/feature-kit";
 import type { Etcd } from "@kvorum/library";
 import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
+import { readCallers } from "../evidence/callers.ts";
 import {
   type Evidence,
   listedMembers,
@@ -45,6 +46,8 @@ export async function collectEvidence(
   const sentMs = clock.wallMs();
   const second = await host.clusterStatus();
   const nowMs = clock.wallMs();
+  // The peer port must not carry user names, so only this member's callers are known.
+  const callers = await readCallers(etcd.client);
   const members = second.map((report): MemberEvidence => {
     const { ID, name, clientURLs } = report.member;
     const id = ID.toString(16);
@@ -62,6 +65,7 @@ export async function collectEvidence(
       version: report.status.version,
       before: valuesOf(first.find((earlier) => earlier.member.ID === ID)),
       after,
+      callers: ID === replica.id ? callers : undefined,
       clockOffsetMs: wallMs === undefined ? null : [wallMs - nowMs, wallMs - sentMs],
     };
   });

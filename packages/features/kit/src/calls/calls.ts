@@ -130,7 +130,8 @@ export class Calls {
   #convert(error: unknown, kind: "read" | "write"): unknown {
     if (!(error instanceof LocalCallError)) return error;
     if (this.#canceled !== null) return this.#canceled;
-    if (!error.isResponseTooLarge) return problemOfCall(error.status, error.message, kind);
+    if (!error.isResponseTooLarge)
+      return problemOfCall(error.status, error.message, kind, error.detail);
     const outcome = kind === "read" ? "did not happen" : "may have happened";
     return new Problem("ResponseTooLarge", error.message, { outcome });
   }

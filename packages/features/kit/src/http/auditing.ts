@@ -50,7 +50,10 @@ function isHttpDenial({ status, options }: Problem): boolean {
   return (status === 401 || status === 403) && options.isFromCall !== true;
 }
 
-async function principalOf(host: ExtensionHost, caller: Caller): Promise<Principal | undefined> {
+export async function principalOf(
+  host: ExtensionHost,
+  caller: Caller,
+): Promise<Principal | undefined> {
   const { identity } = caller;
   if (typeof identity === "object") return { user: identity.user, auth: identity.auth ?? "basic" };
   const access = await host.replica.accessOf(caller);

@@ -8,10 +8,11 @@ import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/serv
 import { type Caller, Calls } from "../calls/calls.ts";
 import { requireRoot } from "../calls/read-view.ts";
 import { Problem } from "../problems.ts";
-import { auditProblem, auditRequest } from "./auditing.ts";
+import { auditProblem, auditRequest, principalOf } from "./auditing.ts";
 import { BrowserGuard, type CorsHeaders, setSafetyHeaders } from "./browser-guard.ts";
 import type { AuditedAction } from "./http-auditor.ts";
 import { OutputBudget, ResponseOutput } from "./output.ts";
+import { ESSENTIAL_METADATA, READ_ADMISSION } from "./read-admission.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -52,6 +53,8 @@ export interface Operation<Reply extends AnyReply> {
    * side of the connection.
    */
   readonly isLongLived: boolean;
+  /** Rate limits do not apply, because the route deletes, keeps alive or administers. */
+  readonly isEssential: boolean;
   /** The response is an event stream, so transient problems are sent as events. */
   readonly isEventStream?: boolean;
   /** Undefined if the route ignores the body. */
@@ -68,6 +71,8 @@ export interface Operation<Reply extends AnyReply> {
 export interface Served<Reply extends AnyReply> {
   operation: Operation<Reply> | null;
   calls: Calls | null;
+  /** Records the size of the response to a read that made no call. */
+  onSent: ((responseBytes: number) => void) | null;
 }
 
 export class Dispatcher<Reply extends AnyReply> {
@@ -92,7 +97,7 @@ export class Dispatcher<Reply extends AnyReply> {
   async handle(exchange: HttpExchange, queryString: string): Promise<void> {
     const protocol = this.#protocol;
     const request = { exchange, queryString, output: new ResponseOutput(exchange, this.#budget) };
-    const served: Served<Reply> = { operation: null, calls: null };
+    const served: Served<Reply> = { operation: null, calls: null, onSent: null };
     setSafetyHeaders(exchange);
     try {
       this.#guard.check(exchange);
@@ -105,8 +110,9 @@ export class Dispatcher<Reply extends AnyReply> {
       const caller = operation.isPublic
         ? { address: exchange.remoteAddress }
         : await operation.identify();
-      served.calls = new Calls(this.#host, caller);
-      const reply = await this.#run(exchange, operation, served.calls, body);
+      const calls = new Calls(this.#host, operation.isEssential ? asEssential(caller) : caller);
+      served.calls = calls;
+      const reply = await this.#run(exchange, { operation, calls, body }, served);
       if (reply === null) return;
       request.output.release();
       protocol.respond(request, reply, served);
@@ -117,10 +123,16 @@ export class Dispatcher<Reply extends AnyReply> {
       const caller = served.calls?.caller ?? null;
       await auditProblem(this.#host, { api: protocol.name, exchange, caller }, problem);
       protocol.fail(request, problem, served);
+    } finally {
+      served.onSent?.(request.output.sentBytes);
     }
   }
 
-  async #run(exchange: HttpExchange, operation: Operation<Reply>, calls: Calls, body: Buffer) {
+  async #run(
+    exchange: HttpExchange,
+    { operation, calls, body }: { operation: Operation<Reply>; calls: Calls; body: Buffer },
+    served: Served<Reply>,
+  ) {
     exchange.onGone(() => calls.cancel(new Problem("Canceled")));
     if (operation.isLongLived) {
       if (this.#host.stopping.aborted) throw new Problem("Stopped");
@@ -131,7 +143,14 @@ export class Dispatcher<Reply extends AnyReply> {
       const action = operation.audit(calls, body);
       const handle = () => operation.handle(calls, body);
       if (action === null) return await handle();
-      return await auditRequest({ api: this.#protocol.name, exchange, calls }, action, handle);
+      const api = this.#protocol.name;
+      const [admit] = this.#host.provided(READ_ADMISSION);
+      if (admit !== undefined && action.verb === "read" && !operation.isEssential) {
+        const principal = await principalOf(this.#host, calls.caller);
+        served.onSent = await admit({ api, exchange, principal }, calls.signal);
+        calls.throwIfCanceled();
+      }
+      return await auditRequest({ api, exchange, calls }, action, handle);
     } finally {
       this.#longLived.delete(calls);
     }
@@ -150,4 +169,8 @@ export class Dispatcher<Reply extends AnyReply> {
     if (body === null) throw this.#protocol.bodyTooLarge(maxBytes);
     return body;
   }
+}
+
+function asEssential(caller: Caller): Caller {
+  return { ...caller, metadata: [...(caller.metadata ?? []), [ESSENTIAL_METADATA, "true"]] };
 }

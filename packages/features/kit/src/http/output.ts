@@ -72,6 +72,8 @@ export class OutputBudget {
 /** The response to one request. */
 export class ResponseOutput {
   readonly budget: OutputBudget;
+  /** The length of the body so far. */
+  sentBytes = 0;
   readonly #exchange: HttpExchange;
   #stall: OutputStall | null = null;
   #isGone = false;
@@ -129,6 +131,7 @@ export class ResponseOutput {
       exchange.respond(status, "");
       return;
     }
+    this.sentBytes += body.length;
     exchange.respond(status, body);
     if (body.length >= TRACKED_RESPONSE_BYTES && this.isPending) this.#track(body.length);
   }
@@ -143,6 +146,7 @@ export class ResponseOutput {
 
   /** Resolves when the client can accept more data or has disconnected. */
   async write(chunk: string | Uint8Array): Promise<void> {
+    this.sentBytes += chunk.length;
     if (this.#exchange.write(chunk) || this.#isGone) return;
     const drained = new Promise<void>((resolve) => {
       this.#wake = resolve;

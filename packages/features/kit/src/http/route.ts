@@ -28,6 +28,8 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly isPublic?: boolean;
   /** While auth is on, only users with the root role may use the route. */
   readonly needsRoot?: boolean;
+  /** Rate limits do not apply. By default, this is true of DELETE routes and those that need root. */
+  readonly isEssential?: boolean;
   /** Whether the route is allowed in read-only mode. By default, only GET routes are allowed. */
   readonly isAllowedReadOnly?: boolean;
   /**

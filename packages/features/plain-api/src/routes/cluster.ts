@@ -47,6 +47,7 @@ export const getCluster = route({
   method: "GET",
   path: "/cluster",
   summary: "Report the status of every member, and the alarms",
+  isEssential: true,
   query: {},
   responses: {
     200: jsonResponse(

@@ -128,6 +128,7 @@ export const renew = route({
   method: "POST",
   path: "/leases/{id}/renew",
   summary: "Renew a lease",
+  isEssential: true,
   query: {},
   responses: { 200: jsonResponse("The lease and its new TTL, in seconds", leaseWithTtl) },
   async handle({ target, calls }) {

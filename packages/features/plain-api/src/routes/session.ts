@@ -38,6 +38,7 @@ export const me = route({
   method: "GET",
   path: "/me",
   summary: "Describe the caller, their permissions and the enabled features",
+  isEssential: true,
   query: {},
   responses: {
     200: jsonResponse(

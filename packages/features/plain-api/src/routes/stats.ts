@@ -25,6 +25,7 @@ export const getStats = route({
   method: "GET",
   path: "/stats",
   summary: "Report this member's request, disk and space counters",
+  isEssential: true,
   query: {},
   responses: {
     200: jsonResponse(

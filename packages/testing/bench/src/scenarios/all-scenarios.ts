@@ -7,6 +7,7 @@ import { consoleScenario } from "./console.ts";
 import { dnsScenarios } from "./dns.ts";
 import { failoverScenario } from "./failover.ts";
 import { callerScenarios } from "./first-callers.ts";
+import { floodScenario } from "./flood.ts";
 import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { kubeApiserverScenario } from "./kube-apiserver.ts";
@@ -26,6 +27,7 @@ export const allScenarios: readonly Scenario[] = [
   clientLibrariesScenario,
   ...largeReadScenarios,
   longWorkScenario,
+  floodScenario,
   ...dnsScenarios,
   backupScenario,
   growthScenario,

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -75,6 +75,8 @@ async function tourDiscovery(url: string, consulUrl: string, dnsPort: number): P
 export async function tourFeatures(form: Form): Promise<void> {
   using directory = TemporaryDirectory.create({ name: "feature-tour" });
   const [auditLog, archive] = [join(directory.path, "audit.log"), join(directory.path, "archive")];
+  const limitsFile = join(directory.path, "limits.yml");
+  writeFileSync(limitsFile, "mode: enforce\nprefixes: [{prefix: small/, max-value-bytes: 1}]");
   const [dnsPort, consulPort] = await freePorts(2);
   const consulUrl = `http://127.0.0.1:${consulPort}`;
   using collector = await startCollector();
@@ -85,6 +87,7 @@ export async function tourFeatures(form: Form): Promise<void> {
     "listen-consul-urls": consulUrl,
     "audit-log-path": auditLog,
     "auto-defrag": true,
+    "limits-file": limitsFile,
     "enable-pprof": true,
     "enable-distributed-tracing": true,
     "distributed-tracing-address": collector.address,
@@ -94,6 +97,7 @@ export async function tourFeatures(form: Form): Promise<void> {
   });
   try {
     await fetchText(`${url}/api/v1/keys/tour/a`, { method: "PUT", body: "1" }, 201);
+    await fetchText(`${url}/api/v1/keys/small/a`, { method: "PUT", body: "12" }, 507);
     assert.match(await fetchText(`${url}/console/`), /<script/);
     assert.match(await fetchText(`${url}/api/v1/doctor?window=1s`), /"findings"/);
     assert.match(await fetchText(`${url}/api/v1/maintenance`), /defrag/i);

@@ -58,6 +58,7 @@ export interface CallSink {
 export interface ConnectOptions {
   readonly port: number;
   readonly host?: string;
+  readonly localAddress?: string;
   /**
    * Whether to use HPACK indexing, as real clients do. If false, request headers are sent as
    * literals. Defaults to true.
@@ -156,6 +157,7 @@ export class RawConnection {
       const socket = connect({
         host: options.host ?? "127.0.0.1",
         port: options.port,
+        localAddress: options.localAddress,
         noDelay: true,
         onread: {
           buffer: readBuffer,

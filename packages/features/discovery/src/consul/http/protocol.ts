@@ -19,6 +19,10 @@ const TEXT = "text/plain; charset=utf-8";
 /** The maximum length of request text that is quoted in a log entry. */
 const MAX_LOGGED_LENGTH = 512;
 
+/** Heartbeats, removals and probes. */
+const ESSENTIAL_PATH =
+  /^(agent\/check\/(pass|warn|fail|update)|session\/(renew|destroy)|status)\/|deregister/;
+
 /** Collapses repeated slashes. Consul redirects such a path to the collapsed path. */
 const pathOf = ({ target }: HttpExchange): string =>
   /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(target)![1]!.replace(/\/+/g, "/");
@@ -63,6 +67,7 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
     return {
       isPublic: false,
       needsRoot: false,
+      isEssential: route.method === "DELETE" || ESSENTIAL_PATH.test(route.path),
       isLongLived: route.method === "GET" && query.has("index"),
       maxBodyBytes: route.maxBodyBytes,
       identify: () => identify(host, exchange, query),

@@ -118,6 +118,7 @@ export function writeRoutes(prefix: string): Route[] {
       method: "POST",
       path: "/services/{service}/{id}/beat",
       summary: "Send a heartbeat for a TTL check",
+      isEssential: true,
       query: {
         check: text("The ID of the check. Required if the instance has several TTL checks."),
         state: parameter.choice("The default is passing.", ...HEALTH_STATES),

@@ -2,6 +2,7 @@
 
 import { EndpointError, parseEndpoint, pause } from "@kvorum/client";
 import type { Session } from "@kvorum/feature-kit/command";
+import { readCallers } from "../../evidence/callers.ts";
 import {
   type Evidence,
   isLoopback,
@@ -78,6 +79,7 @@ export async function collect(
         before: before.get(probe)?.values ?? null,
         after: values,
         skipped: null,
+        callers: reading.error === null ? await readCallers(probe.etcd.client) : undefined,
         certificates: [
           ...(await presentedCertificate("server", probe.url, handshake)),
           ...(isRemoteLoopback(peerUrl, given)

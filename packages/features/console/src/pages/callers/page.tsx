@@ -1,0 +1,186 @@
+/** The busiest callers of this member, and the use of each prefix quota. */
+
+import { Activity } from "lucide";
+import { get } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { me } from "../../api/session.ts";
+import { formatBytes } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Card, Meter, PageHeader } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+
+interface Caller {
+  readonly kind: "user" | "address" | "other";
+  readonly name: string;
+  readonly requestsPerSecond: number;
+  readonly receivedBytesPerSecond: number;
+  readonly sentBytesPerSecond: number;
+  readonly watches: number;
+  readonly leases: number;
+  readonly exceeded: number;
+  readonly lastLimit: string | null;
+}
+
+interface Prefix {
+  readonly prefix: string;
+  readonly isCounted: boolean;
+  readonly keys: number;
+  readonly bytes: number;
+  readonly maxKeys: number | null;
+  readonly maxBytes: number | null;
+  readonly maxValueBytes: number | null;
+}
+
+interface Report {
+  readonly member: string;
+  readonly mode: "enforce" | "warn" | "off";
+  readonly fileError: string | null;
+  readonly callers: readonly Caller[];
+  readonly prefixes: readonly Prefix[];
+}
+
+const REFRESH_MS = 2000;
+
+const formatCount = (count: number): string => count.toLocaleString();
+
+export function Page() {
+  return (
+    <>
+      <PageHeader
+        title="Callers"
+        description="Who loads this member, and which limits they reach."
+      />
+      {me().features.includes("callers") ? (
+        <Usage />
+      ) : (
+        <Card>
+          <EmptyState icon={Activity} title="Usage tracking is off on this member">
+            Start each member with <code>--usage-tracking</code>.
+          </EmptyState>
+        </Card>
+      )}
+    </>
+  );
+}
+
+function Usage() {
+  const report = useResource((signal) => get<Report>("callers", {}, signal), [], {
+    refreshMs: REFRESH_MS,
+  });
+  return (
+    <Loaded resource={report}>
+      {({ mode, fileError, callers, prefixes }) => (
+        <>
+          {fileError !== null && (
+            <Notice tone="warning" title="The limits file is invalid, so the previous limits apply">
+              <SafeText text={fileError} />
+            </Notice>
+          )}
+          {mode === "warn" && (
+            <Notice tone="warning" title="The limits are not enforced">
+              Requests over a limit are counted and logged. Set <code>mode: enforce</code> to reject
+              them.
+            </Notice>
+          )}
+          {prefixes.length > 0 && <Quotas prefixes={prefixes} />}
+          <Callers callers={callers} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Callers({ callers }: { callers: readonly Caller[] }) {
+  return (
+    <Card title="Busiest callers" description="Rates are averages of the last few seconds.">
+      <Table
+        label="Callers"
+        rows={callers}
+        rowKey={({ kind, name }) => `${kind} ${name}`}
+        columns={[
+          {
+            header: "Caller",
+            cell: ({ kind, name }) =>
+              kind === "other" ? <em>Others</em> : <SafeText text={name} />,
+          },
+          { header: "Requests", cell: (one) => `${formatCount(one.requestsPerSecond)}/s` },
+          { header: "Received", cell: (one) => `${formatBytes(one.receivedBytesPerSecond)}/s` },
+          { header: "Sent", cell: (one) => `${formatBytes(one.sentBytesPerSecond)}/s` },
+          { header: "Watches", cell: ({ watches }) => formatCount(watches) },
+          { header: "Leases", cell: ({ leases }) => formatCount(leases) },
+          {
+            header: "Over a limit",
+            cell: ({ exceeded, lastLimit }) =>
+              lastLimit === null ? (
+                "–"
+              ) : (
+                <>
+                  {formatCount(exceeded)} <Badge tone="warning">{lastLimit}</Badge>
+                </>
+              ),
+          },
+        ]}
+        empty={
+          <EmptyState icon={Activity} title="No requests yet">
+            Callers appear here when they use this member.
+          </EmptyState>
+        }
+      />
+    </Card>
+  );
+}
+
+function Quotas({ prefixes }: { prefixes: readonly Prefix[] }) {
+  return (
+    <Card title="Prefix quotas" description="Live keys and values, without their history.">
+      <Table
+        label="Prefix quotas"
+        rows={prefixes}
+        rowKey={({ prefix }) => prefix}
+        columns={[
+          {
+            header: "Prefix",
+            cell: ({ prefix }) => (prefix === "" ? <em>All keys</em> : <SafeText text={prefix} />),
+          },
+          {
+            header: "Keys",
+            cell: (one) =>
+              one.isCounted ? (
+                <Share used={one.keys} limit={one.maxKeys} format={formatCount} />
+              ) : (
+                "Counting"
+              ),
+          },
+          {
+            header: "Size",
+            cell: (one) =>
+              one.isCounted ? (
+                <Share used={one.bytes} limit={one.maxBytes} format={formatBytes} />
+              ) : (
+                "Counting"
+              ),
+          },
+          {
+            header: "Largest value",
+            cell: ({ maxValueBytes }) =>
+              maxValueBytes === null ? "Any" : formatBytes(maxValueBytes),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Share(props: { used: number; limit: number | null; format: (amount: number) => string }) {
+  const { used, limit, format } = props;
+  if (limit === null) return <>{format(used)}</>;
+  const fraction = limit === 0 ? 1 : used / limit;
+  return (
+    <>
+      {format(used)} <span class="muted">of {format(limit)}</span>
+      <Meter fraction={fraction} tone={fraction < 0.9 ? "accent" : "warning"} />
+    </>
+  );
+}

@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeTime } from "@kvorum/base/testing";
+import { MAX_CALLER_WAITERS, MAX_CALLER_WAITING_BYTES, MAX_WAIT_MS } from "../bounds.ts";
+import { type PacedRequest, RateLimiter } from "./rate-limiter.ts";
+
+function fixture(perSecond: number, bytesPerSecond = Infinity) {
+  const time = new FakeTime();
+  const pacing = { clock: time, timers: time, waiters: 0, waitingBytes: 0 };
+  const limiter = new RateLimiter(
+    pacing,
+    { perSecond, excess: { limit: "reads-per-second", text: "" } },
+    { perSecond: bytesPerSecond, excess: { limit: "read-bytes-per-second", text: "" } },
+  );
+  const startMs = time.monotonicMs();
+  /** The time at which each request was admitted, or the limit that rejected it. */
+  const results: (number | string)[] = [];
+  const send = (fields: Partial<PacedRequest> = {}) => {
+    const request = { cost: 1, sizeBytes: 10, isOpen: true, prepaidBytes: 0, ...fields };
+    const settle = (excess: { limit: string } | null) =>
+      void results.push(excess?.limit ?? time.monotonicMs() - startMs);
+    if (limiter.tryAdmit(request) === null) settle(null);
+    else if (!limiter.enqueue(request, settle)) results.push("full");
+    return request;
+  };
+  return { time, pacing, limiter, results, send };
+}
+
+test("a burst passes, the next second's requests wait in order, and the rest are rejected", () => {
+  const { time, pacing, limiter, results, send } = fixture(2);
+  for (let i = 0; i < 5; i++) send();
+  time.advance(MAX_WAIT_MS);
+  assert.deepEqual(results, [0, 0, 500, 1000, "reads-per-second"]);
+  assert.deepEqual([pacing.waiters, pacing.waitingBytes, limiter.isIdle], [0, 0, false]);
+  time.advance(1000);
+  assert.equal(limiter.isIdle, true);
+});
+
+test("a canceled request takes no tokens", () => {
+  const { time, results, send } = fixture(1);
+  send();
+  send({ isOpen: false });
+  send();
+  time.advance(MAX_WAIT_MS);
+  assert.deepEqual(results, [0, 1, 1000]);
+});
+
+test("a cost above the burst passes once, and is paid off before the next request", () => {
+  const { time, results, send } = fixture(10);
+  send({ cost: 25 });
+  send();
+  time.advance(MAX_WAIT_MS);
+  send();
+  time.advance(MAX_WAIT_MS);
+  assert.deepEqual(results.slice(0, 2), [0, "reads-per-second"]);
+  assert.ok(Math.abs(Number(results[2]) - 1600) <= 1);
+});
+
+test("concurrent reads are charged the size of earlier responses in advance", () => {
+  const { time, limiter, results, send } = fixture(Infinity, 1000);
+  limiter.chargeResponse(send(), 1000);
+  time.advance(1000);
+  for (let i = 0; i < 5; i++) send();
+  time.advance(MAX_WAIT_MS);
+  assert.deepEqual(results, [0, 1000, 1000, 1500, 2000, "read-bytes-per-second"]);
+});
+
+test("a caller's queue is bounded in requests and in bytes", () => {
+  for (const [sizeBytes, queued] of [
+    [1, MAX_CALLER_WAITERS],
+    [MAX_CALLER_WAITING_BYTES / 4, 4],
+  ]) {
+    const { pacing, results, send } = fixture(1);
+    for (let i = 0; i < queued! + 2; i++) send({ sizeBytes: sizeBytes! });
+    assert.deepEqual([results, pacing.waiters], [[0, "full"], queued]);
+  }
+});

@@ -1,0 +1,39 @@
+/** Limits the HTTP reads that a feature serves from memory, without a call to the member. */
+
+import { Problem, type ReadAdmission } from "@kvorum/feature-kit";
+import { GrpcStatus } from "@kvorum/proto";
+import { READ } from "./demand.ts";
+import type { Enforcement } from "./enforcement.ts";
+import { LimitedRequest } from "./limited-request.ts";
+
+export function directReadAdmission(state: Enforcement): ReadAdmission {
+  return async ({ api, exchange, principal }, signal) => {
+    let problem: Problem | null = null;
+    let resumed: Promise<void> | null = null;
+    const request = new LimitedRequest(state, {
+      api,
+      method: exchange.method,
+      peer: { address: exchange.remoteAddress, tlsCommonName: exchange.tlsCommonName },
+      header: () => undefined,
+      principal: () => principal ?? null,
+      reject(_status, message, detail) {
+        problem = new Problem("TooManyRequests", `${message}: ${detail}`);
+      },
+      defer() {
+        let resume = (): void => {};
+        resumed = new Promise((resolve) => {
+          resume = resolve;
+        });
+        return resume;
+      },
+      get isOpen() {
+        return !signal.aborted;
+      },
+    });
+    request.admit(READ);
+    await resumed;
+    if (problem !== null) throw problem;
+    return (responseBytes) =>
+      request.finished({ status: GrpcStatus.OK, message: "", responseBytes });
+  };
+}
