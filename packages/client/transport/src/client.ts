@@ -39,7 +39,7 @@ import { LivenessProbe } from "./liveness-probe.ts";
 import { auth, type Method } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
-import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
+import { type AbortReason, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
 import { type MemberStream, type StreamAttempt, TypedStream } from "./typed-stream.ts";
@@ -323,7 +323,7 @@ export class Client {
   }
 
   /** Drops the token so that the next call logs in. Returns true if logging in again can help. */
-  forgetToken(): boolean {
+  dropToken(): boolean {
     if (this.#credentials?.kind !== "password") return false;
     this.#token = null;
     return true;
@@ -336,8 +336,8 @@ export class Client {
    */
   renewsIdentity(error: unknown): boolean {
     if (!(error instanceof ClientError)) return false;
-    if (error.code === "AuthOldRevision") return this.forgetToken() || this.#hasNamedCaller;
-    return error.code === "InvalidAuthToken" && this.forgetToken();
+    if (error.code === "AuthOldRevision") return this.dropToken() || this.#hasNamedCaller;
+    return error.code === "InvalidAuthToken" && this.dropToken();
   }
 
   /**
@@ -353,11 +353,11 @@ export class Client {
   }
 
   async #logIn(deadlineMs: number | null, signal: AbortSignal | undefined): Promise<void> {
-    const givenUp = await this.#login.wait({
+    const abortReason = await this.#login.wait({
       timeoutMs: this.#remaining(deadlineMs),
       signal: signal ?? null,
     });
-    if (givenUp !== null) throw this.#unsentError(givenUp);
+    if (abortReason !== null) throw this.#unsentError(abortReason);
   }
 
   /** Retries until the server accepts or rejects the login, or no caller is waiting for it. */
@@ -433,7 +433,7 @@ export class Client {
       if (error.code === "AuthOldRevision" && changesCount < MAX_AUTH_CHANGES_PER_CALL) {
         changesCount++;
         if (this.#hasNamedCaller || changesCount % 2 === 1) continue;
-        if (this.forgetToken()) await this.#logIn(deadlineMs, options.signal);
+        if (this.dropToken()) await this.#logIn(deadlineMs, options.signal);
         else throw error;
         continue;
       }
@@ -467,7 +467,7 @@ export class Client {
   }
 
   /** Creates the error for a call that failed before it had a connection. */
-  #unsentError(why: GivenUp): ClientError {
+  #unsentError(why: AbortReason): ClientError {
     const cause = this.#pool.connectionError();
     if (why === "canceled") return canceledError(false, cause);
     const { lastFailure } = this.#pool;
@@ -577,7 +577,7 @@ export class Client {
  * Returns the reason why a call was aborted. The signal of a shared login is also aborted when the
  * last waiting caller's deadline expires. That case is reported as "deadline", not as "canceled".
  */
-function endReason(signal: AbortSignal | undefined): GivenUp {
+function endReason(signal: AbortSignal | undefined): AbortReason {
   return signal?.reason === LAST_DEADLINE ? "deadline" : "canceled";
 }
 

@@ -89,8 +89,8 @@ export async function* keepAlive(
       ? client.closing
       : AbortSignal.any([options.signal, client.closing]);
   const { ttlSeconds } = options;
-  let lifeMs = ttlSeconds === undefined ? UNKNOWN_LEASE_TTL_MS : ttlSeconds * 1000;
-  let aliveUntilMs = ttlSeconds === undefined ? Infinity : clock.monotonicMs() + lifeMs;
+  let ttlMs = ttlSeconds === undefined ? UNKNOWN_LEASE_TTL_MS : ttlSeconds * 1000;
+  let aliveUntilMs = ttlSeconds === undefined ? Infinity : clock.monotonicMs() + ttlMs;
   const remainingMs = () => Math.max(0, aliveUntilMs - clock.monotonicMs());
   while (!signal.aborted && remainingMs() > 0) {
     const renewal = new Renewal(client, leaseId);
@@ -102,17 +102,17 @@ export async function* keepAlive(
         signal,
       });
       try {
-        renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
+        renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, ttlMs)));
         for await (const response of stream) {
           if (response.ID !== leaseId) continue;
           renewal.onResponse();
           if (response.TTL <= 0) return;
-          lifeMs = response.TTL * 1000;
-          aliveUntilMs = renewal.sentMs + lifeMs;
+          ttlMs = response.TTL * 1000;
+          aliveUntilMs = renewal.sentMs + ttlMs;
           yield response;
-          await pause(lifeMs / 3, signal, timers);
+          await pause(ttlMs / 3, signal, timers);
           if (signal.aborted) return;
-          renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
+          renewal.send(stream, Math.min(remainingMs(), responseLimitMs(client, ttlMs)));
         }
       } finally {
         renewal.onResponse();
@@ -133,8 +133,8 @@ export async function* keepAlive(
  * Returns the response timeout. With a single endpoint there is no timeout, because there is no
  * other member to fail over to.
  */
-function responseLimitMs(client: Client, lifeMs: number): number {
-  return client.endpoints.length > 1 ? lifeMs / 3 : Infinity;
+function responseLimitMs(client: Client, ttlMs: number): number {
+  return client.endpoints.length > 1 ? ttlMs / 3 : Infinity;
 }
 
 /** An in-flight renewal. Cancels its stream if no response arrives in time. */

@@ -7,7 +7,7 @@
 import type { TimerHandle, Timers } from "@kvorum/base";
 
 /** Why a caller stopped waiting. */
-export type GivenUp = "deadline" | "canceled";
+export type AbortReason = "deadline" | "canceled";
 
 /** The abort reason of the login's signal when the last caller's deadline expired. */
 export const LAST_DEADLINE = Symbol("the deadline of the last caller has passed");
@@ -33,7 +33,10 @@ export class SharedLogin {
    * succeeds, and rejects with the login's error if it fails. If this caller is the last to stop
    * waiting, the login is aborted and the promise rejects with the resulting error.
    */
-  wait(options: { timeoutMs: number | null; signal: AbortSignal | null }): Promise<GivenUp | null> {
+  wait(options: {
+    timeoutMs: number | null;
+    signal: AbortSignal | null;
+  }): Promise<AbortReason | null> {
     const { timeoutMs, signal } = options;
     if (signal?.aborted) return Promise.resolve("canceled");
     this.#run ??= this.#begin();
@@ -45,7 +48,7 @@ export class SharedLogin {
         timer?.cancel();
         signal?.removeEventListener("abort", onAbort);
       };
-      const giveUp = (why: GivenUp) => {
+      const abort = (why: AbortReason) => {
         stopWaiting();
         if (--run.waitingCount > 0) {
           resolve(why);
@@ -55,8 +58,8 @@ export class SharedLogin {
         if (this.#run === run) this.#run = null;
         run.stop.abort(why === "deadline" ? LAST_DEADLINE : undefined);
       };
-      const onAbort = () => giveUp("canceled");
-      if (timeoutMs !== null) timer = this.#timers.after(timeoutMs, () => giveUp("deadline"));
+      const onAbort = () => abort("canceled");
+      if (timeoutMs !== null) timer = this.#timers.after(timeoutMs, () => abort("deadline"));
       signal?.addEventListener("abort", onAbort, { once: true });
       run.done.finally(stopWaiting).then(() => resolve(null), reject);
     });

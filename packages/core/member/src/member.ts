@@ -79,7 +79,7 @@ export class Member {
 
   readonly #bootstrap: Bootstrap | null;
   readonly #parts: MemberParts;
-  readonly #reactions: RaftEventHandler;
+  readonly #eventHandler: RaftEventHandler;
   /** Settles when startup completes or fails. */
   readonly #started: Promise<void>;
 
@@ -148,10 +148,10 @@ export class Member {
     this.appliedLog = parts.appliedLog;
     this.appends = parts.appends;
     this.loopHolds = parts.loopHolds;
-    this.#reactions = new RaftEventHandler(parts, environment.metrics);
-    parts.loop.attach(this.#reactions);
+    this.#eventHandler = new RaftEventHandler(parts, environment.metrics);
+    parts.loop.attach(this.#eventHandler);
     failure.listen((error) => {
-      this.#endAtOnce();
+      this.#halt();
       ended(error);
       events.failed(error);
     });
@@ -179,7 +179,7 @@ export class Member {
     if (this.store.members.isRemoved(this.id)) selfRemoval.leave(0);
     // Apply committed entries first: raft does not campaign while conf changes are unapplied.
     loop.run(() => {});
-    leadership.start((nowMs) => this.#reactions.ticked(nowMs));
+    leadership.start((nowMs) => this.#eventHandler.ticked(nowMs));
     duties.start();
     leaseExpiry.start();
     keyspaceExpiry.start();
@@ -213,7 +213,7 @@ export class Member {
     background.stopCommits();
     await transport.stop();
     await files.ended();
-    await this.disk.close({ isClean: !failure.hasHappened });
+    await this.disk.close({ isClean: !failure.hasOccurred });
   }
 
   /** Fails the member with an external error, such as a bug in a handler. */
@@ -225,11 +225,11 @@ export class Member {
    * Halts after a fatal error and fails all pending requests, because they must no longer be
    * acknowledged.
    */
-  #endAtOnce(): void {
+  #halt(): void {
     const { jobs, loop, background } = this.#parts;
     loop.stop();
     // The batch may hold a partially applied entry; the log has the complete entry.
-    this.disk.backend.giveUpBatch();
+    this.disk.backend.discardBatch();
     this.#stopTimers();
     background.stopCommits();
     jobs.close();

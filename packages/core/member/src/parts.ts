@@ -54,7 +54,7 @@ import { LargeReads } from "./reads/large-reads.ts";
 import { IncomingSnapshots } from "./snapshots/incoming-snapshots.ts";
 import { OutgoingSnapshots } from "./snapshots/outgoing-snapshots.ts";
 
-export interface MemberFoundation {
+export interface MemberDependencies {
   readonly settings: MemberSettings;
   readonly disk: Disk;
   readonly environment: MemberEnvironment;
@@ -74,11 +74,11 @@ export interface MemberParts extends Replication, Requests, Duties {
   readonly requestTimeoutMs: number;
 }
 
-export function createParts(foundation: MemberFoundation): MemberParts {
-  const { disk, failure, settings, environment } = foundation;
+export function createParts(dependencies: MemberDependencies): MemberParts {
+  const { disk, failure, settings, environment } = dependencies;
   const requestTimeoutMs = REQUEST_TIMEOUT_BASE_MS + 2 * settings.electionTimeoutMs;
-  const replication = createReplication(foundation, requestTimeoutMs);
-  const requests = createRequests(foundation, replication, requestTimeoutMs);
+  const replication = createReplication(dependencies, requestTimeoutMs);
+  const requests = createRequests(dependencies, replication, requestTimeoutMs);
   return {
     id: disk.memberId,
     store: disk.store,
@@ -89,7 +89,7 @@ export function createParts(foundation: MemberFoundation): MemberParts {
     requestTimeoutMs,
     ...replication,
     ...requests,
-    ...createDuties(foundation, replication, requests, requestTimeoutMs),
+    ...createDuties(dependencies, replication, requests, requestTimeoutMs),
   };
 }
 
@@ -118,11 +118,14 @@ interface Replication {
   readonly transfer: LeadershipTransfer;
 }
 
-function createReplication(foundation: MemberFoundation, requestTimeoutMs: number): Replication {
-  const { disk, settings, environment, removed } = foundation;
+function createReplication(
+  dependencies: MemberDependencies,
+  requestTimeoutMs: number,
+): Replication {
+  const { disk, settings, environment, removed } = dependencies;
   const { clock, timers, logger, metrics, engine } = environment;
   const { memberId: id, clusterId, store, log, wal } = disk;
-  const failed = foundation.failure.report;
+  const failed = dependencies.failure.report;
 
   const node = createRaftNode(disk, settings, environment);
   const ids = new RequestIds(id, clock.wallMs());
@@ -268,7 +271,7 @@ interface Requests {
 }
 
 function createRequests(
-  { disk, settings, environment }: MemberFoundation,
+  { disk, settings, environment }: MemberDependencies,
   { ids, jobs, leadership, links, loop, node, readIndexes, waiters }: Replication,
   requestTimeoutMs: number,
 ): Requests {
@@ -376,7 +379,7 @@ interface Duties {
 }
 
 function createDuties(
-  { disk, failure, settings, environment, published }: MemberFoundation,
+  { disk, failure, settings, environment, published }: MemberDependencies,
   { checkpoints, files, jobs, leadership, loop, outgoing }: Replication,
   { appliedLog, leaseCheckpoints, proposer, reads }: Requests,
   requestTimeoutMs: number,

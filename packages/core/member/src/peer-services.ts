@@ -35,17 +35,17 @@ export function peerServices(
             resolve({ hash, compactRevision, hashRevision, revision: store.revision }),
           reject,
         );
-        const giveUp = (): void => {
+        const abort = (): void => {
           cancel();
           reject(new RequestError("Canceled"));
         };
-        signal?.addEventListener("abort", giveUp, { once: true });
+        signal?.addEventListener("abort", abort, { once: true });
       }),
     promote: async (id, token) => {
       await checkPromotion(token);
       return await member.promote(id, () => Promise.resolve(token));
     },
     renewLease: (id) => leases.renewHere(id),
-    timeToLive: (question) => leases.timeToLiveHere(question),
+    timeToLive: (query) => leases.timeToLiveHere(query),
   };
 }

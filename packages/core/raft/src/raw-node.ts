@@ -226,7 +226,7 @@ export class RawNode {
    * The caller must propose the removal as soon as this member is the leader. The caller must also
    * ensure that the other voter does not remove this member in the same way.
    */
-  goOnWithout(voterId: bigint): void {
+  excludeVoter(voterId: bigint): void {
     const { voters, votersOutgoing } = this.core.tracker.configuration;
     assert(voters.length === 2 && votersOutgoing.length === 0, "there are not two voters");
     const isOther = voters.includes(voterId) && voters.includes(this.id) && voterId !== this.id;

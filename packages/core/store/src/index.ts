@@ -20,6 +20,7 @@ export type { PasswordHasher } from "./auth/password-port.ts";
 export { type SimpleTokens, tokenIndex } from "./auth/simple-tokens.ts";
 export type { AppliedMarker, Backend, BucketName, RecordCopies } from "./backend-port.ts";
 export { finishSteps } from "./finish-steps.ts";
+export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./interfaces.ts";
 export { byteTextJson } from "./keyspace-v2/byte-text-json.ts";
 export { ACCOUNTS_ROOT, Keyspace, USER_ROOT } from "./keyspace-v2/keyspace.ts";
 export type { KeyspaceCounters, OperationCounter } from "./keyspace-v2/keyspace-counters.ts";
@@ -124,7 +125,6 @@ export type { MvccCounters } from "./mvcc/mvcc-store.ts";
 export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";
 export type { ReadSizes } from "./read-limits.ts";
 export type { ApplyOutcome, CompactionRequested, StoreResponse } from "./response.ts";
-export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./seams.ts";
 export { type InstalledSnapshot, Store, type StoreOptions } from "./store.ts";
 export { type EventParts, encodeEventField, fragmentEvents } from "./watch/event-encoding.ts";
 export {

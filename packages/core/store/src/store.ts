@@ -18,6 +18,7 @@ import { DEFAULT_TOKEN_TTL_MS } from "./auth/limits.ts";
 import type { PasswordHasher } from "./auth/password-port.ts";
 import type { Backend } from "./backend-port.ts";
 import { finishSteps, tryFirstStep } from "./finish-steps.ts";
+import type { HistoryReader } from "./interfaces.ts";
 import { Keyspace } from "./keyspace-v2/keyspace.ts";
 import { type KeyspaceImage, writeKeyspaceImage } from "./keyspace-v2/keyspace-image.ts";
 import { KeyspaceRecords } from "./keyspace-v2/keyspace-records.ts";
@@ -40,7 +41,6 @@ import { restoreMvcc } from "./mvcc/restore.ts";
 import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
 import type { ApplyOutcome, StoreResponse } from "./response.ts";
-import type { HistoryReader } from "./seams.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 
 export interface StoreOptions {
@@ -105,7 +105,7 @@ export class Store {
   #checkpointRevision = 0;
   #checkpointError: Error | null = null;
   /** Sequence number of the most recently started index checkpoint. */
-  #checkpointsBegun = 0;
+  #checkpointsStarted = 0;
 
   /**
    * Restores the store from the backend.
@@ -161,7 +161,7 @@ export class Store {
   reload(backend: Backend, at?: InstalledSnapshot): void {
     const { sizeObserver } = this.#mvcc;
     this.#mvcc.sink = null;
-    this.#checkpointsBegun++;
+    this.#checkpointsStarted++;
     this.#backend = backend;
     this.alarms.reload(backend);
     this.members.reload(backend);
@@ -415,7 +415,7 @@ export class Store {
    * call to this method or to `reload` cancels an unfinished generator at its next step.
    */
   *writeIndexCheckpoint(): Generator<void, void> {
-    const number = ++this.#checkpointsBegun;
+    const number = ++this.#checkpointsStarted;
     const job = writeIndexCheckpoint(this.#mvcc, this.#options.crc32c);
     for (let step = job.next(); ; step = job.next()) {
       if (step.done === true) {
@@ -423,7 +423,7 @@ export class Store {
         return;
       }
       yield;
-      if (number !== this.#checkpointsBegun) return;
+      if (number !== this.#checkpointsStarted) return;
     }
   }
 

@@ -341,7 +341,7 @@ export class SendFlow {
     const ending = outbox.ending;
     if (endSent) this.#sink.onSendingFinished(stream);
     else if (ending !== null) this.#end(stream, ending === "end" ? null : ending.trailers);
-    else if (this.#wantsRoom.size > 0) this.giveRoom();
+    else if (this.#wantsRoom.size > 0) this.notifyDrained();
     if (!this.isFull) this.#sink.onOutputRoom();
   }
 
@@ -362,7 +362,7 @@ export class SendFlow {
   /** Called after the socket has accepted output. */
   onWritten(): void {
     if (this.#sendable.size > 0) this.pumpSendable();
-    if (this.#wantsRoom.size > 0) this.giveRoom();
+    if (this.#wantsRoom.size > 0) this.notifyDrained();
     if (!this.isFull) this.#sink.onOutputRoom();
   }
 
@@ -385,7 +385,7 @@ export class SendFlow {
   }
 
   /** Notifies streams under backpressure once half of the output limit is free. */
-  giveRoom(): void {
+  notifyDrained(): void {
     const half = this.#limits.maxQueuedOutputBytes / 2;
     let visits = this.#wantsRoom.size;
     for (const stream of this.#wantsRoom) {

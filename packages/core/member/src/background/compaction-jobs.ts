@@ -38,7 +38,7 @@ export class CompactionJobs {
    */
   wake(): void {
     const { store, timers, clock, settings, guarded } = this.#options;
-    this.#tellWaiting();
+    this.#notifyWaiters();
     if (this.#isStopped || this.#timer !== null || !store.isCompactionDue) return;
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     this.#timer = timers.after(settings.compactionSleepIntervalMs, () => {
@@ -83,11 +83,11 @@ export class CompactionJobs {
       });
       this.#startedMs = 0;
     }
-    this.#tellWaiting();
+    this.#notifyWaiters();
     if (isDue) this.wake();
   }
 
-  #tellWaiting(): void {
+  #notifyWaiters(): void {
     const finished = this.#options.store.finishedCompactRevision;
     const done = this.#waiting.filter(({ revision }) => revision <= finished);
     if (done.length === 0) return;

@@ -30,7 +30,7 @@ function site(change: {
     localId: 1n,
     members: { list: change.members ?? [member(1n, "a"), member(2n, "")] },
     node: {
-      goOnWithout: (id) => void calls.push(`without ${id}`),
+      excludeVoter: (id) => void calls.push(`without ${id}`),
       campaign: () => void calls.push("campaign"),
     },
     loop: { run: (action) => action() },
@@ -61,8 +61,8 @@ test("a voter is absent only if it is the other one of two and has never started
   assert.equal(site({}).voter.is(1n), false, "the local member is never absent");
 });
 
-test("goOnWithout() makes this member campaign as the only voter", () => {
+test("excludeVoter() makes this member campaign as the only voter", () => {
   const { voter, calls } = site({});
-  voter.goOnWithout(2n);
+  voter.excludeVoter(2n);
   assert.deepEqual(calls, ["without 2", "campaign", "changed"]);
 });

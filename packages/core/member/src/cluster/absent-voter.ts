@@ -15,7 +15,7 @@ import type { PeerLinks } from "../peers/peer-links.ts";
 export interface AbsentVoterOptions {
   readonly localId: bigint;
   readonly members: Pick<Members, "list">;
-  readonly node: Pick<RawNode, "goOnWithout" | "campaign">;
+  readonly node: Pick<RawNode, "excludeVoter" | "campaign">;
   readonly loop: Pick<EffectLoop, "run">;
   readonly links: Pick<PeerLinks, "isActive">;
   readonly leadership: Pick<
@@ -48,13 +48,13 @@ export class AbsentVoter {
   }
 
   /** Makes this member campaign and lead without the vote of `id`. */
-  goOnWithout(id: bigint): void {
+  excludeVoter(id: bigint): void {
     const { leadership, logger, loop, node } = this.#options;
     logger.warn("removing a voter that never started, without waiting for its vote", {
       "removed-remote-peer-id": memberIdText(id),
     });
     loop.run(() => {
-      node.goOnWithout(id);
+      node.excludeVoter(id);
       node.campaign();
     });
     leadership.configurationChanged();

@@ -40,7 +40,7 @@ function changes() {
     reads: { afterReadIndex: (reader) => void readers.push(reader) },
     absentVoter: {
       is: (id) => id === absent.id,
-      goOnWithout: (id) => {
+      excludeVoter: (id) => {
         absent.without.push(id);
         absent.id = 0n;
       },
@@ -60,11 +60,11 @@ function changes() {
 test("a proposer is notified once, only of its own change, unless it canceled", () => {
   const { proposed, propose, applied, outcomes } = changes();
   propose(2n);
-  const giveUp = propose(3n);
+  const abort = propose(3n);
   propose(4n);
   applied(99n);
   assert.deepEqual(outcomes, [], "another member's change");
-  giveUp();
+  abort();
   applied(proposed[1]!.id);
   assert.deepEqual(outcomes, []);
   applied(proposed[2]!.id, new RequestError("TooManyLearners"));
@@ -121,12 +121,12 @@ test("a voter that never started is removed without its vote, once this member l
 test("once raft proceeds without the voter, its removal is retried on every error except Stopped", () => {
   const { absent, applied, proposed, propose, readers, outcomes } = changes();
   absent.id = 2n;
-  const giveUp = propose(2n, ConfChangeRemoveNode);
+  const abort = propose(2n, ConfChangeRemoveNode);
   for (const code of ["LeaderChanged", "Timeout"] as const) {
     readers.shift()!(new RequestError(code));
     assert.deepEqual([readers.length, proposed.length, outcomes], [1, 0, []], code);
   }
-  giveUp();
+  abort();
   readers.shift()!(null);
   assert.deepEqual([readers.length, proposed.length], [0, 1]);
   assert.equal(proposed[0]!.nodeId, 2n);

@@ -35,7 +35,7 @@ export interface MembershipChangesOptions {
   readonly links: Pick<PeerLinks, "isActive" | "isActiveSince">;
   readonly clock: Clock;
   readonly reads: Pick<Reading, "afterReadIndex">;
-  readonly absentVoter: Pick<AbsentVoter, "is" | "goOnWithout">;
+  readonly absentVoter: Pick<AbsentVoter, "is" | "excludeVoter">;
   /** --strict-reconfig-check. */
   readonly isStrict: boolean;
 }
@@ -93,7 +93,7 @@ export class MembershipChanges implements Membership {
       return () => {};
     }
     const isRemoval = change.type === raftpb.ConfChangeType.ConfChangeRemoveNode;
-    if (isRemoval && absentVoter.is(change.nodeId)) return this.#takeBack(change, settled);
+    if (isRemoval && absentVoter.is(change.nodeId)) return this.#removeAbsentVoter(change, settled);
     const id = this.#options.ids.next();
     this.#waiting.set(id, settled);
     this.#propose({ ...change, id });
@@ -150,12 +150,12 @@ export class MembershipChanges implements Membership {
    * A Go leader accepts one change at a time and silently drops the others, so the removal is
    * proposed again whenever a different change is applied.
    */
-  #takeBack(
+  #removeAbsentVoter(
     change: Pick<raftpb.ConfChange, "type" | "nodeId" | "context">,
     settled: ChangeSettled,
   ): () => void {
     const { absentVoter, ids, reads } = this.#options;
-    absentVoter.goOnWithout(change.nodeId);
+    absentVoter.excludeVoter(change.nodeId);
     const id = ids.next();
     let isWanted = true;
     this.#waiting.set(id, (error) => {

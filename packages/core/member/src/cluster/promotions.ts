@@ -87,10 +87,10 @@ export class Promotions {
         context: encodeConfChangeContext({ member: promoted, isPromote: true }),
       };
       const limit = way.timers.after(way.requestTimeoutMs, () => {
-        giveUp();
+        abort();
         reject(new RequestError("Timeout"));
       });
-      const giveUp = membership.propose(change, (error) => {
+      const abort = membership.propose(change, (error) => {
         limit.cancel();
         if (error === null) resolve(membership.list());
         else reject(error);

@@ -11,7 +11,7 @@ test("Failure reports only the first error, even if it preceded listen()", () =>
     failure.report("second");
     if (isTokenPending) failure.listen((error) => received.push(error));
     assert.deepEqual(received, ["first"]);
-    assert.equal(failure.hasHappened, true);
+    assert.equal(failure.hasOccurred, true);
   }
 });
 
@@ -21,7 +21,7 @@ test("Failure.guard() reports a thrown error and runs nothing afterwards", () =>
   failure.listen((error) => received.push(error));
   let runs = 0;
   failure.guard(() => runs++);
-  assert.equal(failure.hasHappened, false);
+  assert.equal(failure.hasOccurred, false);
   const error = new Error("broken");
   failure.guard(() => {
     throw error;

@@ -4,30 +4,30 @@
  */
 export class Failure {
   #error: unknown = null;
-  #hasHappened = false;
+  #hasOccurred = false;
   #listener: ((error: unknown) => void) | null = null;
 
-  get hasHappened(): boolean {
-    return this.#hasHappened;
+  get hasOccurred(): boolean {
+    return this.#hasOccurred;
   }
 
   /** Calls `listener` with the first error, synchronously if it has already occurred. */
   listen(listener: (error: unknown) => void): void {
     this.#listener = listener;
-    if (this.#hasHappened) listener(this.#error);
+    if (this.#hasOccurred) listener(this.#error);
   }
 
   /** Reports a fatal error. Bound, so that it can be passed as a callback. */
   readonly report = (error: unknown): void => {
-    if (this.#hasHappened) return;
-    this.#hasHappened = true;
+    if (this.#hasOccurred) return;
+    this.#hasOccurred = true;
     this.#error = error;
     this.#listener?.(error);
   };
 
   /** Runs a timer callback and reports any exception as fatal. Bound, like `report`. */
   readonly guard = (action: () => void): void => {
-    if (this.#hasHappened) return;
+    if (this.#hasOccurred) return;
     try {
       action();
     } catch (error) {

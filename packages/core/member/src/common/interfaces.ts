@@ -111,10 +111,10 @@ export interface Leases {
   /** Resolves with the granted TTL in seconds. */
   renew(id: bigint, isWanted: () => boolean): Promise<number>;
   timeToLive(
-    question: { readonly id: bigint; readonly keys: boolean },
+    query: { readonly id: bigint; readonly keys: boolean },
     isWanted: () => boolean,
   ): Promise<PeerLease>;
   /** Like `renew`, for a request forwarded by a peer that considers this member the leader. */
   renewHere(id: bigint): Promise<number>;
-  timeToLiveHere(question: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;
+  timeToLiveHere(query: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;
 }

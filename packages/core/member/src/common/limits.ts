@@ -126,7 +126,7 @@ export const SYNC_INLINE_LIMIT_MS = 2;
  * After an fsync blocks the event loop, fsyncs run on the thread pool for this many milliseconds,
  * because slow fsyncs come in bursts.
  */
-export const SYNC_ASIDE_MS = 1000;
+export const SYNC_IN_POOL_MS = 1000;
 
 /** Upper bound on how long any task may block the event loop, in milliseconds. */
 export const MAX_HOLD_MS = 10;

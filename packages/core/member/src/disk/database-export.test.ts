@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StorageError } from "@kvorum/storage";
-import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-fixture.ts";
+import {
+  SNAP_DIRECTORY,
+  snapshotFixture,
+  soonTimers,
+} from "../snapshots/testing/snapshot-fixture.ts";
 import { exportDatabase, isExportFile } from "./database-export.ts";
 
 test("exportDatabase() does not start unless enough disk space remains for the member's writes", async () => {
-  const { disk, fileSystem, put } = snapshotSite();
+  const { disk, fileSystem, put } = snapshotFixture();
   put(1, "key", "value");
   fileSystem.freeBytes = () => 10 << 20;
   const open = fileSystem.open.bind(fileSystem);
@@ -23,7 +27,7 @@ test("exportDatabase() does not start unless enough disk space remains for the m
 });
 
 test("exportDatabase() accounts for the space that a concurrent export will use", async () => {
-  const { disk, fileSystem, put } = snapshotSite();
+  const { disk, fileSystem, put } = snapshotFixture();
   put(1, "key", "value");
   const { backend } = disk;
   Object.defineProperty(backend, "sizeInUseBytes", { value: 10 << 20 });

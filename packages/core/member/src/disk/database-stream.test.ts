@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes, type Timers } from "@kvorum/base";
 import { StorageError } from "@kvorum/storage";
-import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-fixture.ts";
+import {
+  SNAP_DIRECTORY,
+  snapshotFixture,
+  soonTimers,
+} from "../snapshots/testing/snapshot-fixture.ts";
 import { exportDatabase, isExportFile } from "./database-export.ts";
 import { streamDatabase } from "./database-stream.ts";
 
@@ -11,7 +15,7 @@ import { streamDatabase } from "./database-stream.ts";
  * due.
  */
 async function fixture() {
-  const { disk, fileSystem, put } = snapshotSite();
+  const { disk, fileSystem, put } = snapshotFixture();
   const { backend } = disk;
   put(1, "key", "value");
   for (let i = 0; i < 2000; i++)

@@ -96,7 +96,7 @@ export function openDisk(
     });
     open.push({
       close: () => {
-        if (!isOpen) backend.giveUpBatch();
+        if (!isOpen) backend.discardBatch();
         return backend.close();
       },
     });

@@ -13,7 +13,7 @@ const RETRY_PAUSE_MS = 50;
 /** How long `catchUp` waits for committed entries to be applied. */
 const APPLY_WAIT_MS = 1000;
 /** Interval for polling the applied index. */
-const APPLY_LOOK_MS = 5;
+const APPLY_POLL_MS = 5;
 
 export interface LeaderForwardingPorts {
   readonly clock: Clock;
@@ -26,7 +26,7 @@ export interface LeaderForwardingPorts {
   readonly requestTimeoutMs: number;
 }
 
-export interface LeaderQuestion<T> {
+export interface LeaderOperation<T> {
   readonly here: () => Promise<T>;
   readonly there: (urls: readonly string[], limits: { readonly timeoutMs: number }) => Promise<T>;
   /** False once the caller has canceled. */
@@ -55,7 +55,7 @@ export class LeaderForwarding {
    * - Canceled if the caller has canceled.
    * - Stopped if `stop` has been called.
    */
-  async forward<T>({ here, there, isWanted }: LeaderQuestion<T>): Promise<T> {
+  async forward<T>({ here, there, isWanted }: LeaderOperation<T>): Promise<T> {
     const { clock, isLeader, leaderUrls, requestTimeoutMs } = this.#ports;
     const untilMs = clock.monotonicMs() + requestTimeoutMs;
     for (;;) {
@@ -83,14 +83,14 @@ export class LeaderForwarding {
    * are idempotent.
    */
   leaderChanged(): void {
-    for (const giveUp of this.#pending) giveUp();
+    for (const abort of this.#pending) abort();
   }
 
   #responseOf<T>(response: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(new RequestError("NotPrimaryLessor"));
-      this.#pending.add(giveUp);
-      response.then(resolve, reject).finally(() => this.#pending.delete(giveUp));
+      const abort = (): void => reject(new RequestError("NotPrimaryLessor"));
+      this.#pending.add(abort);
+      response.then(resolve, reject).finally(() => this.#pending.delete(abort));
     });
   }
 
@@ -105,7 +105,7 @@ export class LeaderForwarding {
     const untilMs = clock.monotonicMs() + APPLY_WAIT_MS;
     do {
       if (clock.monotonicMs() >= untilMs) throw new RequestError("TimeoutWaitAppliedIndex");
-      await this.#pause(APPLY_LOOK_MS);
+      await this.#pause(APPLY_POLL_MS);
       if (this.#isStopped) throw new RequestError("Stopped");
     } while (appliedIndex() < index);
   }

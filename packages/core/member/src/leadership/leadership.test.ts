@@ -135,7 +135,7 @@ test("no election is fast-forwarded if a leader is known, or long after startup"
 });
 
 test("only a leader with followers reports a late heartbeat", () => {
-  for (const [leaderId, voters, isTold] of [
+  for (const [leaderId, voters, isReported] of [
     [1n, [1n, 2n], true],
     [2n, [1n, 2n], false],
     [1n, [1n], false],
@@ -151,8 +151,12 @@ test("only a leader with followers reports a late heartbeat", () => {
     assert.equal(metrics.heartbeatSendFailures.value, 0);
     standing.ms += 2 * HEARTBEAT_MS;
     time.advance(HEARTBEAT_MS);
-    assert.equal(metrics.heartbeatSendFailures.value, isTold ? 1 : 0, `${leaderId} of ${voters}`);
-    assert.equal(lines.length, isTold ? 1 : 0);
+    assert.equal(
+      metrics.heartbeatSendFailures.value,
+      isReported ? 1 : 0,
+      `${leaderId} of ${voters}`,
+    );
+    assert.equal(lines.length, isReported ? 1 : 0);
   }
 });
 

@@ -37,13 +37,13 @@ export class GoMembers {
    * Whether any peer is Go etcd. Returns null while peers are being queried; read the property
    * again later to get the result.
    */
-  get areThere(): boolean | null {
+  get isPresent(): boolean | null {
     if (this.#unknown.length === 0) return this.#hasGo;
     void this.#query();
     return null;
   }
 
-  /** Like `areThere`, but waits for the queries. */
+  /** Like `isPresent`, but waits for the queries. */
   async find(): Promise<boolean> {
     if (this.#unknown.length > 0) await this.#query();
     return this.#hasGo;

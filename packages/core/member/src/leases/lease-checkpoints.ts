@@ -18,7 +18,7 @@ export interface LeaseCheckpointsOptions {
   readonly store: Pick<Store, "lessor">;
   readonly leadership: Pick<Leading, "isLeader">;
   readonly proposer: Pick<Proposer, "propose" | "proposeAsLeader">;
-  readonly goMembers: Pick<GoMembers, "areThere" | "find">;
+  readonly goMembers: Pick<GoMembers, "isPresent" | "find">;
   readonly clock: Clock;
 }
 
@@ -38,9 +38,11 @@ export class LeaseCheckpoints {
     const { lessor } = store;
     const nowMs = clock.monotonicMs();
     if (!lessor.hasCheckpointsToWrite(nowMs)) return;
-    const areGoThere = goMembers.areThere;
-    if (areGoThere === null) return;
-    const checkpoints = areGoThere ? lessor.takeForgotten() : lessor.takeCheckpoints(nowMs);
+    const hasGoMembers = goMembers.isPresent;
+    if (hasGoMembers === null) return;
+    const checkpoints = hasGoMembers
+      ? lessor.takeClearedCheckpoints()
+      : lessor.takeCheckpoints(nowMs);
     if (checkpoints.length === 0) return;
     const request = etcdserverpb.encodeLeaseCheckpointRequest({ checkpoints });
     proposer.proposeAsLeader((id) =>

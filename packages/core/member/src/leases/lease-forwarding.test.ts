@@ -334,9 +334,9 @@ test("timeToLive() reports a demotion during the call to both clients and peers"
   const { leases, state, time } = member();
   state.isLeader = true;
   state.applied = 9;
-  const question = { id: ID, keys: false };
-  const client = watched(leases.timeToLive(question, WANTED));
-  const other = watched(leases.timeToLiveHere(question));
+  const query = { id: ID, keys: false };
+  const client = watched(leases.timeToLive(query, WANTED));
+  const other = watched(leases.timeToLiveHere(query));
   await time.advanceSettled(5);
   state.isLeader = false;
   state.isPrimary = false;
@@ -363,14 +363,14 @@ test("requests to a new leader wait until its lessor is promoted", async () => {
 test("timeToLive() stops listing keys when the caller cancels or the member loses leadership", async () => {
   const { leases, state } = member();
   state.isLeader = true;
-  const question = { id: ID, keys: true };
+  const query = { id: ID, keys: true };
   let isWanted = true;
   state.listingSteps = 3;
   state.between = () => {
     isWanted = false;
   };
   await assert.rejects(
-    leases.timeToLive(question, () => isWanted),
+    leases.timeToLive(query, () => isWanted),
     { code: "Canceled" },
   );
   assert.equal(state.listingSteps, 3, "the listing stops after one step");
@@ -378,8 +378,8 @@ test("timeToLive() stops listing keys when the caller cancels or the member lose
   state.between = () => {
     throw new RequestError("Stopped");
   };
-  await assert.rejects(leases.timeToLiveHere(question), { code: "NotPrimaryLessor" });
-  await assert.rejects(leases.timeToLive(question, WANTED), { code: "LeaderChanged" });
+  await assert.rejects(leases.timeToLiveHere(query), { code: "NotPrimaryLessor" });
+  await assert.rejects(leases.timeToLive(query, WANTED), { code: "LeaderChanged" });
 });
 
 test("timeToLive() retries if the keys in a peer's response cannot be decoded", async () => {

@@ -57,7 +57,7 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
   readonly isFast: boolean;
 }
 
-export interface LeaseQuestion {
+export interface LeaseQuery {
   readonly id: bigint;
   /** Whether to include the attached keys. */
   readonly keys: boolean;
@@ -98,12 +98,12 @@ export class LeaseForwarding implements Leases {
    * Looks up a lease. Rejects with the same errors as renew(). Also rejects with LeaderChanged if
    * this member loses leadership during the call.
    */
-  timeToLive(question: LeaseQuestion, isWanted: () => boolean): Promise<PeerLease> {
+  timeToLive(query: LeaseQuery, isWanted: () => boolean): Promise<PeerLease> {
     return this.#forwarding.forward({
       isWanted,
       here: async () => {
         try {
-          return await this.timeToLiveHere(question, isWanted);
+          return await this.timeToLiveHere(query, isWanted);
         } catch (error) {
           // A new leader with many leases needs a moment to promote them; a retry will succeed.
           if (!isCode(error, "NotPrimaryLessor") || this.#isBecomingPrimary) throw error;
@@ -111,7 +111,7 @@ export class LeaseForwarding implements Leases {
         }
       },
       there: async (urls, limits) => {
-        const lease = await this.#ports.requests.timeToLive(urls, question, limits);
+        const lease = await this.#ports.requests.timeToLive(urls, query, limits);
         await this.#checkKeys(lease);
         return lease;
       },
@@ -172,7 +172,7 @@ export class LeaseForwarding implements Leases {
    * Canceled if `isWanted` returns false.
    */
   async timeToLiveHere(
-    { id, keys }: LeaseQuestion,
+    { id, keys }: LeaseQuery,
     isWanted: () => boolean = () => true,
   ): Promise<PeerLease> {
     const { lessor, isLeader } = this.#ports;

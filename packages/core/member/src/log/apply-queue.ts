@@ -51,7 +51,7 @@ export class ApplyQueue {
   #waiting: raftpb.Message[] = [];
   #position = 0;
   /** Whether the entry at `#position` is partially applied. */
-  #isEntryBegun = false;
+  #isEntryStarted = false;
   #appliedIndex: number;
   #settledIndex: number;
   #changesCount = 0;
@@ -87,7 +87,7 @@ export class ApplyQueue {
   }
   /** Whether an entry is partially applied and continues in a later event-loop iteration. */
   get isInLongEntry(): boolean {
-    return this.#isEntryBegun;
+    return this.#isEntryStarted;
   }
 
   /**
@@ -163,15 +163,15 @@ export class ApplyQueue {
   #applyEntry(entry: raftpb.Entry, nowMs: number): boolean {
     const { clock, entryTimes, node, proposals, store } = this.#options;
     assert(entry.Index === this.#appliedIndex + 1, "committed entries are not consecutive");
-    if (!this.#isEntryBegun) entryTimes?.applying(entry.Index, clock.monotonicMs());
-    const outcome = this.#isEntryBegun
+    if (!this.#isEntryStarted) entryTimes?.applying(entry.Index, clock.monotonicMs());
+    const outcome = this.#isEntryStarted
       ? store.resumeApply(this.#slice.shouldYield)
       : store.startApply(
           { index: entry.Index, term: entry.Term, type: entry.Type, data: entry.Data },
           { nowMs },
           this.#slice.shouldYield,
         );
-    this.#isEntryBegun = outcome === null;
+    this.#isEntryStarted = outcome === null;
     if (outcome === null) return false;
     this.#position++;
     this.#appliedIndex = entry.Index;

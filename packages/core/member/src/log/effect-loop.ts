@@ -39,7 +39,7 @@ import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
 import { rejectedIds, rejectionOf } from "./rejected-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
-import { SyncPlace } from "./sync-placement.ts";
+import { SyncPlacement } from "./sync-placement.ts";
 
 export interface EffectLoopEvents extends ApplyEvents {
   /** Called when raft's view of the leader changes. */
@@ -98,7 +98,7 @@ export class EffectLoop {
   readonly #queue: RaftInbox;
   readonly #applying: ApplyQueue;
   readonly #storageReports = new StorageReports();
-  readonly #syncPlace: SyncPlace;
+  readonly #syncPlacement: SyncPlacement;
   #turn: TimerHandle | null = null;
   /** Responses that must wait until the entries in the WAL's buffer are synced to disk. */
   #awaitingSync: raftpb.Message[] = [];
@@ -132,7 +132,7 @@ export class EffectLoop {
     this.#applying = new ApplyQueue({ ...options, run: (turn) => this.run(turn) });
     this.#readIndexes = options.readIndexes;
     this.#clock = options.clock;
-    this.#syncPlace = new SyncPlace(options.clock);
+    this.#syncPlacement = new SyncPlacement(options.clock);
     this.#timers = options.timers;
     this.#replacement = options.replacement;
     this.#entryTimes = options.entryTimes ?? null;
@@ -248,7 +248,7 @@ export class EffectLoop {
   receive(messages: readonly raftpb.Message[]): void {
     this.run(() => {
       for (const message of messages) {
-        this.#queue.contact.heard(message.from);
+        this.#queue.contact.received(message.from);
         if (message.type === MessageType.MsgProp && this.#queue.hold(message)) continue;
         const rejected = rejectedIds(message);
         if (rejected.length > 0) this.#events.rejected(rejected);
@@ -450,7 +450,7 @@ export class EffectLoop {
     }
     const awaiting = this.#takeAwaiting();
     const synced = this.#entryTimes?.syncing();
-    if (this.#syncPlace.isInline && !this.#wal.isCutDue) {
+    if (this.#syncPlacement.isInline && !this.#wal.isCutDue) {
       this.#wal.sync();
       synced?.(this.#clock.monotonicMs());
       this.#measure(true);
@@ -483,7 +483,7 @@ export class EffectLoop {
 
   #measure(isInline: boolean): void {
     const durationMs = this.#wal.lastSyncMs;
-    this.#syncPlace.measured(durationMs, isInline);
+    this.#syncPlacement.measured(durationMs, isInline);
     this.#events.walSynced(durationMs, isInline);
   }
 
@@ -492,7 +492,7 @@ export class EffectLoop {
     let outgoing: raftpb.Message[] | null = null;
     for (const response of responses) {
       if (response.to === self) {
-        if (this.#storageReports.isNews(response)) this.#node.step(response);
+        if (this.#storageReports.shouldDeliver(response)) this.#node.step(response);
       } else if (outgoing === null) outgoing = [response];
       else outgoing.push(response);
     }

@@ -20,7 +20,7 @@ export class LeaderContact {
   }
 
   /** Whether the leader appears reachable. Always true on the leader itself. */
-  get isThere(): boolean {
+  get isReachable(): boolean {
     const { lead, leadSilenceTicks } = this.#node;
     return leadSilenceTicks < MAX_MISSED_HEARTBEATS && this.#lostId !== lead;
   }
@@ -31,7 +31,7 @@ export class LeaderContact {
   }
 
   /** Records a message from member `id`. */
-  heard(id: bigint): void {
+  received(id: bigint): void {
     if (id === this.#lostId) this.#lostId = 0n;
   }
 }

@@ -108,14 +108,14 @@ test("proposals wait while the leader is unreachable or unresponsive", () => {
   queue.contact.lost(3n);
   add(2);
   queue.propose();
-  queue.contact.heard(2n);
+  queue.contact.received(2n);
   queue.propose();
   assert.deepEqual(
     taken,
     ["entries 1"],
     "contact with another member does not make the leader reachable",
   );
-  queue.contact.heard(3n);
+  queue.contact.received(3n);
   queue.propose();
   assert.deepEqual(taken, ["entries 1", "entries 2"]);
   node.leadSilenceTicks = 3;

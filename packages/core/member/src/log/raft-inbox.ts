@@ -71,7 +71,7 @@ export class RaftInbox {
 
   /** Whether a leader is known, reachable and accepting proposals. */
   get isOpen(): boolean {
-    return this.#node.canReachLead && this.#node.leadTransferee === 0n && this.contact.isThere;
+    return this.#node.canReachLead && this.#node.leadTransferee === 0n && this.contact.isReachable;
   }
 
   /** Whether raft would accept any queued proposal now. */
@@ -80,7 +80,7 @@ export class RaftInbox {
     return (
       this.#entries.length > 0 ||
       !this.#node.hasPendingChange ||
-      this.#forwarded.some(({ message }) => !this.#isEarlyChange(message))
+      this.#forwarded.some(({ message }) => !this.#isBlockedChange(message))
     );
   }
 
@@ -109,7 +109,7 @@ export class RaftInbox {
    * raft.
    */
   hold(message: raftpb.Message): boolean {
-    if (this.isOpen && !this.#isEarlyChange(message)) return false;
+    if (this.isOpen && !this.#isBlockedChange(message)) return false;
     if (this.#forwarded.length >= MAX_FORWARDED) return false;
     const bytes = payloadSizeBytes(message.entries);
     if (this.#forwardedBytes + bytes > MAX_FORWARDED_BYTES) return false;
@@ -126,12 +126,12 @@ export class RaftInbox {
     if (this.isEmpty) return;
     if (!this.isOpen) {
       this.#hasWaited = true;
-      this.#forgetUnwanted();
+      this.#dropUnwanted();
       return;
     }
-    if (this.#hasWaited) this.#forgetUnwanted();
+    if (this.#hasWaited) this.#dropUnwanted();
     for (const forwarded of this.#forwarded.splice(0)) {
-      if (this.#isEarlyChange(forwarded.message)) {
+      if (this.#isBlockedChange(forwarded.message)) {
         this.#forwarded.push(forwarded);
         continue;
       }
@@ -164,12 +164,12 @@ export class RaftInbox {
     if (this.#node.step(message) === "dropped") reject(message);
   }
 
-  #isEarlyChange(message: raftpb.Message): boolean {
+  #isBlockedChange(message: raftpb.Message): boolean {
     return this.#node.hasPendingChange && message.entries.some(isConfChangeEntry);
   }
 
   /** Drops canceled and timed-out proposals, since their clients may have retried. */
-  #forgetUnwanted(): void {
+  #dropUnwanted(): void {
     const oldestMs = this.#clock.monotonicMs() - FORWARDED_WAIT_MS;
     while (this.#forwarded.length > 0 && this.#forwarded[0]!.sinceMs <= oldestMs) {
       this.#forwardedBytes -= this.#forwarded.shift()!.bytes;

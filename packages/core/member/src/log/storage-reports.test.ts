@@ -36,7 +36,7 @@ function append(at: { index: number; commit: number; isNew: boolean }): raftpb.M
   };
 }
 
-test("isNews() reports an entry to raft only once when two appends depend on it", () => {
+test("shouldDeliver() reports an entry to raft only once when two appends depend on it", () => {
   const { node, storage, events } = startFollower();
   const reports = new StorageReports();
   const waiting: raftpb.Message[] = [];
@@ -53,7 +53,7 @@ test("isNews() reports an entry to raft only once when two appends depend on it"
   takeAppend();
   assert.equal(waiting.length, 2);
 
-  for (const response of waiting) if (reports.isNews(response)) node.step(response);
+  for (const response of waiting) if (reports.shouldDeliver(response)) node.step(response);
 
   assert.ok(!events.some(({ kind }) => kind === "stable-entry-missing"));
   assert.deepEqual(
@@ -62,7 +62,7 @@ test("isNews() reports an entry to raft only once when two appends depend on it"
   );
 });
 
-test("isNews() reports the same entry again in a new term", () => {
+test("shouldDeliver() reports the same entry again in a new term", () => {
   const reports = new StorageReports();
   const report = (term: number): raftpb.Message => ({
     ...raftpb.createMessage(),
@@ -72,7 +72,7 @@ test("isNews() reports the same entry again in a new term", () => {
     logTerm: 1,
   });
   assert.deepEqual(
-    [1, 1, 2, 2].map((term) => reports.isNews(report(term))),
+    [1, 1, 2, 2].map((term) => reports.shouldDeliver(report(term))),
     [true, false, true, false],
   );
 });

@@ -17,7 +17,7 @@ export class StorageReports {
    * responses. A duplicate is delivered if it belongs to a new term, because raft ignored the
    * response from the old term. Snapshot responses are always delivered.
    */
-  isNews(response: raftpb.Message): boolean {
+  shouldDeliver(response: raftpb.Message): boolean {
     if (response.type !== MessageType.MsgStorageAppendResp || response.snapshot !== null) {
       return true;
     }

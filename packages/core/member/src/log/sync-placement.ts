@@ -4,17 +4,17 @@
  */
 
 import type { Clock } from "@kvorum/base";
-import { MAX_HOLD_MS, SYNC_ASIDE_MS, SYNC_INLINE_LIMIT_MS } from "../common/limits.ts";
+import { MAX_HOLD_MS, SYNC_IN_POOL_MS, SYNC_INLINE_LIMIT_MS } from "../common/limits.ts";
 
 /** Weight of the newest measurement in the running mean. */
 const MEAN_WEIGHT = 0.05;
 
-export class SyncPlace {
+export class SyncPlacement {
   /** Whether the next sync may run on the member's thread. */
   isInline = true;
   readonly #clock: Clock;
   #meanMs = 0;
-  #asideUntilMs: number | null = null;
+  #inPoolUntilMs: number | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -23,10 +23,10 @@ export class SyncPlace {
   measured(durationMs: number, wasInline: boolean): void {
     this.#meanMs += MEAN_WEIGHT * (durationMs - this.#meanMs);
     if (wasInline && durationMs > MAX_HOLD_MS) {
-      this.#asideUntilMs = this.#clock.monotonicMs() + SYNC_ASIDE_MS;
-    } else if (this.#asideUntilMs !== null && this.#clock.monotonicMs() >= this.#asideUntilMs) {
-      this.#asideUntilMs = null;
+      this.#inPoolUntilMs = this.#clock.monotonicMs() + SYNC_IN_POOL_MS;
+    } else if (this.#inPoolUntilMs !== null && this.#clock.monotonicMs() >= this.#inPoolUntilMs) {
+      this.#inPoolUntilMs = null;
     }
-    this.isInline = this.#asideUntilMs === null && this.#meanMs <= SYNC_INLINE_LIMIT_MS;
+    this.isInline = this.#inPoolUntilMs === null && this.#meanMs <= SYNC_INLINE_LIMIT_MS;
   }
 }

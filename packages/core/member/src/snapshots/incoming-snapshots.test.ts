@@ -8,16 +8,16 @@ import { StoreReplacement } from "../disk/store-replacement.ts";
 import { IncomingSnapshots } from "./incoming-snapshots.ts";
 import {
   SNAP_DIRECTORY,
-  type SnapshotSite,
+  type SnapshotFixture,
   silentLogger,
+  snapshotFixture,
   snapshotMessage,
-  snapshotSite,
   soonTimers,
 } from "./testing/snapshot-fixture.ts";
 
 /** The database of a leader that has applied `index` puts. */
 async function leaderDatabase(index: number): Promise<Uint8Array> {
-  const leader = snapshotSite();
+  const leader = snapshotFixture();
   for (let i = 1; i <= index; i++) leader.put(i, `k${i}`, "v");
   const database = await exportDatabase(leader.disk, { timers: soonTimers });
   assert.equal(database.index, index);
@@ -30,7 +30,7 @@ async function leaderDatabase(index: number): Promise<Uint8Array> {
   return bytes;
 }
 
-function receiver(site: SnapshotSite, takes: boolean) {
+function receiver(site: SnapshotFixture, takes: boolean) {
   const log: string[] = [];
   const files = new FileJobs();
   const replacement = new StoreReplacement({
@@ -61,7 +61,7 @@ function receiver(site: SnapshotSite, takes: boolean) {
 
 test("a snapshot that raft accepts replaces the store, and only its .snap file remains", async () => {
   const database = await leaderDatabase(40);
-  const site = snapshotSite();
+  const site = snapshotFixture();
   site.put(1, "old", "v");
   const { incoming, log } = receiver(site, true);
   const sink = incoming.open(snapshotMessage(40), null);
@@ -80,7 +80,7 @@ test("a snapshot that raft accepts replaces the store, and only its .snap file r
 
 test("a snapshot that raft ignores leaves no files, and another can be received", async () => {
   const database = await leaderDatabase(5);
-  const site = snapshotSite();
+  const site = snapshotFixture();
   site.put(1, "old", "v");
   const { incoming, log } = receiver(site, false);
   for (let i = 0; i < 2; i++) {
@@ -95,7 +95,7 @@ test("a snapshot that raft ignores leaves no files, and another can be received"
 
 test("a database that is truncated, corrupt or ahead of its message never reaches raft", async () => {
   const database = await leaderDatabase(30);
-  const site = snapshotSite();
+  const site = snapshotFixture();
   const { incoming, log } = receiver(site, true);
   const damaged = database.slice();
   damaged[4096 * 2 + 9] = damaged[4096 * 2 + 9]! ^ 0x40;
@@ -114,7 +114,7 @@ test("a database that is truncated, corrupt or ahead of its message never reache
 });
 
 test("a sync that fails while the last bytes arrive aborts the snapshot", async () => {
-  const site = snapshotSite();
+  const site = snapshotFixture();
   const { incoming, log, files } = receiver(site, true);
   const open = site.fileSystem.open.bind(site.fileSystem);
   const syncs: ((error: Error | null) => void)[] = [];
@@ -144,7 +144,7 @@ test("a sync that fails while the last bytes arrive aborts the snapshot", async 
 });
 
 test("open() accepts one snapshot at a time, and abort() allows the next", () => {
-  const site = snapshotSite();
+  const site = snapshotFixture();
   const { incoming } = receiver(site, true);
   const sink = incoming.open(snapshotMessage(9), null);
   assert.throws(() => incoming.open(snapshotMessage(9), null), SnapshotRejected);

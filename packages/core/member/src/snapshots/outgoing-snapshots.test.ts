@@ -9,13 +9,13 @@ import { OutgoingSnapshots } from "./outgoing-snapshots.ts";
 import {
   SNAP_DIRECTORY,
   silentLogger,
+  snapshotFixture,
   snapshotMessage,
-  snapshotSite,
   soonTimers,
 } from "./testing/snapshot-fixture.ts";
 
-function sender(options: Parameters<typeof snapshotSite>[0] = {}) {
-  const site = snapshotSite(options);
+function sender(options: Parameters<typeof snapshotFixture>[0] = {}) {
+  const site = snapshotFixture(options);
   for (let i = 1; i <= 7; i++) site.put(i, "k", `v${i}`);
   const sent: { message: raftpb.Message; body: SnapshotBody }[] = [];
   const dropped: bigint[] = [];

@@ -187,7 +187,7 @@ export class OutgoingSnapshots {
       (error: unknown) => {
         this.#isExporting = false;
         if (this.#hasStopped) return;
-        if (error instanceof StorageError) this.#giveUp(error);
+        if (error instanceof StorageError) this.#abort(error);
         else failed(error);
       },
     );
@@ -197,7 +197,7 @@ export class OutgoingSnapshots {
    * Handles an export that failed, for example because the disk is full. The transfers fail, but
    * this member keeps serving.
    */
-  #giveUp(error: StorageError): void {
+  #abort(error: StorageError): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const { to } of waiting) {

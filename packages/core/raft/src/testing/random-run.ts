@@ -68,9 +68,9 @@ class RandomRun {
       quietCommits: random.chance(1, 2),
       stepDownOnRemoval: random.chance(1, 2),
     };
-    const foundersCount = 1 + random.below(5);
+    const initialCount = 1 + random.below(5);
     const initialMembers = {
-      voters: Array.from({ length: foundersCount }, (_, i) => BigInt(i + 1)),
+      voters: Array.from({ length: initialCount }, (_, i) => BigInt(i + 1)),
       learners: [],
       votersOutgoing: [],
       learnersNext: [],

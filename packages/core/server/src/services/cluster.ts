@@ -42,11 +42,11 @@ export function registerCluster(
    * cancel the wait.
    */
   const propose = (change: Change, call: UnaryCall, respond: () => Uint8Array): void => {
-    const giveUp = member.proposeChange(change, (error) => {
+    const abort = member.proposeChange(change, (error) => {
       if (error === null) call.respondJoined(header(), respond());
       else failCall(member, call, error);
     });
-    call.onCancel(giveUp);
+    call.onCancel(abort);
   };
 
   unary(

@@ -31,7 +31,7 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
     member.propose(
       RequestField.DOWNGRADE_INFO_SET,
       membershippb.encodeDowngradeInfoSetRequest(request),
-      (error, _answer) => settled(error),
+      (error, _response) => settled(error),
       () => call.isOpen,
     );
 

@@ -8,7 +8,7 @@ import type { LeaderMonitor } from "./leader-monitor.ts";
 import type { LocalCalls } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failStream, gateError, onceKnownStream, streamGate } from "./unary.ts";
+import { afterTokenAppliedStream, failStream, gateError, streamGate } from "./unary.ts";
 
 const service = "/v3electionpb.Election";
 
@@ -18,8 +18,8 @@ export function registerElection(
   {
     composed,
     leaderMonitor,
-    endless,
-  }: { composed: ComposedCalls; leaderMonitor: LeaderMonitor; endless: LongLivedStreams },
+    longLived,
+  }: { composed: ComposedCalls; leaderMonitor: LeaderMonitor; longLived: LongLivedStreams },
 ): void {
   composed.unary(
     `${service}/Campaign`,
@@ -48,11 +48,11 @@ export function registerElection(
     try {
       const rejection = gateError(member, call, streamGate);
       if (rejection !== null) throw rejection;
-      onceKnownStream(member, call, bytes, (known) => {
+      afterTokenAppliedStream(member, call, bytes, (known) => {
         const { name } = pb.decodeLeaderRequest(known.slice());
         const calls = composed.callsOf(call, { waitsForLeader: true });
         leaderMonitor.guard(call, () => calls.end("canceled"));
-        endless.add(call, () => calls.end("canceled"));
+        longLived.add(call, () => calls.end("canceled"));
         composed.settle(call, sendLeaders(call, calls, name));
       });
     } catch (error) {

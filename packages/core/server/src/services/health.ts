@@ -63,7 +63,7 @@ export class HealthState {
 export function registerHealth(
   routes: GrpcRoutes,
   member: ServedMember,
-  { health, endless }: { readonly health: HealthState; readonly endless: LongLivedStreams },
+  { health, longLived }: { readonly health: HealthState; readonly longLived: LongLivedStreams },
 ): void {
   unary(routes, member, `${service}/Check`, decodeService, (name, call) => {
     if (name !== "") throw new RequestError("UnknownService");
@@ -82,7 +82,7 @@ export function registerHealth(
       if (rejection !== null) throw rejection;
       if (decodeService(bytes) === "") health.watch(call);
       else call.send(SERVICE_UNKNOWN);
-      endless.add(call, () => health.unwatch(call));
+      longLived.add(call, () => health.unwatch(call));
     } catch (error) {
       failStream(member, call, error);
     }

@@ -18,7 +18,7 @@ import { registerWatch, type WatchServiceOptions, type WatchStreamsGauge } from 
 
 export interface ServiceOptions
   extends AuthServiceOptions,
-    Omit<LeaseServiceOptions & WatchServiceOptions, "leaderMonitor" | "endless"> {
+    Omit<LeaseServiceOptions & WatchServiceOptions, "leaderMonitor" | "longLived"> {
   readonly runSliced: RunSliced;
   readonly electionTimeoutMs: number;
   /** @deprecated Ignored. The services use the member's clock. */
@@ -45,9 +45,9 @@ export function createServices(member: ServedMember, options: ServiceOptions): S
     timers: options.timers,
     intervalMs: options.electionTimeoutMs,
   });
-  const endless = new LongLivedStreams(options.timers);
-  const watchStreams = registerWatch(routes, member, { ...options, leaderMonitor, endless });
-  registerLease(routes, member, { ...options, leaderMonitor, endless });
+  const longLived = new LongLivedStreams(options.timers);
+  const watchStreams = registerWatch(routes, member, { ...options, leaderMonitor, longLived });
+  registerLease(routes, member, { ...options, leaderMonitor, longLived });
   registerCluster(routes, member, options);
   const health = new HealthState();
   registerMaintenance(routes, member, {
@@ -56,17 +56,17 @@ export function createServices(member: ServedMember, options: ServiceOptions): S
   });
   registerDowngrade(routes, member);
   registerAuth(routes, member, options);
-  registerHealth(routes, member, { health, endless });
+  registerHealth(routes, member, { health, longLived });
   const composed = new ComposedCalls(routes, member, options);
   registerLock(composed);
-  registerElection(routes, member, { composed, leaderMonitor, endless });
+  registerElection(routes, member, { composed, leaderMonitor, longLived });
   return {
     routes,
     watchStreams,
-    endStreams: () => endless.stop(),
+    endStreams: () => longLived.stop(),
     stop: () => {
       leaderMonitor.stop();
-      endless.close();
+      longLived.close();
     },
   };
 }

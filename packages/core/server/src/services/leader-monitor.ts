@@ -9,7 +9,7 @@ import type { StreamCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 
 /** The number of consecutive checks without a leader after which the streams are closed. */
-const MAX_LEADERLESS_LOOKS = 3;
+const MAX_LEADERLESS_CHECKS = 3;
 
 export class LeaderMonitor {
   readonly #member: { readonly hasLeader: boolean };
@@ -17,7 +17,7 @@ export class LeaderMonitor {
   readonly #intervalMs: number;
   readonly #guarded = new Map<StreamCall, () => void>();
   #timer: TimerHandle | null = null;
-  #looks = 0;
+  #checks = 0;
 
   /** @param options.intervalMs - the election timeout. */
   constructor(
@@ -49,10 +49,10 @@ export class LeaderMonitor {
     this.#timer ??= this.#timers.after(this.#intervalMs, () => {
       this.#timer = null;
       for (const call of this.#guarded.keys()) if (!call.isOpen) this.#guarded.delete(call);
-      this.#looks = this.#member.hasLeader ? 0 : this.#looks + 1;
-      if (this.#looks >= MAX_LEADERLESS_LOOKS) this.#endAll();
+      this.#checks = this.#member.hasLeader ? 0 : this.#checks + 1;
+      if (this.#checks >= MAX_LEADERLESS_CHECKS) this.#endAll();
       if (this.#guarded.size > 0) this.#arm();
-      else this.#looks = 0;
+      else this.#checks = 0;
     });
   }
 

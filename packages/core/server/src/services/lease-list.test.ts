@@ -43,7 +43,7 @@ class Site {
         };
       },
       leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
-      endless: new LongLivedStreams(new FakeTime()),
+      longLived: new LongLivedStreams(new FakeTime()),
     });
     for (let i = 1; i <= leasesCount; i++) this.grant(BigInt(i), 100_000 - i);
   }

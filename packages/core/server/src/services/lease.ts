@@ -24,7 +24,7 @@ const service = "/etcdserverpb.Lease";
 
 export interface LeaseServiceOptions {
   readonly leaderMonitor: LeaderMonitor;
-  readonly endless: LongLivedStreams;
+  readonly longLived: LongLivedStreams;
   readonly runSliced: RunSliced;
 }
 
@@ -75,7 +75,7 @@ export function registerLease(
     }
     options.leaderMonitor.guard(call, () => {});
     new LeaseKeepAlives(member, call);
-    options.endless.add(call, () => {});
+    options.longLived.add(call, () => {});
   });
 
   unary(

@@ -8,7 +8,7 @@ import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 
 /** The chunk size. The gateway converts each chunk to JSON without yielding. */
-const PIECE_BYTES = 32 * 1024;
+const CHUNK_BYTES = 32 * 1024;
 
 /** Sends the response in chunks. The caller must not modify `body` afterwards. */
 export function respondInChunks(
@@ -16,14 +16,14 @@ export function respondInChunks(
   { head, body }: { readonly head: Uint8Array; readonly body: Uint8Array },
   { runSliced, failed }: { runSliced: RunSliced; failed: (error: unknown) => void },
 ): void {
-  if (body.length <= PIECE_BYTES) {
+  if (body.length <= CHUNK_BYTES) {
     call.respondJoined(head, body);
     return;
   }
   let sentBytes = 0;
   function* send(): Generator<void, void> {
     while (sentBytes < body.length && call.isOpen) {
-      const chunk = body.subarray(sentBytes, sentBytes + PIECE_BYTES);
+      const chunk = body.subarray(sentBytes, sentBytes + CHUNK_BYTES);
       sentBytes += chunk.length;
       if (!call.respondPart(chunk)) return;
       yield;

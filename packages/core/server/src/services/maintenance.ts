@@ -7,13 +7,13 @@ import type { HealthState } from "./health.ts";
 import type { ServedMember } from "./served-member.ts";
 import { snapshotSender } from "./snapshot-stream.ts";
 import {
+  afterTokenAppliedStream,
   failCall,
   failStream,
   gateError,
   learnerGate,
   learnerStreamGate,
   maintenanceGate,
-  onceKnownStream,
   unary,
 } from "./unary.ts";
 
@@ -165,7 +165,7 @@ export function registerMaintenance(
       const rejection = gateError(member, call, learnerStreamGate);
       if (rejection !== null) throw rejection;
       etcdserverpb.decodeSnapshotRequest(bytes);
-      onceKnownStream(member, call, bytes, () => {
+      afterTokenAppliedStream(member, call, bytes, () => {
         member.callers.admin(call);
         sendSnapshot(call);
       });

@@ -87,7 +87,7 @@ class Site {
     registerLease(this.#routes, this.member, {
       runSliced: this.jobs.run,
       leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
-      endless: new LongLivedStreams(new FakeTime()),
+      longLived: new LongLivedStreams(new FakeTime()),
     });
     this.#apply(RequestField.LEASE_GRANT, etcdserverpb.encodeLeaseGrantRequest({ ID: 7n, TTL: 9 }));
     for (let i = 0; i < KEYS; i++) {
@@ -158,7 +158,7 @@ function keysCount(call: RecordedCall): number {
 }
 
 /** Returns a stream that has sent some of its chunks. */
-function begunStream(): { site: Site; call: RecordedCall } {
+function startedStream(): { site: Site; call: RecordedCall } {
   const site = new Site();
   const call = site.streamRange();
   while (call.messages.length < 3) site.jobs.step();
@@ -167,7 +167,7 @@ function begunStream(): { site: Site; call: RecordedCall } {
 }
 
 test("RangeStream resumes if the store is replaced between slices", () => {
-  const { site, call } = begunStream();
+  const { site, call } = startedStream();
   site.jobs.abort();
   site.member.store.reload(site.member.store.backend);
   site.jobs.finish();
@@ -175,7 +175,7 @@ test("RangeStream resumes if the store is replaced between slices", () => {
 });
 
 test("RangeStream fails if a permission is revoked between slices", () => {
-  const { site, call } = begunStream();
+  const { site, call } = startedStream();
   site.revokePermission();
   const sentCount = call.messages.length;
   site.jobs.finish();
@@ -184,7 +184,7 @@ test("RangeStream fails if a permission is revoked between slices", () => {
 });
 
 test("RangeStream releases its resources when the client cancels", () => {
-  const { site, call } = begunStream();
+  const { site, call } = startedStream();
   call.cancel();
   assert.equal(site.jobs.isIdle, true);
   const { store } = site.member;
@@ -229,7 +229,7 @@ test("RangeStream sorts by a target without an order, as Range does", () => {
 });
 
 test("RangeStream fails when the member stops", () => {
-  const { site, call } = begunStream();
+  const { site, call } = startedStream();
   site.jobs.close();
   assert.equal(call.errorText, new RequestError("Stopped").message);
 });

@@ -80,7 +80,7 @@ export function afterTokenApplied(
 }
 
 /** Like `afterTokenApplied`, for a call with a streaming response. */
-export function onceKnownStream(
+export function afterTokenAppliedStream(
   member: ServedMember,
   call: StreamCall,
   bytes: Uint8Array,

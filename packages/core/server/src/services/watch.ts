@@ -50,7 +50,7 @@ const FIRST_KEY = new Uint8Array(1);
 
 export interface WatchServiceOptions {
   readonly leaderMonitor: LeaderMonitor;
-  readonly endless: LongLivedStreams;
+  readonly longLived: LongLivedStreams;
   readonly timers: Timers;
   /** The interval between progress notifications for an idle watcher, before jitter. */
   readonly progressNotifyIntervalMs: number;
@@ -92,7 +92,7 @@ export function registerWatch(
     const stream = new WatchStream(member, call, options, end);
     call.onCancel(end);
     options.leaderMonitor.guard(call, end);
-    options.endless.add(call, end);
+    options.longLived.add(call, end);
   });
   return gauge;
 }

@@ -59,7 +59,7 @@ export interface Backend extends StoreBackend {
    * entry. The batch is never committed, even by `close`. Callers that are waiting for the commit
    * receive an error. This method never throws.
    */
-  giveUpBatch(): void;
+  discardBatch(): void;
   /** The number of durable commits, and the duration of the last one in milliseconds. */
   readonly commitsCount: number;
   readonly lastCommitMs: number;

@@ -130,7 +130,7 @@ for (const kind of kinds) {
       backend.holdCommits();
       backend.put("meta", key, utf8ToBytes("half"));
       const lost = [flushed(backend)];
-      backend.giveUpBatch();
+      backend.discardBatch();
       lost.push(flushed(backend));
       for (const flush of lost) await assert.rejects(flush, { code: "closed" });
       await whole;

@@ -243,8 +243,8 @@ export class LmdbBackend implements Backend {
     this.#commits.release();
   }
 
-  giveUpBatch(): void {
-    this.#commits.giveUpBatch();
+  discardBatch(): void {
+    this.#commits.discardBatch();
   }
 
   flush(callback: (error: StorageError | null) => void): void {

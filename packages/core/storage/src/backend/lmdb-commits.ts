@@ -70,7 +70,7 @@ export class LmdbCommits {
   /** True while an entry is partially applied. */
   #isHeld = false;
   /** True if the open batch must never be committed. */
-  #isGivenUp = false;
+  #isDiscarded = false;
   /** True if committing the open batch was delayed by a long entry or a whole-file operation. */
   #wasKeptOpen = false;
   #waiters: Waiter[] = [];
@@ -101,9 +101,9 @@ export class LmdbCommits {
     this.beginWanted();
   }
 
-  /** See `Backend.giveUpBatch`. */
-  giveUpBatch(): void {
-    this.#isGivenUp = true;
+  /** See `Backend.discardBatch`. */
+  discardBatch(): void {
+    this.#isDiscarded = true;
     const waiters = this.#waiters.filter((waiter) => waiter.commit > this.#begun);
     this.#waiters = this.#waiters.filter((waiter) => waiter.commit <= this.#begun);
     for (const { callback } of waiters) callback(this.#givenUp());
@@ -118,7 +118,7 @@ export class LmdbCommits {
    * `callback` receives the error.
    */
   flush(callback: (error: StorageError | null) => void): void {
-    if (this.#isGivenUp && !this.batch.isEmpty) {
+    if (this.#isDiscarded && !this.batch.isEmpty) {
       queueMicrotask(() => callback(this.#givenUp()));
       return;
     }
@@ -150,7 +150,7 @@ export class LmdbCommits {
    * unblocked.
    */
   beginWanted(): void {
-    if (!this.#isWanted || this.#isHeld || this.#isGivenUp) return;
+    if (!this.#isWanted || this.#isHeld || this.#isDiscarded) return;
     if (this.#store.lifetime.failure !== null) return;
     if (this.isPaused) this.#wasKeptOpen = true;
     else if (this.inFlight === null) this.#begin();
@@ -182,7 +182,7 @@ export class LmdbCommits {
   async close(): Promise<void> {
     if (this.#store.lifetime.failure !== null) {
       // After a failure, an in-flight commit never reports completion.
-    } else if (this.#isHeld || this.#isGivenUp) {
+    } else if (this.#isHeld || this.#isDiscarded) {
       await this.idle().catch(() => {
         // The error was already reported to the backend's owner, and closing must continue.
       });

@@ -396,7 +396,7 @@ test("LmdbBackend.close() does not fail for a commit whose failure was already r
   });
   backend.put("meta", Uint8Array.of(1), Uint8Array.of(2));
   backend.commit();
-  backend.giveUpBatch();
+  backend.discardBatch();
   const closed = backend.close();
   // These timers fire before LMDB completes the commit.
   for (let i = 0; i < 1000 && due.length > 0; i++) due.shift()!();

@@ -116,7 +116,7 @@ test("a randomly corrupted store either works or fails with its file name, and i
       assert.ok(fs.readFileSync(path).equals(content), `seed ${seed}: the file was modified`);
       assert.throws(() => verifyFile(path, "records"), CorruptionError, `seed ${seed}`);
       rejectedCount++;
-      backend?.giveUpBatch();
+      backend?.discardBatch();
     }
     await backend?.close();
     fs.rmSync(join(path, ".."), { recursive: true });

@@ -39,7 +39,7 @@ export class MemoryBackend implements Backend {
   #durableAppliedIndex = 0;
   #isClosed = false;
   #isHeld = false;
-  #isGivenUp = false;
+  #isDiscarded = false;
   #isCommitWanted = false;
   /** Flushes waiting for held commits to be released. */
   #waiting: (() => void)[] = [];
@@ -102,7 +102,7 @@ export class MemoryBackend implements Backend {
     this.#assertOpen();
     this.#isCommitWanted = this.#isHeld;
     const batch = this.#batch;
-    if (batch.isEmpty || this.#isHeld || this.#isGivenUp) return;
+    if (batch.isEmpty || this.#isHeld || this.#isDiscarded) return;
     for (const [key, value] of batch.markerRecords()) batch.put("meta", key, value);
     this.#batch = new Batch();
     this.#committed.push(batch);
@@ -119,8 +119,8 @@ export class MemoryBackend implements Backend {
     for (const flush of this.#waiting.splice(0)) flush();
   }
 
-  giveUpBatch(): void {
-    this.#isGivenUp = true;
+  discardBatch(): void {
+    this.#isDiscarded = true;
     this.#isHeld = false;
     for (const flush of this.#waiting.splice(0)) flush();
   }

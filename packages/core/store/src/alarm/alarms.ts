@@ -10,7 +10,7 @@
 import { bytesToHex, CorruptionError, EMPTY_BYTES } from "@kvorum/base";
 import { DecodeError, etcdserverpb } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
-import type { AlarmCommands } from "../seams.ts";
+import type { AlarmCommands } from "../interfaces.ts";
 
 const { NONE, NOSPACE, CORRUPT } = etcdserverpb.AlarmType;
 

@@ -5,11 +5,11 @@
  */
 
 import { membershippb, type RequestError, raftpb } from "@kvorum/proto";
+import type { MembershipCommands } from "../interfaces.ts";
 import type { Keyspace } from "../keyspace-v2/keyspace.ts";
 import { applyKeyspaceRequest, type KeyspaceOutcome } from "../keyspace-v2/keyspace-request.ts";
 import { RequestField } from "../log-entry/request-fields.ts";
 import { memberIdText } from "../membership/member-json.ts";
-import type { MembershipCommands } from "../seams.ts";
 import type { V2Command } from "./v2-request.ts";
 
 export class ClusterChanges {

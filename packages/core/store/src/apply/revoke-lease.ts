@@ -1,10 +1,10 @@
 /** Revokes a lease that has too many keys to delete without yielding. */
 
 import { EMPTY_BYTES } from "@kvorum/base";
+import type { LeaseCommands } from "../interfaces.ts";
 import type { Caller } from "../log-entry/entry-parser.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import type { StoreResponse } from "../response.ts";
-import type { LeaseCommands } from "../seams.ts";
 import { slicedSort } from "../sliced-sort.ts";
 import type { AuthLayer } from "./auth-port.ts";
 

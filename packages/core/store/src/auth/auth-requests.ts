@@ -48,7 +48,7 @@ const ROOT_PERMISSION = {
 };
 
 /** The log entry context available to an auth request. */
-export interface EntryPlace {
+export interface EntryContext {
   readonly index: number;
   /** Monotonic time. Only token expiry depends on it. */
   readonly nowMs: number;
@@ -77,7 +77,7 @@ export class AuthRequests {
    * @throws RequestError if the caller is not authorized or the request fails. The state is then
    *   unchanged.
    */
-  apply(field: number, body: Uint8Array, caller: Caller, place: EntryPlace): Uint8Array {
+  apply(field: number, body: Uint8Array, caller: Caller, place: EntryContext): Uint8Array {
     const { checks } = this.#parts;
     if (this.#records.isEnabled && adminFields.has(field)) checks.checkAdmin(caller);
     switch (field) {
@@ -144,7 +144,10 @@ export class AuthRequests {
   }
 
   /** Applies an Authenticate request. The proposing member has already verified the password. */
-  #authenticate(request: etcdserverpb.InternalAuthenticateRequest, place: EntryPlace): Uint8Array {
+  #authenticate(
+    request: etcdserverpb.InternalAuthenticateRequest,
+    place: EntryContext,
+  ): Uint8Array {
     const records = this.#records;
     if (!records.isEnabled) throw new RequestError("AuthNotEnabled");
     const user = records.user(request.name);

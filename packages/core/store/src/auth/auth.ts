@@ -11,7 +11,7 @@ import type { Backend } from "../backend-port.ts";
 import type { Caller } from "../log-entry/entry-parser.ts";
 import type { PutFields } from "../mvcc/mvcc-store.ts";
 import { AuthRecords } from "./auth-records.ts";
-import { AuthRequests, type EntryPlace } from "./auth-requests.ts";
+import { AuthRequests, type EntryContext } from "./auth-requests.ts";
 import type { PasswordHasher } from "./password-port.ts";
 import { type LeaseKeys, PermissionChecks, ROOT } from "./permission-checks.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
@@ -107,7 +107,7 @@ export class Auth implements AuthLayer {
 
   // Log ----------------------------------------------------------------------------------------
 
-  apply(field: number, body: Uint8Array, caller: Caller, place: EntryPlace): Uint8Array {
+  apply(field: number, body: Uint8Array, caller: Caller, place: EntryContext): Uint8Array {
     return this.#requests.apply(field, body, caller, place);
   }
 

@@ -22,13 +22,13 @@ test("use() extends a token at most once a second", () => {
   assert.equal(tokens.use("b.1", 10_999), "ann");
 });
 
-test("forgetEnded() evicts expired tokens and keeps recently used ones", () => {
+test("evictExpired() evicts expired tokens and keeps recently used ones", () => {
   const tokens = new SimpleTokens({ ttlMs: 10_000 });
   tokens.assign("a.1", "ann", 0);
   tokens.assign("b.2", "bob", 1000);
   tokens.assign("c.3", "cid", 2000);
   tokens.use("a.1", 5000);
-  tokens.forgetEnded(11_000);
+  tokens.evictExpired(11_000);
   assert.equal(tokens.size, 2);
   tokens.assign("d.4", "dan", 13_000);
   assert.equal(tokens.size, 2);

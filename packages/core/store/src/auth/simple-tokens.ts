@@ -32,7 +32,7 @@ export class SimpleTokens {
   }
 
   assign(token: string, username: string, nowMs: number): void {
-    this.forgetEnded(nowMs);
+    this.evictExpired(nowMs);
     if (this.#tokens.size >= MAX_SIMPLE_TOKENS) {
       const { value } = this.#tokens.keys().next();
       if (value !== undefined) this.#tokens.delete(value);
@@ -78,7 +78,7 @@ export class SimpleTokens {
   }
 
   /** Evicts expired tokens, in time proportional to their number. */
-  forgetEnded(nowMs: number): void {
+  evictExpired(nowMs: number): void {
     for (const [token, { endMs }] of this.#tokens) {
       if (endMs > nowMs) return;
       this.#tokens.delete(token);

@@ -12,7 +12,7 @@ const PLAIN = /^[\x00-%'-;=?-\x7f]*$/;
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 6;
 /** Input bytes per chunk. */
-const PIECE_BYTES = 16 * 1024;
+const CHUNK_BYTES = 16 * 1024;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const REPLACEMENT = 0xfffd;
@@ -39,13 +39,13 @@ export function byteTextJson(text: ByteText): string {
 /** Chunked version of `byteTextJson`. Each chunk takes less than a millisecond. */
 export function* byteTextChunks(text: ByteText): Generator<string, void> {
   const bytes = latin1ToBytes(text);
-  const output = new Uint8Array(ESCAPE_BYTES * Math.min(bytes.length, PIECE_BYTES) + 1);
+  const output = new Uint8Array(ESCAPE_BYTES * Math.min(bytes.length, CHUNK_BYTES) + 1);
   // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
   // order mark.
   output[0] = QUOTE;
   for (let i = 0; i < bytes.length; ) {
     const isFirst = i === 0;
-    const end = Math.min(i + PIECE_BYTES, bytes.length);
+    const end = Math.min(i + CHUNK_BYTES, bytes.length);
     let length = 1;
     while (i < end) {
       const byte = bytes[i]!;

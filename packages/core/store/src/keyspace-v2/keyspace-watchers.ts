@@ -101,7 +101,7 @@ export class KeyspaceWatchers {
     let seen = 0;
     for (const { path } of treeOf(top)) {
       if (seen++ > this.#byPath.size) {
-        return [...this.#byPath.keys()].filter((watched) => isThere(watched, top));
+        return [...this.#byPath.keys()].filter((watched) => isReachable(watched, top));
       }
       if (path !== top.path && this.#byPath.has(path)) found.push(path);
     }
@@ -134,7 +134,7 @@ export class KeyspaceWatchers {
 }
 
 /** Whether a node with this path exists below `top`. */
-function isThere(path: ByteText, top: TreeNode): boolean {
+function isReachable(path: ByteText, top: TreeNode): boolean {
   if (!isBelow(path, top.path)) return false;
   let node: TreeNode | undefined = top;
   for (const name of path.slice(top.path.length + 1).split("/")) node = node?.children?.get(name);

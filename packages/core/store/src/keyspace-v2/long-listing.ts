@@ -70,12 +70,12 @@ export function* renderListing(
         open.push(yield* openDirectory(child, snapshot, options));
       } else text += nodeJson(snapshot.viewOf(child), options);
     }
-    const isPiece = text.length >= LISTING_CHUNK_CHARS;
-    if (isPiece) {
+    const isChunkFull = text.length >= LISTING_CHUNK_CHARS;
+    if (isChunkFull) {
       options.write(text);
       text = "";
     }
-    if (isPiece || ++stepsCount % LISTING_STEP_NODES === 0) yield;
+    if (isChunkFull || ++stepsCount % LISTING_STEP_NODES === 0) yield;
   }
   options.write(`${text}}`);
 }

@@ -35,8 +35,8 @@ export class KeyListing {
       if (!before.has(key)) keys.push(key);
       if (++steps % stepKeys === 0) yield;
     }
-    for (const [key, wasThere] of before) {
-      if (wasThere) keys.push(key);
+    for (const [key, existed] of before) {
+      if (existed) keys.push(key);
       if (++steps % stepKeys === 0) yield;
     }
     return keys;

@@ -57,4 +57,4 @@ export const LAST_CHECKPOINTS_MAX = 100_000;
 export const CHECKPOINTS_PER_ENTRY = 1000;
 
 /** Number of leases examined in each scan for checkpoints that must be cleared. */
-export const FORGOTTEN_ROWS = 100_000;
+export const CLEAR_SCAN_ROWS = 100_000;

@@ -519,22 +519,22 @@ test("takeLastCheckpoints() returns all leases older than one second", () => {
   assert.deepEqual(f.lessor.takeLastCheckpoints(f.nowMs), [{ ID: 1n, remainingTTL: 12 }]);
 });
 
-test("takeForgotten() returns checkpointed leases until a log entry clears their checkpoints", () => {
+test("takeClearedCheckpoints() returns checkpointed leases until a log entry clears their checkpoints", () => {
   const f = new Fixture();
   const write = (checkpoints: { ID: bigint; remainingTTL: number }[]): void =>
     f.lessor.checkpoint(checkpoints, { isPersistent: true, nowMs: f.nowMs });
   for (let i = 1; i <= CHECKPOINTS_PER_ENTRY + 5; i++) f.grant(BigInt(i), 1000);
   assert.equal(f.lessor.hasCheckpointsToWrite(f.nowMs), false);
-  assert.deepEqual(f.lessor.takeForgotten(), []);
+  assert.deepEqual(f.lessor.takeClearedCheckpoints(), []);
   const ids = f.lessor.list().slice(2);
   write(ids.map((ID) => ({ ID, remainingTTL: 7 })));
   f.lessor.remove(ids.pop()!);
   assert.equal(f.lessor.hasCheckpointsToWrite(f.nowMs), true);
-  const first = f.lessor.takeForgotten();
+  const first = f.lessor.takeClearedCheckpoints();
   assert.equal(first.length, CHECKPOINTS_PER_ENTRY);
   write(first);
-  const rest = f.lessor.takeForgotten();
-  assert.deepEqual(f.lessor.takeForgotten(), rest);
+  const rest = f.lessor.takeClearedCheckpoints();
+  assert.deepEqual(f.lessor.takeClearedCheckpoints(), rest);
   write(rest);
   const taken = [...first, ...rest].sort((a, b) => Number(a.ID - b.ID));
   assert.deepEqual(
@@ -545,7 +545,7 @@ test("takeForgotten() returns checkpointed leases until a log entry clears their
   write([{ ID: 1n, remainingTTL: 7 }]);
   f.lessor.reload(f.backend);
   f.promote();
-  assert.deepEqual(f.lessor.takeForgotten(), [{ ID: 1n, remainingTTL: 0 }]);
+  assert.deepEqual(f.lessor.takeClearedCheckpoints(), [{ ID: 1n, remainingTTL: 0 }]);
   write([{ ID: 1n, remainingTTL: 0 }]);
   assert.equal(f.lessor.hasCheckpointsToWrite(f.nowMs), false);
 });

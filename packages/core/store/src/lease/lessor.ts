@@ -19,7 +19,7 @@ import { assert, CorruptionError, EMPTY_BYTES } from "@kvorum/base";
 import { DecodeError, type etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 import { finishSteps } from "../finish-steps.ts";
-import type { LeaseCommands } from "../seams.ts";
+import type { LeaseCommands } from "../interfaces.ts";
 import { DueHeap } from "./due-heap.ts";
 import { KeyListing } from "./key-listing.ts";
 import {
@@ -27,9 +27,9 @@ import {
   CHECKPOINT_MIN_AGE_MS,
   CHECKPOINT_MIN_TTL_SECONDS,
   CHECKPOINTS_PER_ENTRY,
+  CLEAR_SCAN_ROWS,
   EXPIRED_PER_PICK_UP,
   EXPIRED_RETRY_MS,
-  FORGOTTEN_ROWS,
   LAST_CHECKPOINTS_MAX,
   MAX_TTL_SECONDS,
   PROMOTION_STEP_ROWS,
@@ -127,9 +127,9 @@ export class Lessor implements LeaseCommands {
   readonly #ends = new DueHeap(INITIAL_ROWS);
   readonly #checkpoints = new DueHeap(INITIAL_ROWS);
   /** Number of leases with a nonzero `#remainingSeconds`. */
-  #rememberedCount = 0;
-  /** The row at which `takeForgotten` resumes. */
-  #forgottenRow = 0;
+  #checkpointedCount = 0;
+  /** The row at which `takeClearedCheckpoints` resumes. */
+  #clearRow = 0;
   readonly #settled = new Map<bigint, (() => void)[]>();
 
   #grantedTotal = 0;
@@ -176,7 +176,7 @@ export class Lessor implements LeaseCommands {
     this.#table = new LeaseTable(this.#hashSeed);
     this.#keys = [];
     this.#remainingSeconds.fill(0);
-    this.#rememberedCount = 0;
+    this.#checkpointedCount = 0;
     this.#restore();
   }
 
@@ -482,9 +482,11 @@ export class Lessor implements LeaseCommands {
     return last;
   }
 
-  /** Whether `takeCheckpoints` or `takeForgotten` may return any checkpoints. */
+  /** Whether `takeCheckpoints` or `takeClearedCheckpoints` may return any checkpoints. */
   hasCheckpointsToWrite(nowMs: number): boolean {
-    return this.#isPrimary && (this.#rememberedCount > 0 || this.#checkpoints.firstDueMs <= nowMs);
+    return (
+      this.#isPrimary && (this.#checkpointedCount > 0 || this.#checkpoints.firstDueMs <= nowMs)
+    );
   }
 
   /**
@@ -495,14 +497,14 @@ export class Lessor implements LeaseCommands {
    * This is needed if some members do not clear checkpoints on renewal, because a later leader
    * would then expire leases that have been renewed.
    */
-  takeForgotten(): etcdserverpb.LeaseCheckpoint[] {
+  takeClearedCheckpoints(): etcdserverpb.LeaseCheckpoint[] {
     const forgotten: etcdserverpb.LeaseCheckpoint[] = [];
-    if (!this.#isPrimary || this.#rememberedCount === 0) return forgotten;
+    if (!this.#isPrimary || this.#checkpointedCount === 0) return forgotten;
     const { rowsEnd } = this.#table;
-    const count = Math.min(rowsEnd, FORGOTTEN_ROWS);
+    const count = Math.min(rowsEnd, CLEAR_SCAN_ROWS);
     for (let i = 0; i < count && forgotten.length < CHECKPOINTS_PER_ENTRY; i++) {
-      const row = this.#forgottenRow < rowsEnd ? this.#forgottenRow : 0;
-      this.#forgottenRow = row + 1;
+      const row = this.#clearRow < rowsEnd ? this.#clearRow : 0;
+      this.#clearRow = row + 1;
       if (!this.#table.isLive(row) || this.#remainingSeconds[row] === 0) continue;
       forgotten.push({ ID: this.#table.id(row), remainingTTL: 0 });
     }
@@ -555,7 +557,7 @@ export class Lessor implements LeaseCommands {
   }
 
   #remember(row: number, remainingSeconds: number): void {
-    this.#rememberedCount +=
+    this.#checkpointedCount +=
       Number(remainingSeconds > 0) - Number(this.#remainingSeconds[row]! > 0);
     this.#remainingSeconds[row] = remainingSeconds;
   }

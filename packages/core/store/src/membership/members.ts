@@ -22,8 +22,8 @@ import {
 } from "@kvorum/base";
 import { RequestError, raftpb } from "@kvorum/proto";
 import type { Backend, BucketName } from "../backend-port.ts";
+import type { MembershipCommands } from "../interfaces.ts";
 import { JsonError, jsonString, parseJson } from "../json-text.ts";
-import type { MembershipCommands } from "../seams.ts";
 import { clusterVersionOf } from "./cluster-version-text.ts";
 import {
   type ConfChangeContext,

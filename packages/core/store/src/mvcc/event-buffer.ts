@@ -4,7 +4,7 @@
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import type { RevisionEvents } from "../seams.ts";
+import type { RevisionEvents } from "../interfaces.ts";
 import { RecordReader } from "./record.ts";
 
 /** Reads the record that the key had at a revision, or null. */

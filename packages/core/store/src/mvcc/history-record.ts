@@ -4,7 +4,7 @@
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
-import type { HistoryEvent } from "../seams.ts";
+import type { HistoryEvent } from "../interfaces.ts";
 import { RecordReader } from "./record.ts";
 import { checkRevisionKey, isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
 

@@ -49,7 +49,7 @@ const HEADER_BYTES = 36;
 const HAS_HISTORY = 1;
 const HAS_LEASE = 2;
 const HAS_SUB = 4;
-const GOES_ON = 8;
+const IS_CONTINUED = 8;
 /** Maximum size of an entry, excluding its key and older revisions. */
 const ENTRY_OVERHEAD_BYTES = 64;
 /** Number of keys prefetched from memory before they are written. */
@@ -226,7 +226,7 @@ class PageWriter {
       (olderCount > 0 ? HAS_HISTORY : 0) |
       (hasLease ? HAS_LEASE : 0) |
       (sub > 0 ? HAS_SUB : 0) |
-      (this.isInsideKey ? GOES_ON : 0);
+      (this.isInsideKey ? IS_CONTINUED : 0);
     if (olderCount > 0) {
       position = writeCounter(bytes, position, olderCount);
       for (let i = olderCount - 1; i >= 0; i--) {
@@ -260,7 +260,7 @@ class PageWriter {
     let position = writeCounter(bytes, this.#position, 0);
     position = writeCounter(bytes, position, key.length);
     position = copyBytes(bytes, position, key, 0, key.length);
-    bytes[position++] = this.isInsideKey ? GOES_ON : 0;
+    bytes[position++] = this.isInsideKey ? IS_CONTINUED : 0;
     position = writeCounter(bytes, position, count);
     for (let i = 0; i < count; i++) {
       position = writeCounter(bytes, position, this.#olderMains[i]!);
@@ -395,7 +395,7 @@ class PageReader {
       }
     }
     index.set(id, main, sub, createRevision, version, low, high);
-    if ((flags & GOES_ON) !== 0) {
+    if ((flags & IS_CONTINUED) !== 0) {
       this.#openId = id;
       this.#oldest = 0;
     } else if (version === 0 || (flags & HAS_HISTORY) !== 0) index.prune(id, this.#compactRevision);
@@ -410,7 +410,7 @@ class PageReader {
       const sub = this.#counter();
       this.#oldest = this.#index.addOlder(id, this.#oldest, main, sub >>> 1, (sub & 1) !== 0);
     }
-    if ((flags & GOES_ON) !== 0) return;
+    if ((flags & IS_CONTINUED) !== 0) return;
     this.#openId = -1;
     this.#index.prune(id, this.#compactRevision);
   }

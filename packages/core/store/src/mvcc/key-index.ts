@@ -139,8 +139,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
     }
     const id = this.#newRow(bytes, start, end);
     hashes.add(hash, id);
-    const isThere = this.#order.seek(bytes, start, end);
-    assert(!isThere, "a key is in the order but not in the hash table");
+    const isReachable = this.#order.seek(bytes, start, end);
+    assert(!isReachable, "a key is in the order but not in the hash table");
     this.#order.insertHere(id, this.addressOf(id));
     return id;
   }
@@ -543,8 +543,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
     const memory = this.#arena.memory(address);
     const start = this.#arena.offset(address);
     const end = start + this.#arena.length(address);
-    const isThere = this.#order.seek(memory, start, end);
-    assert(isThere, "a key is in the hash table but not in the order");
+    const isReachable = this.#order.seek(memory, start, end);
+    assert(isReachable, "a key is in the hash table but not in the order");
     this.#order.removeHere();
     if (!this.#isLoading) this.#hashes.remove(hashKey(memory, start, end, this.#hashSeed), id);
     this.#setAddress(id, NO_ADDRESS);

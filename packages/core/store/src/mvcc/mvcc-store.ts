@@ -20,8 +20,8 @@
 import { assert, CorruptionError, latin1ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
+import type { HistoryEvent, HistoryReader, LeaseAttachments, RevisionSink } from "../interfaces.ts";
 import { DEFAULT_READ_SIZES, type ReadSizes } from "../read-limits.ts";
-import type { HistoryEvent, HistoryReader, LeaseAttachments, RevisionSink } from "../seams.ts";
 import { ByteSlab } from "./byte-slab.ts";
 import { EventBuffer } from "./event-buffer.ts";
 import { HistoryRecord } from "./history-record.ts";

@@ -5,7 +5,7 @@
 
 import { assert, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, mvccpb } from "@kvorum/proto";
-import type { HistoryEvent, HistoryReader, RevisionEvents } from "../seams.ts";
+import type { HistoryEvent, HistoryReader, RevisionEvents } from "../interfaces.ts";
 import type { WatchBatch, Watcher, WatchSink } from "../watch/watcher.ts";
 
 export interface ModelChange {

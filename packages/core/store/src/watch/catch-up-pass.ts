@@ -10,9 +10,9 @@
  */
 
 import { assert } from "@kvorum/base";
+import type { HistoryEvent, HistoryReader } from "../interfaces.ts";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
 import { copyBytes } from "../mvcc/varint.ts";
-import type { HistoryEvent, HistoryReader } from "../seams.ts";
 import {
   type EventParts,
   EventScratch,

@@ -77,13 +77,13 @@ test("fragmentEvents() does not split a response below the threshold or with a s
 });
 
 test("fragmentEvents() packs greedily below the threshold, reserving space for the fragment flag", () => {
-  const roomForTwo = HEADER_BYTES + 2 + 2 * event.length + 1;
+  const bytesForTwo = HEADER_BYTES + 2 + 2 * event.length + 1;
   assert.deepEqual(
-    fragments(5, roomForTwo)!.map((chunk) => chunk.length / event.length),
+    fragments(5, bytesForTwo)!.map((chunk) => chunk.length / event.length),
     [2, 2, 1],
   );
   assert.deepEqual(
-    fragments(5, roomForTwo - 1)!.map((chunk) => chunk.length / event.length),
+    fragments(5, bytesForTwo - 1)!.map((chunk) => chunk.length / event.length),
     [1, 1, 1, 1, 1],
   );
 });

@@ -104,7 +104,7 @@ export function fragmentEvents(options: {
 }): readonly Uint8Array[] | null {
   const { events, overheadBytes, thresholdBytes } = options;
   if (overheadBytes + events.length < thresholdBytes || options.eventsCount < 2) return null;
-  const roomBytes = thresholdBytes - overheadBytes - FRAGMENT_FLAG_BYTES;
+  const capacityBytes = thresholdBytes - overheadBytes - FRAGMENT_FLAG_BYTES;
   const chunks: Uint8Array[] = [];
   const reader = new Reader(events);
   let start = 0;
@@ -112,7 +112,7 @@ export function fragmentEvents(options: {
     const offset = reader.position;
     assert(reader.tag() === EVENTS_FIELD, "unexpected field among the events of a batch");
     reader.skip(EVENTS_FIELD);
-    if (offset > start && reader.position - start >= roomBytes) {
+    if (offset > start && reader.position - start >= capacityBytes) {
       chunks.push(events.subarray(start, offset));
       start = offset;
     }

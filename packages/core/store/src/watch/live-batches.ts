@@ -6,8 +6,8 @@
  */
 
 import { assert } from "@kvorum/base";
+import type { RevisionEvents } from "../interfaces.ts";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
-import type { RevisionEvents } from "../seams.ts";
 import { EventScratch, sizeEventField, writeEventField } from "./event-encoding.ts";
 import { ViewFlag, type WatchBatch } from "./watcher.ts";
 

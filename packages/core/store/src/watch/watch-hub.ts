@@ -23,7 +23,7 @@
  */
 
 import { assert } from "@kvorum/base";
-import type { HistoryReader, RevisionEvents, RevisionSink } from "../seams.ts";
+import type { HistoryReader, RevisionEvents, RevisionSink } from "../interfaces.ts";
 import { CatchUpPass } from "./catch-up-pass.ts";
 import { HeldEvents } from "./held-events.ts";
 import { LiveBatches } from "./live-batches.ts";
@@ -232,10 +232,10 @@ export class WatchHub implements RevisionSink {
         this.#future.remove(watcher);
         break;
       case WatcherState.behind:
-        this.#behind.noteGone();
+        this.#behind.noteRemoved();
         break;
       case WatcherState.blocked:
-        this.#blocked.noteGone();
+        this.#blocked.noteRemoved();
         break;
     }
     this.#forget(watcher);
@@ -362,7 +362,7 @@ export class WatchHub implements RevisionSink {
     const formerNextRevision = this.#nextRevision;
     this.#history = history;
     this.#nextRevision = history.revision + 1;
-    this.#giveUpPass();
+    this.#abortPass();
     for (const range of this.#table.ranges()) {
       for (let view = range.firstView; view !== null; view = view.next) {
         this.#leaveBehind(view, formerNextRevision);
@@ -534,7 +534,7 @@ export class WatchHub implements RevisionSink {
     const running: RunningPass = this.#running;
     // Compaction may have deleted history that the pass has yet to read.
     if (!running.isRead && this.#history.compactRevision > running.fromRevision) {
-      this.#giveUpPass();
+      this.#abortPass();
       return true;
     }
     const step = running.steps.next();
@@ -545,7 +545,7 @@ export class WatchHub implements RevisionSink {
   }
 
   /** Aborts the running pass and requeues the watchers that were not served. */
-  #giveUpPass(): void {
+  #abortPass(): void {
     if (this.#running === null) return;
     const { pass, participants, servedCount } = this.#running;
     this.#running = null;

@@ -50,7 +50,7 @@ test(`WatcherQueue keeps FIFO order when watchers are removed from the middle (s
       for (let n = isGrowing ? 1 : 3; n > 0 && model.length > 0; n--) {
         const [gone] = model.splice(random.below(model.length), 1);
         gone!.state = WatcherState.gone;
-        queue.noteGone();
+        queue.noteRemoved();
       }
     }
     assert.equal(queue.size, model.length);
@@ -65,7 +65,7 @@ test("WatcherQueue drops canceled watchers once they outnumber the live ones", (
   for (const one of all) queue.push(one);
   for (const one of all.slice(0, 990)) {
     one.state = WatcherState.gone;
-    queue.noteGone();
+    queue.noteRemoved();
   }
   assert.equal(queue.size, 10);
   assert.equal(queue.takeLowest(20), all[990]);

@@ -11,11 +11,11 @@ const MIN_DEAD_TO_SWEEP = 64;
 export class WatcherQueue {
   #items: Watcher[] = [];
   #head = 0;
-  #goneCount = 0;
+  #removedCount = 0;
 
   /** Number of queued watchers that are not in state `gone`. */
   get size(): number {
-    return this.#items.length - this.#head - this.#goneCount;
+    return this.#items.length - this.#head - this.#removedCount;
   }
 
   push(watcher: Watcher): void {
@@ -23,9 +23,10 @@ export class WatcherQueue {
   }
 
   /** Notifies the queue that one of its watchers has become `gone`. */
-  noteGone(): void {
-    this.#goneCount++;
-    if (this.#goneCount < MIN_DEAD_TO_SWEEP || this.#goneCount * 2 < this.#items.length) return;
+  noteRemoved(): void {
+    this.#removedCount++;
+    if (this.#removedCount < MIN_DEAD_TO_SWEEP || this.#removedCount * 2 < this.#items.length)
+      return;
     const kept: Watcher[] = [];
     for (let i = this.#head; i < this.#items.length; i++) {
       const watcher = this.#items[i]!;
@@ -33,7 +34,7 @@ export class WatcherQueue {
     }
     this.#items = kept;
     this.#head = 0;
-    this.#goneCount = 0;
+    this.#removedCount = 0;
   }
 
   /**
@@ -45,7 +46,7 @@ export class WatcherQueue {
       const watcher = this.#items[this.#head++]!;
       this.#trim();
       if (watcher.state !== WatcherState.gone) return watcher;
-      this.#goneCount--;
+      this.#removedCount--;
     }
     return undefined;
   }
@@ -85,7 +86,7 @@ export class WatcherQueue {
     let i = this.#head;
     for (; i < stop && out.length < range.maxTaken; i++) {
       const watcher = items[i]!;
-      if (watcher.state === WatcherState.gone) this.#goneCount--;
+      if (watcher.state === WatcherState.gone) this.#removedCount--;
       else if (watcher.nextRevision >= range.from && watcher.nextRevision <= range.to) {
         out.push(watcher);
       } else kept.push(watcher);

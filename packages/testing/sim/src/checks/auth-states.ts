@@ -42,7 +42,7 @@ export class AuthStates {
   readonly #nowMs: () => number;
   readonly #violation: (text: string) => void;
   /** Index of the last entry that was checked. */
-  #judgedIndex = 0;
+  #checkedIndex = 0;
   readonly counts = { authChanges: 0, judged: 0, denied: 0, outdated: 0 };
 
   constructor(options: { nowMs: () => number; violation: (text: string) => void }) {
@@ -61,8 +61,8 @@ export class AuthStates {
       before: () => ({ revision: auth.revision, isEnabled: auth.isEnabled }),
       applied: (entry, outcome, { revision, isEnabled }) => {
         if (outcome.isReplay) return;
-        if (isEnabled && entry.index > this.#judgedIndex) {
-          this.#judgedIndex = entry.index;
+        if (isEnabled && entry.index > this.#checkedIndex) {
+          this.#checkedIndex = entry.index;
           this.#judge(member, entry, revision, outcome.error?.message ?? null);
         }
         if (auth.revision !== revision || auth.isEnabled !== isEnabled) {

@@ -13,7 +13,7 @@ export class ClusterVersions {
   readonly #cluster: SimulatedCluster;
   readonly #violation: (text: string) => void;
   /** Index of the last entry that was checked. */
-  #judgedIndex = 0;
+  #checkedIndex = 0;
   /**
    * Target of the most recently enabled downgrade. It stays valid until the cluster version
    * changes, because the downgrade can be canceled after the leader has decided to lower the
@@ -33,8 +33,8 @@ export class ClusterVersions {
     followEntries(store, {
       before: () => ({ before: members.clusterVersion, target: members.downgradeTarget }),
       applied: (entry, _outcome, { before, target }) => {
-        if (entry.index <= this.#judgedIndex) return;
-        this.#judgedIndex = entry.index;
+        if (entry.index <= this.#checkedIndex) return;
+        this.#checkedIndex = entry.index;
         if (members.downgradeTarget !== null && members.downgradeTarget !== target) {
           this.#target = members.downgradeTarget;
         }

@@ -57,8 +57,8 @@ const PEER: Peer = { address: "simulated:1", tlsCommonName: null };
 export class ClientConnection {
   readonly #life: ServingIncarnation;
   readonly #wire: WireOptions;
-  #lastThereMs = 0;
-  #lastBackMs = 0;
+  #lastRequestMs = 0;
+  #lastResponseMs = 0;
   readonly #open = new Set<{ lost(reason: string): void; readonly server: () => ServerCall }>();
 
   constructor(life: ServingIncarnation, wire: WireOptions) {
@@ -186,8 +186,8 @@ export class ClientConnection {
 
   #there(action: () => void): void {
     const { scheduler, delayMs } = this.#wire;
-    this.#lastThereMs = Math.max(this.#lastThereMs, scheduler.nowMs + delayMs());
-    scheduler.at(this.#lastThereMs, () => this.#life.process.deliver(action));
+    this.#lastRequestMs = Math.max(this.#lastRequestMs, scheduler.nowMs + delayMs());
+    scheduler.at(this.#lastRequestMs, () => this.#life.process.deliver(action));
   }
 
   /** @param isAlways - deliver even if the server process has died. */
@@ -195,8 +195,8 @@ export class ClientConnection {
     const { scheduler, delayMs } = this.#wire;
     const { process } = this.#life;
     if (!process.isAlive && !isAlways) return;
-    this.#lastBackMs = Math.max(this.#lastBackMs, process.nowMs + delayMs());
-    scheduler.at(this.#lastBackMs, action);
+    this.#lastResponseMs = Math.max(this.#lastResponseMs, process.nowMs + delayMs());
+    scheduler.at(this.#lastResponseMs, action);
   }
 }
 

@@ -84,12 +84,12 @@ export class SimulatedMember {
   isRemoved = false;
   /** Whether the member stays down until the fault phase is over. */
   isHeldDown = false;
-  livesCount = 0;
+  incarnationsCount = 0;
   /**
    * If set, returns the number of steps after which an incarnation runs out of memory. A null
    * result means that it never runs out.
    */
-  stepsToLive: (() => number | null) | null = null;
+  stepsUntilCrash: (() => number | null) | null = null;
   readonly connections = new Set<ClientConnection>();
 
   constructor(options: {
@@ -212,7 +212,7 @@ export class SimulatedCluster {
     if (member.isUp || member.isRemoved) return;
     const { scheduler, network, random, settings, log, timerDelayMs } = this.#options;
     this.counts.starts++;
-    member.livesCount++;
+    member.incarnationsCount++;
     this.#note(`${member.name} starts`);
     const life: { current: MemberIncarnation | null } = { current: null };
     const process = new Process({
@@ -297,9 +297,9 @@ export class SimulatedCluster {
     });
   }
 
-  /** Schedules an out-of-memory crash of the current incarnation according to `stepsToLive`. */
+  /** Schedules an out-of-memory crash of the current incarnation according to `stepsUntilCrash`. */
   limitMemory(member: SimulatedMember): void {
-    const steps = member.stepsToLive?.() ?? null;
+    const steps = member.stepsUntilCrash?.() ?? null;
     if (steps === null) return;
     member.life?.process.dieAfter(steps, () => this.crash(member, "exit", "out of memory"));
   }

@@ -7,7 +7,7 @@ import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
 import { calmDisk } from "../environment/disk.ts";
 import { setWalDefaults } from "../environment/wal-settings.ts";
-import { makeCluster } from "../testing/stage.ts";
+import { makeCluster } from "../testing/calm-cluster.ts";
 import type { SimulatedMember } from "./cluster.ts";
 
 test("Member stops even if proposals are waiting for a leader", async () => {
@@ -250,10 +250,10 @@ test("Member fails no writes while transferring leadership to a partitioned memb
 
 for (const meanSyncMs of [0.5, 25]) {
   test(`a single member removes a second voter that never started, and the removal survives a crash (syncs of ${meanSyncMs} ms)`, () =>
-    takeBackVoter(meanSyncMs));
+    removeAbsentVoter(meanSyncMs));
 }
 
-async function takeBackVoter(meanSyncMs: number): Promise<void> {
+async function removeAbsentVoter(meanSyncMs: number): Promise<void> {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(1);

@@ -9,7 +9,7 @@ import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import { authpb, errorTable, etcdserverpb } from "@kvorum/proto";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { tinyReads } from "../run/plan.ts";
-import { makeCluster } from "../testing/stage.ts";
+import { makeCluster } from "../testing/calm-cluster.ts";
 import type { CallMetadata } from "./calls.ts";
 import type { SimulatedMember } from "./cluster.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { etcdserverpb, v3electionpb, v3lockpb } from "@kvorum/proto";
 import type { Scheduler } from "../environment/scheduler.ts";
 import { setWalDefaults } from "../environment/wal-settings.ts";
-import { makeCluster } from "../testing/stage.ts";
+import { makeCluster } from "../testing/calm-cluster.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
 
 async function threeMembers(): Promise<{ cluster: SimulatedCluster; scheduler: Scheduler }> {

@@ -114,7 +114,7 @@ export class ProcessBackend implements Backend {
    * requested during the hold.
    */
   #isHeld = false;
-  #isGivenUp = false;
+  #isDiscarded = false;
   #isCommitWanted = false;
   #failure: StorageError | null = null;
   #waiting: { readonly commit: number; readonly done: (error: StorageError | null) => void }[] = [];
@@ -191,7 +191,7 @@ export class ProcessBackend implements Backend {
   commit(): void {
     this.#assertUsable();
     this.#isCommitWanted = this.#isHeld;
-    if (this.#isHeld || this.#isGivenUp) return;
+    if (this.#isHeld || this.#isDiscarded) return;
     this.#disk.point(this.#process, "before commit");
     const before = this.#inner.volatileCommits;
     this.#inner.commit();
@@ -216,19 +216,19 @@ export class ProcessBackend implements Backend {
     if (this.#isCommitWanted) this.commit();
   }
 
-  giveUpBatch(): void {
-    this.#isGivenUp = true;
+  discardBatch(): void {
+    this.#isDiscarded = true;
     this.#isHeld = false;
-    this.#inner.giveUpBatch();
+    this.#inner.discardBatch();
     const lost = this.#waiting.filter(({ commit }) => commit > this.#visible);
     this.#waiting = this.#waiting.filter(({ commit }) => commit <= this.#visible);
-    for (const { done } of lost) done(givenUp());
+    for (const { done } of lost) done(abortReason());
   }
 
   flush(callback: (error: StorageError | null) => void): void {
     this.commit();
-    if (this.#isGivenUp && this.#inner.pendingOperations > 0) {
-      this.#process.complete(0, () => callback(givenUp()));
+    if (this.#isDiscarded && this.#inner.pendingOperations > 0) {
+      this.#process.complete(0, () => callback(abortReason()));
     } else if (this.#isHeld) this.#waiting.push({ commit: this.#visible + 1, done: callback });
     else if (this.#visible === this.#durable) {
       this.#process.complete(0, () => callback(this.#failure));
@@ -304,7 +304,7 @@ export class ProcessBackend implements Backend {
   }
 
   async close(): Promise<void> {
-    if (this.#failure === null && !this.#isHeld && !this.#isGivenUp) {
+    if (this.#failure === null && !this.#isHeld && !this.#isDiscarded) {
       await new Promise<void>((resolve) => this.flush(() => resolve()));
     }
     this.#process.assertAlive();
@@ -367,6 +367,6 @@ export class ProcessBackend implements Backend {
   }
 }
 
-function givenUp(): StorageError {
+function abortReason(): StorageError {
   return new StorageError("closed", { action: "commit to", path: STORE_FILE });
 }

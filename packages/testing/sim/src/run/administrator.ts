@@ -20,7 +20,7 @@ const MAX_MEMBERS = 6;
 /** Timeout for each operator request. */
 const TIMEOUT_MS = 5000;
 /** Interval between checks for members that were added to the cluster but have not been started. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 export class Administrator {
   readonly #cluster: SimulatedCluster;
@@ -163,7 +163,7 @@ export class Administrator {
    * cleans up removed members.
    */
   #look(): void {
-    this.#scheduler.after(LOOK_MS, () => {
+    this.#scheduler.after(POLL_MS, () => {
       this.#look();
       const furthest = this.#furthest();
       if (furthest === null) return;

@@ -7,7 +7,7 @@ import { etcdserverpb } from "@kvorum/proto";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
 import { setWalDefaults } from "../environment/wal-settings.ts";
-import { makeCluster } from "../testing/stage.ts";
+import { makeCluster } from "../testing/calm-cluster.ts";
 
 const ELECTION_TIMEOUT_MS = 1000;
 const REQUIRE_LEADER = { hasleader: "true" };

@@ -20,7 +20,7 @@ export const NEW_RELEASE = "3.7.1";
 export const OLD_RELEASE = "3.6.5";
 const OLD_VERSION = "3.6.0";
 /** Interval between checks for the next step. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /**
  * Maximum time to wait for a restarted member to serve clients again. After this time, the operator
  * moves on to the next member.
@@ -141,7 +141,7 @@ export class Releases {
   // Steps ------------------------------------------------------------------------------------
 
   #look(): void {
-    this.#scheduler.after(LOOK_MS, () => {
+    this.#scheduler.after(POLL_MS, () => {
       this.#look();
       this.#settleCurrent();
       if (this.#isPaused || this.#isCalling || this.#current !== null) return;

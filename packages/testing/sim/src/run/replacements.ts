@@ -10,7 +10,7 @@ import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 import type { Administrator } from "./administrator.ts";
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** Delay before a step is retried. */
 const WAIT_LIMIT_MS = 700;
 
@@ -100,7 +100,7 @@ export class Replacements {
   }
 
   #look(): void {
-    this.#scheduler.after(LOOK_MS, () => {
+    this.#scheduler.after(POLL_MS, () => {
       this.#look();
       if (this.#hasEnded) return;
       for (const member of this.#cluster.members) {

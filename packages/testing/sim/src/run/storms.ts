@@ -44,7 +44,7 @@ export class Storms {
   end(): void {
     for (const member of this.#options.cluster.members) {
       member.disk.isFull = false;
-      member.stepsToLive = null;
+      member.stepsUntilCrash = null;
       member.life?.process.liveOn();
     }
   }
@@ -98,10 +98,10 @@ export class Storms {
       cluster.slow(victim, random.pick([1, 10]));
       after(500, () => cluster.slow(victim, 0));
     }
-    victim.stepsToLive = () => (livesLeft-- > 0 ? 1 + random.below(most) : null);
+    victim.stepsUntilCrash = () => (livesLeft-- > 0 ? 1 + random.below(most) : null);
     cluster.limitMemory(victim);
     after(3000, () => {
-      victim.stepsToLive = null;
+      victim.stepsUntilCrash = null;
     });
   }
 

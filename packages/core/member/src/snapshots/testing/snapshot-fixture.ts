@@ -33,7 +33,7 @@ export const silentLogger = Logger.create({
   utcOffsetMinutes: () => 0,
 });
 
-export interface SnapshotSite {
+export interface SnapshotFixture {
   readonly disk: Disk;
   readonly fileSystem: FileSystem;
   readonly engine: BackendEngine;
@@ -41,7 +41,7 @@ export interface SnapshotSite {
   put(index: number, key: string, value: string): void;
 }
 
-export function snapshotSite({ fault }: { readonly fault?: FaultHook } = {}): SnapshotSite {
+export function snapshotFixture({ fault }: { readonly fault?: FaultHook } = {}): SnapshotFixture {
   const simulated = new SimulatedDisk(fault === undefined ? {} : { fault });
   const fileSystem = simulated.fileSystem();
   for (const path of ["/data", "/data/member", SNAP_DIRECTORY]) fileSystem.makeDirectory(path);
