@@ -68,6 +68,7 @@ import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRejected } from "./tls/create-tls.ts";
+import { probeOnlyTest } from "./v2/access.ts";
 import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 
 /** How much larger a request may be on the wire than the resulting log entry. */
@@ -97,6 +98,11 @@ export interface RunningServer {
   readonly member: GrpcMember;
   /** The bound ports of --listen-client-urls, in order, with 0 for a Unix socket. */
   readonly clientPorts: readonly number[];
+  /**
+   * The gRPC methods and the HTTP patterns of the client listeners, for the permission test.
+   * @internal
+   */
+  routes(): { readonly grpc: readonly string[]; readonly http: readonly string[] };
   /**
    * Resolves with the error that stopped the member. The error is MemberRemoved if the member was
    * removed from the cluster. The promise stays pending after a requested shutdown.
@@ -318,6 +324,7 @@ async function serve(
           scheduler: Scheduler.of(ports),
           trustsCertificates: config.clientTls.clientCertAuth,
           isV2Explicit: config.isV2Explicit,
+          isProbeOnly: probeOnlyTest(config),
         })
       : null;
     if (v2 !== null) {
@@ -398,6 +405,10 @@ async function serve(
     return {
       member,
       clientPorts: listeners.clientPorts(),
+      routes: () => ({
+        grpc: [...routes.all()].map(({ path }) => path),
+        http: httpRoutes.patterns,
+      }),
       failure: ended.failure,
       stop,
     };

@@ -1,5 +1,5 @@
 import { localClient } from "@kvorum/feature-kit";
-import { type ExtensionHost, isGet } from "@kvorum/server-core/extension";
+import { type ExtensionHost, type HttpExchange, isGet } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import type { Flags } from "./flags.ts";
 
@@ -25,9 +25,10 @@ export function start(host: ExtensionHost<Flags>): void {
     }
   });
 
-  host.serveHttp("/example/stats", (exchange) => {
+  const serveStats = (exchange: HttpExchange): void => {
     if (!isGet(exchange)) return;
     exchange.setHeader("Content-Type", "application/json");
     exchange.respond(200, `${JSON.stringify({ requests, changes: changes.value })}\n`);
-  });
+  };
+  host.serveHttp("/example/stats", serveStats, { access: "user" });
 }

@@ -46,7 +46,7 @@ export {
 } from "./calls/read-view.ts";
 export { type ApiFeature, addApiFeature, featuresOf } from "./http/api-feature.ts";
 export { setSafetyHeaders } from "./http/browser-guard.ts";
-export { certificateIdentity, identify, originOf, verifyUserPassword } from "./http/credentials.ts";
+export { identify, identifyBy } from "./http/credentials.ts";
 export {
   Dispatcher,
   type HttpProtocol,

@@ -18,6 +18,6 @@ export function start(host: ExtensionHost<PlainApiFlags>, maxUnsentBytes = MAX_U
     return dispatcher.handle(exchange, query);
   };
   // Use a raw route, because normalizing a path such as `/keys//a` would change the key, and
-  // because etcd's CORS default is unsafe.
-  host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true, reject: rejectEarly });
+  // because etcd's CORS default is unsafe. The dispatcher authenticates the callers.
+  host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true, access: "anyone", reject: rejectEarly });
 }

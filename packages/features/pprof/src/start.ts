@@ -3,5 +3,6 @@ import { createPprof } from "./pprof.ts";
 
 export function start(host: ExtensionHost): void {
   const handler = createPprof({ commandLine: process.argv.slice(1), timers: host.timers });
-  host.serveHttp("/debug/pprof/", handler);
+  // As in etcd, the profiles need no credentials.
+  host.serveHttp("/debug/pprof/", handler, { access: "anyone" });
 }

@@ -12,45 +12,21 @@
 import type { CallContext, Peer } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 import { type Auth, type Caller, tokenIndex } from "@kvorum/store";
+import {
+  certificatePrincipal,
+  certificateUser,
+  type Identity,
+  type Principal,
+  SYSTEM_PRINCIPAL,
+} from "./identity.ts";
 import { MAX_NAMED_CALLERS } from "./limits.ts";
 import type { TokenAuthority } from "./signed-tokens.ts";
 
 const BEARER = "Bearer ";
 const NO_CALLER: Caller = { username: "", authRevision: 0 };
 
-/**
- * The identity of a local call: either the member itself, which has every permission, or a user who
- * has already been authenticated.
- */
-export type Identity =
-  | "system"
-  | {
-      readonly user: string;
-      /** How the extension authenticated the user. Default: "basic". */
-      readonly auth?: "basic" | "certificate" | "token";
-    };
-
-/** The verified sender of a request, for logs. */
-export interface Principal {
-  /** Empty for an anonymous request. */
-  readonly user: string;
-  /** "internal" is the member itself, whose `user` is "system". */
-  readonly auth: "token" | "certificate" | "basic" | "internal" | "none";
-}
-
-export const SYSTEM_PRINCIPAL: Principal = { user: "system", auth: "internal" };
-const ANONYMOUS: Principal = { user: "", auth: "none" };
-
-/**
- * Returns the principal for a verified client certificate. The certificate identifies its holder
- * even if it grants no permissions.
- */
-export function certificatePrincipal(commonName: string | null): Principal {
-  return commonName ? { user: commonName, auth: "certificate" } : ANONYMOUS;
-}
-
 /** The parts of a call that identify its caller. */
-type Credentials = Pick<CallContext, "metadata" | "peer">;
+type CallOrigin = Pick<CallContext, "metadata" | "peer">;
 
 export interface CallersOptions {
   readonly auth: Auth;
@@ -88,12 +64,12 @@ export class Callers {
   }
 
   /** Whether the member itself makes the call, through an extension. */
-  isSystem(call: Credentials): boolean {
+  isSystem(call: CallOrigin): boolean {
     return this.#assigned.get(call.peer) === "system";
   }
 
   /** Whether the call's token may come from an entry that this member has not applied yet. */
-  isTokenPending(call: Credentials): boolean {
+  isTokenPending(call: CallOrigin): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
@@ -108,7 +84,7 @@ export class Callers {
    * anonymous caller has an empty name.
    * @throws RequestError InvalidAuthToken.
    */
-  of(call: Credentials): Caller | null {
+  of(call: CallOrigin): Caller | null {
     const auth = this.#auth;
     if (!auth.isEnabled) return null;
     const assigned = this.#assigned.get(call.peer);
@@ -131,13 +107,13 @@ export class Callers {
    * and retries.
    * @param caller - the result of `of` for the call.
    */
-  ofEntry(call: Credentials, caller: Caller | null): Caller | null {
+  ofEntry(call: CallOrigin, caller: Caller | null): Caller | null {
     if (caller !== null || !this.#options.trustsCertificates) return caller;
     return tokenOf(call) === undefined ? this.#certified(call) : null;
   }
 
   /** Identifies the sender whether or not auth is enabled. An invalid token is ignored. */
-  principalOf(call: Credentials): Principal {
+  principalOf(call: CallOrigin): Principal {
     const assigned = this.#assigned.get(call.peer);
     if (assigned === "system") return SYSTEM_PRINCIPAL;
     if (assigned !== undefined) return { user: assigned.user, auth: assigned.auth ?? "basic" };
@@ -153,12 +129,13 @@ export class Callers {
   }
 
   /** Returns the user named by the connection's certificate, if certificate auth applies. */
-  #certified(call: Credentials): Caller | null {
-    if (!this.#options.trustsCertificates) return null;
-    const { tlsCommonName } = call.peer;
-    // The gateway's own certificate does not identify a user.
-    const isGateway = call.metadata("grpcgateway-accept") !== undefined;
-    return tlsCommonName === null || isGateway ? null : this.#byName(tlsCommonName);
+  #certified(call: CallOrigin): Caller | null {
+    const user = certificateUser(call.peer.tlsCommonName, {
+      isTrusted: this.#options.trustsCertificates,
+      // As in etcd, only a gateway counts: gRPC clients behind a service mesh rely on its certificate.
+      isForwarded: call.metadata("grpcgateway-accept") !== undefined,
+    });
+    return user === null ? null : this.#byName(user);
   }
 
   /**
@@ -198,9 +175,22 @@ export class Callers {
    * Authorizes an operation that any user may perform.
    * @throws RequestError InvalidAuthToken, UserEmpty.
    */
-  known(call: Credentials): Caller | null {
+  known(call: CallOrigin): Caller | null {
     const caller = this.of(call);
     if (caller !== null) this.#auth.checkKnown(caller);
+    return caller;
+  }
+
+  /**
+   * Like `known`, but also rejects a signed token from before the last change of users or roles.
+   * etcd checks that only for access to keys. Kvorum's own routes and methods always do.
+   * @throws RequestError InvalidAuthToken, UserEmpty, AuthOldRevision.
+   */
+  current(call: CallOrigin): Caller | null {
+    const caller = this.known(call);
+    if (caller !== null && caller.authRevision < this.#auth.revision) {
+      throw new RequestError("AuthOldRevision");
+    }
     return caller;
   }
 
@@ -208,14 +198,14 @@ export class Callers {
    * Authorizes an operation that requires the root role.
    * @throws RequestError InvalidAuthToken, UserEmpty, UserNotFound, PermissionDenied.
    */
-  admin(call: Credentials): Caller | null {
+  admin(call: CallOrigin): Caller | null {
     const caller = this.of(call);
     if (caller !== null) this.#auth.checkAdmin(caller);
     return caller;
   }
 }
 
-export function tokenOf(call: Credentials): string | undefined {
+export function tokenOf(call: CallOrigin): string | undefined {
   const text = call.metadata("token") ?? call.metadata("authorization");
   return text === undefined ? undefined : withoutBearer(text);
 }

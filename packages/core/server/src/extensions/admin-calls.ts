@@ -29,6 +29,7 @@ export function registerAdminCall(
     path,
     bytesToUtf8,
     (json, call) => {
+      member.callers.current(call);
       member.callers.admin(call);
       respond(json).then(
         (response) => call.respond(response),

@@ -1,7 +1,8 @@
 /** A gRPC call as interceptors see it. */
 
 import type { CallContext, Peer } from "@kvorum/http2";
-import type { Callers, Principal } from "../auth/callers.ts";
+import type { Callers } from "../auth/callers.ts";
+import type { Principal } from "../auth/identity.ts";
 import type { InterceptedRequest } from "./interceptor.ts";
 import type { Interception } from "./interceptor-chain.ts";
 

@@ -12,7 +12,7 @@ import { EntryTimes } from "@kvorum/member";
 import type { PeerRequests } from "@kvorum/peer";
 import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
-import type { Principal } from "../auth/callers.ts";
+import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
@@ -40,6 +40,7 @@ import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
 import { interceptHandler } from "./intercepted-exchange.ts";
 import { Interception, InterceptorChain } from "./interceptor-chain.ts";
 import { type LocalCaller, ReplicaView } from "./replica-view.ts";
+import { admitCaller } from "./route-access.ts";
 import { settingsOf } from "./settings.ts";
 import type { SharedKey } from "./shared-key.ts";
 import { StatusExchange } from "./status-exchange.ts";
@@ -195,8 +196,16 @@ export class ExtensionRuntime {
     };
     return {
       ...settings,
-      serveHttp: (pattern, handler, options) =>
-        httpRoutes.add(pattern, guardHandler(handler, pattern, supervisor), options),
+      serveHttp: (pattern, handler, { access = "root", ...options } = {}) => {
+        const { clientCertAuth } = settings.config.clientTls;
+        const admitted: ExtensionHttpHandler = async (exchange, path, query) => {
+          const isAdmitted =
+            access === "anyone" ||
+            (await admitCaller(exchange, access, attached().replica, clientCertAuth));
+          if (isAdmitted) await handler(exchange, path, query);
+        };
+        httpRoutes.add(pattern, guardHandler(admitted, pattern, supervisor), options);
+      },
       serveHttpOn: (urls, handler) =>
         listenHttp(urls, guardHandler(handler, "listener", supervisor), {
           ...this.#options,

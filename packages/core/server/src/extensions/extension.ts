@@ -21,6 +21,7 @@ import type { LocalStream } from "../services/local-call.ts";
 import type { AdminCallHandler } from "./admin-calls.ts";
 import type { Interceptor } from "./interceptor.ts";
 import type { LocalCaller, ReplicaView } from "./replica-view.ts";
+import type { RouteAccess } from "./route-access.ts";
 import type { SharedKey } from "./shared-key.ts";
 import type { MemberReport } from "./status-exchange.ts";
 
@@ -79,10 +80,14 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   extends ExtensionSettings<Flags> {
   /**
    * Serves HTTP requests on the client listeners. `pattern` is an exact path, or a prefix that ends
-   * with a slash. The server does not authenticate requests to the route. If the handler throws or
-   * rejects, the response status is 500.
+   * with a slash. While auth is enabled, the caller needs the root role unless `access` allows
+   * more. If the handler throws or rejects, the response status is 500.
    */
-  serveHttp(pattern: string, handler: ExtensionHttpHandler, options?: RouteOptions): void;
+  serveHttp(
+    pattern: string,
+    handler: ExtensionHttpHandler,
+    options?: RouteOptions & { readonly access?: RouteAccess },
+  ): void;
   /**
    * Binds `urls` and serves every path on them with `handler`, using the TLS settings of the client
    * port. Await this method in `start`, so that an unusable URL prevents startup.

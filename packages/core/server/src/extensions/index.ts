@@ -1,6 +1,14 @@
 /** `@kvorum/server-core/extension`: everything that an extension may import from the server. */
 
-export { type Identity, type Principal, SYSTEM_PRINCIPAL } from "../auth/callers.ts";
+export {
+  type Credentials,
+  certificateCredentials,
+  httpCredentials,
+  type Identity,
+  type Principal,
+  passwordCredentials,
+  SYSTEM_PRINCIPAL,
+} from "../auth/identity.ts";
 export type { FoundCluster } from "../cluster/bootstrap.ts";
 export { type FlagSpec, type FlagTable, flag } from "../config/flags.ts";
 export { parseRotation } from "../config/log-settings.ts";

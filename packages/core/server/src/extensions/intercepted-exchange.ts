@@ -1,7 +1,7 @@
 /** Applies the interceptors to the v2 HTTP API, which does not go through the gRPC services. */
 
 import { GrpcStatus } from "@kvorum/proto";
-import type { Principal } from "../auth/callers.ts";
+import type { Principal } from "../auth/identity.ts";
 import { httpStatusOf } from "../gateway/status-response.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";

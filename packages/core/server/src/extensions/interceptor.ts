@@ -2,7 +2,7 @@
 
 import type { Peer } from "@kvorum/http2";
 import type { EntryPhases } from "@kvorum/member";
-import type { Principal } from "../auth/callers.ts";
+import type { Principal } from "../auth/identity.ts";
 import type { KeyOperation } from "../v2/key-admission.ts";
 
 /**

@@ -1,12 +1,17 @@
 /** The state of the local member that extensions may read directly, without consensus or permission checks. */
 
-import { bytesToUtf8 } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { KeyBrowser } from "@kvorum/store";
-import type { Identity } from "../auth/callers.ts";
-import type { PasswordCall, Passwords } from "../auth/passwords.ts";
+import {
+  type Authenticated,
+  authenticate,
+  type Credentials,
+  type Identity,
+} from "../auth/identity.ts";
+import type { Passwords } from "../auth/passwords.ts";
+import type { HttpExchange } from "../http/exchange.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
 import { Accounts } from "../v2/accounts.ts";
 
@@ -206,48 +211,52 @@ export class ReplicaView {
     return new Promise((resolve) => this.#member.afterReadIndex(resolve));
   }
 
-  /** Resolves with null if the password is correct. Correct passwords are cached until they change. */
-  async verifyPassword(
-    user: string,
-    password: string,
-    call: PasswordCall,
-  ): Promise<RequestError | null> {
-    const storedHash = (): string =>
-      bytesToUtf8(this.#member.store.auth.user(user)?.password ?? new Uint8Array(0));
-    if (this.#passwords.isRemembered(password, storedHash())) return null;
-    // The user may have just been added or changed through another member, so wait for a read
-    // index. If there is no quorum, use the local state.
-    if (this.#member.expectsLeader) await this.readIndex();
-    const hash = storedHash();
-    try {
-      const isCorrect = await this.#passwords.verifyAndRemember(password, hash, call);
-      return isCorrect === true && storedHash() === hash ? null : new RequestError("AuthFailed");
-    } catch (error) {
-      if (error instanceof RequestError) return error;
-      throw error;
-    }
+  /** Verifies the credentials of an HTTP request. */
+  authenticate(
+    credentials: Credentials,
+    exchange: Pick<HttpExchange, "onGone">,
+  ): Promise<Authenticated | RequestError> {
+    const call = { isOpen: true };
+    exchange.onGone(() => {
+      call.isOpen = false;
+    });
+    const accounts = {
+      auth: () => this.#member.store.auth,
+      passwords: this.#passwords,
+      catchUp: async () => this.#member.expectsLeader && (await this.readIndex()),
+      checkToken: async (token: string) => {
+        const user = await this.#userOf({ metadata: [["token", token]] });
+        return user instanceof RequestError ? user : null;
+      },
+    };
+    return authenticate(credentials, accounts, call);
   }
 
   /** Resolves with the caller's roles and permissions, or with null while auth is off. */
   async accessOf(caller: LocalCaller): Promise<UserAccess | RequestError | null> {
-    const { callers, store } = this.#member;
+    const user = await this.#userOf(caller);
+    if (typeof user !== "string") return user;
+    const { auth } = this.#member.store;
+    const roles = auth.user(user)?.roles ?? [];
+    const { READ, WRITE } = authpb.PermissionType;
+    const permissions = roles
+      .flatMap((role) => auth.role(role)?.keyPermission ?? [])
+      .map(({ key, rangeEnd, permType }) => ({
+        key,
+        rangeEnd,
+        read: permType !== WRITE,
+        write: permType !== READ,
+      }));
+    return { user, isRoot: roles.includes("root"), roles, permissions };
+  }
+
+  /** Resolves with the caller's user name, or with null while auth is off. */
+  async #userOf(caller: LocalCaller): Promise<string | RequestError | null> {
+    const { callers } = this.#member;
     const context = this.#contextOf(caller);
     const error = callers.isTokenPending(context) ? await this.readIndex() : null;
-    if (error !== null) return error;
     try {
-      const user = callers.known(context)?.username;
-      if (user === undefined) return null;
-      const roles = store.auth.user(user)?.roles ?? [];
-      const { READ, WRITE } = authpb.PermissionType;
-      const permissions = roles
-        .flatMap((role) => store.auth.role(role)?.keyPermission ?? [])
-        .map(({ key, rangeEnd, permType }) => ({
-          key,
-          rangeEnd,
-          read: permType !== WRITE,
-          write: permType !== READ,
-        }));
-      return { user, isRoot: roles.includes("root"), roles, permissions };
+      return error ?? callers.current(context)?.username ?? null;
     } catch (cause) {
       if (cause instanceof RequestError) return cause;
       throw cause;

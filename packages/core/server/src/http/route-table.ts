@@ -39,6 +39,10 @@ export class RouteTable {
     this.#prefixes.sort((a, b) => b.length - a.length);
   }
 
+  get patterns(): readonly string[] {
+    return [...this.#routes.keys()];
+  }
+
   find(path: string): HttpRoute | undefined {
     return this.#routes.get(this.#routes.has(path) ? path : this.#prefixOf(path));
   }

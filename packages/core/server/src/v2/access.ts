@@ -8,8 +8,14 @@
 import { bytesToLatin1, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import type { authpb, RequestError } from "@kvorum/proto";
 import type { ByteText } from "@kvorum/store";
-import { certificatePrincipal, type Principal } from "../auth/callers.ts";
+import {
+  type Credentials,
+  certificatePrincipal,
+  httpCredentials,
+  type Principal,
+} from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
+import type { ServerConfig } from "../config/server-config.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type Accounts, GUEST, ROOT, type Role, type User } from "./accounts.ts";
 import { respondKeyError } from "./key-errors.ts";
@@ -20,6 +26,9 @@ const NEEDS_V2_USER =
 const NEEDS_V3_ROOT =
   "v3 authentication is enabled, so the v2 API requires the credentials of a v3 user with the " +
   "root role; start etcd with --enable-v2=true to allow anonymous access";
+const PROBE_ONLY =
+  "the JSON gateway is disabled, so this port serves the v2 API only to clients with a " +
+  "certificate; start etcd with --enable-v2=true to allow other clients";
 
 /** The key access that a request requires. */
 export interface KeyWish {
@@ -45,6 +54,8 @@ export interface AccessOptions {
    * keys.
    */
   readonly isV2Explicit?: boolean;
+  /** Whether the request came to a port on which Go etcd serves only probes and metrics. */
+  readonly isProbeOnly?: (exchange: HttpExchange) => boolean;
 }
 
 /**
@@ -77,11 +88,11 @@ export class Access {
    */
   checkEntry(exchange: HttpExchange, decided: (denial: string | null) => void): void {
     const { accounts, member, isV2Explicit } = this.#options;
-    if (isV2Explicit === true || !member.store.auth.isEnabled) decided(null);
+    if (isV2Explicit === true) decided(null);
+    else if (this.#options.isProbeOnly?.(exchange) === true) decided(PROBE_ONLY);
+    else if (!member.store.auth.isEnabled) decided(null);
     else if (!accounts.isEnabled) {
       this.#checkV3Root(exchange, (isRoot) => decided(isRoot ? null : NEEDS_V3_ROOT));
-    } else if (exchange.header("authorization") === undefined && isProxied(exchange)) {
-      decided(NEEDS_V2_USER);
     } else this.#identify(exchange, (user) => decided(user === null ? NEEDS_V2_USER : null));
   }
 
@@ -129,43 +140,31 @@ export class Access {
     });
   }
 
-  #certificateName(exchange: HttpExchange): string | null {
-    return this.#options.trustsCertificates ? exchange.tlsCommonName : null;
+  #credentialsOf(exchange: HttpExchange): Credentials {
+    return httpCredentials(exchange, this.#options.trustsCertificates);
   }
 
-  /** Finds the v2 user. The certificate is used only if there is no Authorization header. */
+  /** Finds the v2 user. */
   #identify(exchange: HttpExchange, done: (user: User | null) => void): void {
     const { accounts } = this.#options;
-    const header = exchange.header("authorization");
-    if (header === undefined) {
-      const name = this.#certificateName(exchange);
-      done(name === null ? null : accounts.user(name));
+    const sent = this.#credentialsOf(exchange);
+    if (sent.kind !== "password") {
+      done(sent.kind === "certificate" ? accounts.user(sent.user) : null);
       return;
     }
-    const sent = credentialsOf(header);
-    if (sent === null) {
-      done(null);
-      return;
-    }
-    const user = accounts.user(sent.name);
+    const user = accounts.user(sent.user);
     this.#verify(exchange, sent, user?.password ?? "", (isRight) => done(isRight ? user : null));
   }
 
   #checkV3Root(exchange: HttpExchange, done: (isRoot: boolean) => void): void {
     const { auth } = this.#options.member.store;
-    const header = exchange.header("authorization");
-    if (header === undefined) {
-      const name = isProxied(exchange) ? null : this.#certificateName(exchange);
-      done(name !== null && auth.user(name)?.roles.includes(ROOT) === true);
-      return;
-    }
-    const sent = credentialsOf(header);
-    if (sent === null) {
-      done(false);
+    const sent = this.#credentialsOf(exchange);
+    if (sent.kind !== "password") {
+      done(sent.kind === "certificate" && auth.user(sent.user)?.roles.includes(ROOT) === true);
       return;
     }
     const rootPassword = (): string => {
-      const user = auth.user(sent.name);
+      const user = auth.user(sent.user);
       return user?.roles.includes(ROOT) === true ? bytesToUtf8(user.password) : "";
     };
     const stored = rootPassword();
@@ -176,13 +175,13 @@ export class Access {
   /** @param hash - a bcrypt hash. An empty hash matches no password. */
   #verify(
     exchange: HttpExchange,
-    { name, password }: { name: string; password: string },
+    { user, password }: { user: string; password: string },
     hash: string,
     decided: (isRight: boolean) => void,
   ): void {
     const { passwords } = this.#options;
     const done = (isRight: boolean): void => {
-      if (isRight) this.#verified.set(exchange, name);
+      if (isRight) this.#verified.set(exchange, user);
       decided(isRight);
     };
     if (passwords.isRemembered(password, hash)) {
@@ -202,14 +201,6 @@ export class Access {
   }
 }
 
-/**
- * Returns whether a proxy forwarded the request. If so, the certificate identifies the proxy and
- * not the client.
- */
-function isProxied(exchange: HttpExchange): boolean {
-  return exchange.header("x-forwarded-for") !== undefined;
-}
-
 function allows({ role, permissions }: Role, { key, isWrite, isRecursive }: KeyWish): boolean {
   if (role === ROOT) return true;
   const patterns = (isWrite ? permissions.write : permissions.read) ?? [];
@@ -220,10 +211,14 @@ function allows({ role, permissions }: Role, { key, isWrite, isRecursive }: KeyW
   });
 }
 
-function credentialsOf(header: string): { name: string; password: string } | null {
-  const match = /^basic +([A-Za-z0-9+/]+={0,2})$/i.exec(header);
-  if (match === null) return null;
-  const text = Buffer.from(match[1]!, "base64").toString("utf8");
-  const colon = text.indexOf(":");
-  return colon < 0 ? null : { name: text.slice(0, colon), password: text.slice(colon + 1) };
+/**
+ * Returns the `isProbeOnly` test for a configuration. Without the gateway, the ports of
+ * --listen-client-http-urls change nothing in Go etcd 3.6 and later, so operators may leave them
+ * less protected than the gRPC ports.
+ */
+export function probeOnlyTest(config: ServerConfig): (exchange: HttpExchange) => boolean {
+  const { clientTls, enableGrpcGateway, listenClientHttpUrls } = config;
+  if (enableGrpcGateway || listenClientHttpUrls.length === 0) return () => false;
+  const requiresCertificate = clientTls.clientCertAuth || clientTls.trustedCaFile !== "";
+  return ({ isSecure }) => !(isSecure && requiresCertificate);
 }

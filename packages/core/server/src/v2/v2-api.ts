@@ -6,7 +6,7 @@
 import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
-import type { Principal } from "../auth/callers.ts";
+import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
@@ -44,6 +44,7 @@ export interface V2ApiOptions {
   readonly trustsCertificates: boolean;
   /** --enable-v2=true was set explicitly. */
   readonly isV2Explicit: boolean;
+  readonly isProbeOnly: (exchange: HttpExchange) => boolean;
 }
 
 export class V2Api {

@@ -18,7 +18,7 @@ export function start(host: ExtensionHost): void {
       loaded.serve(exchange, path.slice(PREFIX.length));
     },
     // Use a raw route, so that the responses do not get etcd's CORS headers.
-    { isRaw: true },
+    { isRaw: true, access: "anyone" },
   );
   void host.ready.then(() => {
     for (const url of consoleUrls(host.config)) host.log.info("serving the web console", { url });

@@ -7,6 +7,7 @@ import type { Flags } from "./flags.ts";
 import { BlockingQueries } from "./http/blocking.ts";
 import { ConsulProtocol } from "./http/protocol.ts";
 import { AgentIndex } from "./model/agent-index.ts";
+import { CONSUL_ROUTES } from "./route-key.ts";
 import { agentRoutes } from "./routes/agent.ts";
 import { catalogRoutes } from "./routes/catalog.ts";
 import { CatalogReader } from "./routes/catalog-reader.ts";
@@ -22,13 +23,15 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   metrics.waiting.readFrom(() => blocking.count);
   const reader = new CatalogReader(host, sharedCatalog(host), blocking);
   const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
+  const routes = [
+    ...agentRoutes(reader, index),
+    ...catalogRoutes(reader),
+    ...kvRoutes(host, blocking),
+    ...statusRoutes(host),
+  ];
+  for (const route of routes) host.provide(CONSUL_ROUTES, route);
   const protocol = new ConsulProtocol(host, {
-    routes: [
-      ...agentRoutes(reader, index),
-      ...catalogRoutes(reader),
-      ...kvRoutes(host, blocking),
-      ...statusRoutes(host),
-    ],
+    routes,
     view: reader.view,
     onResponse: (status) => metrics.responses.child(String(status)).increment(),
   });

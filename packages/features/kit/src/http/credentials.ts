@@ -1,77 +1,64 @@
-/**
- * Identifies the sender of a request. Invalid credentials never cause a fallback to the next
- * authentication method.
- */
+/** Identifies the sender of a request, with the rules of `core/server/src/auth/identity.ts`. */
 
-import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import {
+  type Credentials,
+  certificateCredentials,
+  type ExtensionHost,
+  type HttpExchange,
+  httpCredentials,
+} from "@kvorum/server-core/extension";
 import type { Caller } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
 
 /**
- * Identifies the sender. This function does not verify a token. It forwards the token to the
- * services, which verify it on each call.
- * @throws Problem
+ * Identifies the sender by the Authorization header or the client certificate.
+ * @throws Problem if auth is on and the request has no valid credentials.
  */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
-  const { address, metadata } = originOf(exchange);
-  // While auth is off, the identity only names the sender in the audit log.
-  if (!host.replica.isAuthEnabled)
-    return { address, metadata, identity: certificateIdentity(host, exchange) };
-  const header = exchange.header("authorization");
-  if (header === undefined) {
-    const identity = certificateIdentity(host, exchange);
-    if (identity === undefined) throw new Problem("UserEmpty");
-    return { address, metadata, identity };
-  }
-  const [, scheme = "", value = ""] = /^(\S+) +(\S+)$/.exec(header) ?? [];
-  switch (scheme.toLowerCase()) {
-    case "bearer":
-      return { address, metadata: [...metadata, ["token", value]] };
-    case "basic": {
-      const pair = Buffer.from(value, "base64").toString();
-      return { address, metadata, ...(await verifyUserPassword(host, exchange, pair)) };
+  const credentials = httpCredentials(exchange, host.config.clientTls.clientCertAuth);
+  if (host.replica.isAuthEnabled) {
+    if (credentials.kind === "none") throw new Problem("UserEmpty");
+    if (credentials.kind === "malformed") {
+      throw /^basic +\S+$/i.test(exchange.header("authorization")!)
+        ? new Problem("AuthFailed")
+        : new Problem("UserEmpty", "the Authorization header must use the Bearer or Basic scheme");
     }
-    default:
-      throw new Problem(
-        "UserEmpty",
-        "the Authorization header must use the Bearer or Basic scheme",
-      );
   }
+  return await identifyBy(host, exchange, credentials);
+}
+
+/**
+ * Identifies the sender by `presented`, or by the client certificate if that is null. The sender may
+ * be anonymous.
+ * @throws Problem if the credentials are invalid.
+ */
+export async function identifyBy(
+  host: ExtensionHost,
+  exchange: HttpExchange,
+  presented: Credentials | null,
+): Promise<Caller> {
+  const { address, metadata } = originOf(exchange);
+  // While auth is off, the certificate only names the sender in the audit log.
+  const credentials =
+    presented !== null && host.replica.isAuthEnabled
+      ? presented
+      : certificateCredentials(exchange, host.config.clientTls.clientCertAuth);
+  const sender = await host.replica.authenticate(credentials, exchange);
+  if ("code" in sender) throw new Problem(sender.code, sender.message);
+  return {
+    address,
+    identity: sender.identity,
+    metadata: [...metadata, ...(sender.metadata ?? [])],
+    ...(credentials.kind === "password" ? { password: credentials.password } : {}),
+  };
 }
 
 /** The address and headers that interceptors see for the calls of a request. */
-export function originOf(exchange: HttpExchange) {
+function originOf(exchange: HttpExchange) {
   const metadata: [string, string][] = [];
   for (const name of ["traceparent", "user-agent"]) {
     const value = exchange.header(name);
     if (value !== undefined) metadata.push([name, value]);
   }
   return { address: exchange.remoteAddress, metadata };
-}
-
-/** Returns the user that a verified client certificate names, if any. */
-export function certificateIdentity(host: ExtensionHost, exchange: HttpExchange) {
-  const user = host.config.clientTls.clientCertAuth ? exchange.tlsCommonName : null;
-  return user === null ? undefined : { user, auth: "certificate" as const };
-}
-
-/**
- * Verifies a user name and password, and caches a successful result.
- * @param pair - `user:password`.
- * @throws Problem
- */
-export async function verifyUserPassword(
-  host: ExtensionHost,
-  exchange: HttpExchange,
-  pair: string,
-) {
-  const [, user, password] = /^([^:]+):(.*)$/s.exec(pair) ?? [];
-  if (user === undefined || password === undefined) throw new Problem("AuthFailed");
-  const interest = { isOpen: true };
-  exchange.onGone(() => {
-    interest.isOpen = false;
-  });
-  const error = await host.replica.verifyPassword(user, password, interest);
-  if (error !== null) throw new Problem(error.code, error.message);
-  return { identity: { user }, password };
 }

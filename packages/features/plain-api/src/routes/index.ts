@@ -1,7 +1,6 @@
 /** The route table of the plain API. Changes to version 1 may only add routes and fields. */
 
 import {
-  accessOf,
   featuresOf,
   findProblemType,
   jsonReply,
@@ -77,20 +76,5 @@ export const builtInRoutes: readonly Route[] = [
 /** Returns the built-in routes, followed by those of the enabled features. */
 export function routesOf(host: ExtensionHost): readonly Route[] {
   const added = featuresOf(host).flatMap(({ routes }) => routes);
-  return [...builtInRoutes, ...added.map(withVerifiedCaller)];
-}
-
-/**
- * Wraps a feature's route so that the caller is verified first. A Bearer token is verified only by
- * a call to the member, and the route might respond without making such a call.
- */
-function withVerifiedCaller(added: Route): Route {
-  if (added.isPublic === true) return added;
-  return {
-    ...added,
-    async handle(request) {
-      await accessOf(request.calls);
-      return await added.handle(request);
-    },
-  };
+  return [...builtInRoutes, ...added];
 }

@@ -3,13 +3,12 @@
  * token.
  */
 
+import { type Caller, identifyBy } from "@kvorum/feature-kit";
 import {
-  type Caller,
-  certificateIdentity,
-  originOf,
-  verifyUserPassword,
-} from "@kvorum/feature-kit";
-import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+  type ExtensionHost,
+  type HttpExchange,
+  passwordCredentials,
+} from "@kvorum/server-core/extension";
 import type { Query } from "./query.ts";
 
 /**
@@ -22,11 +21,8 @@ export async function identify(
   exchange: HttpExchange,
   query: Query,
 ): Promise<Caller> {
-  const origin = originOf(exchange);
-  const token = host.replica.isAuthEnabled ? tokenOf(exchange, query) : "";
-  if (token === "") return { ...origin, identity: certificateIdentity(host, exchange) };
-  const { identity } = await verifyUserPassword(host, exchange, token);
-  return { ...origin, identity };
+  const token = tokenOf(exchange, query);
+  return await identifyBy(host, exchange, token === "" ? null : passwordCredentials(token));
 }
 
 function tokenOf(exchange: HttpExchange, query: Query): string {
