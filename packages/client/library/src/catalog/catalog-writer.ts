@@ -4,15 +4,20 @@ import {
   assess,
   beatKey,
   CatalogError,
+  CatalogView,
   type CheckResult,
+  canCheck,
   checkName,
+  containsSecrets,
+  DEFAULT_LAYOUT,
   type Definition,
   type Drain,
   decodeBeat,
   decodeDefinition,
   decodeHealth,
-  decodeNode,
+  decodeSecrets,
   definitionKey,
+  encodeDefinition,
   HEALTH_STATES,
   type Health,
   healthKey,
@@ -22,11 +27,15 @@ import {
   isNetworkCheck,
   listingKey,
   MAX_VALUE_BYTES,
+  NO_NODE,
+  NODE_CHECKS,
   type NodeFacts,
   nodeDrainKey,
   nodeKey,
-  readDrain,
+  refersToSecrets,
+  secretsKey,
   shortReason,
+  splitSecrets,
   type TtlCheck,
 } from "@kvorum/catalog";
 import type { Entry } from "../entry.ts";
@@ -34,14 +43,17 @@ import { MAX_UPDATE_ATTEMPTS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import type { Operation } from "../transaction.ts";
+import { keptState } from "./kept-state.ts";
 import { readCheckers, tryDecode, unlessDenied } from "./lenient-reads.ts";
 
 /** The keys of one instance, read at one revision. An unreadable value is treated as absent. */
 interface Current {
-  readonly entries: ReadonlyMap<string, Entry>;
+  readonly entries: Map<string, Entry>;
   readonly definition: Definition | null;
   readonly health: Health | null;
   readonly lease: bigint | null;
+  /** By check ID. */
+  readonly beats: ReadonlyMap<string, CheckResult>;
 }
 
 /** The keys that an instance should have. The listing is derived from them. */
@@ -51,7 +63,26 @@ interface Wanted {
   readonly lease: bigint | null;
   /** The TTL checks whose heartbeats are kept. Default: all. */
   readonly keptBeats?: ReadonlySet<string>;
+  /** The value of the secrets key; null deletes it. Default: unchanged. */
+  readonly secrets?: { readonly value: string | null; readonly entry: Entry | null };
 }
+
+export interface RegisterOptions extends CallOptions {
+  readonly lease?: bigint | null;
+  /** Fails with `Conflict` unless the stored definition has this revision; 0 means none. */
+  readonly ifRevision?: number;
+  /**
+   * The IDs of checks that keep their state even if their settings change. Their TTL and their
+   * deregistration delay start again.
+   */
+  readonly restartedChecks?: readonly string[];
+}
+
+/** What a caller assumes about a node that it may not read. */
+const HEALTHY_NODE: NodeFacts = {
+  node: { address: "", metadata: {}, checks: [] },
+  nodeDrain: null,
+};
 
 /**
  * Writes to the service catalog. Methods throw a `CatalogError` for invalid input or an unknown
@@ -70,41 +101,52 @@ export class CatalogWriter {
   /**
    * Creates or replaces a definition; see `parseDefinition()`. An existing drain and the state of
    * each unchanged check are preserved. Registering the same definition again writes nothing.
-   *
-   * @param options.ifRevision - fails with `Conflict` unless the stored definition has this
-   *   revision.
    */
   async register(
     name: InstanceName,
     definition: Definition,
-    options: CallOptions & { readonly lease?: bigint | null; readonly ifRevision?: number } = {},
+    options: RegisterOptions = {},
   ): Promise<void> {
-    const { lease = null, ifRevision, ...call } = options;
+    const { lease = null, ifRevision, restartedChecks = [], ...call } = options;
     checkInstanceName(name);
     if (new TextEncoder().encode(JSON.stringify(definition)).length > MAX_VALUE_BYTES / 2)
       throw invalid(`the definition is larger than ${MAX_VALUE_BYTES / 2} bytes`);
-    let kept = new Set<string>();
-    await this.#requireChecker(definition, call);
-    await this.#update(name, call, ({ definition: previous, entries, health }) => {
-      if (ifRevision !== undefined && entries.get(definitionKey(name))?.revision !== ifRevision)
+    const canSplit = await this.#requireChecker(name, definition, call);
+    let before!: Current;
+    let kept!: ReturnType<typeof keptState>;
+    await this.#update(name, call, async (current) => {
+      if (
+        ifRevision !== undefined &&
+        (current.entries.get(definitionKey(name))?.revision ?? 0) !== ifRevision
+      )
         throw new CatalogError(
           "Conflict",
           `${name.service}/${name.id} has been changed by another writer`,
         );
-      const before = new Set(previous?.checks.map((check) => JSON.stringify(check)));
-      const unchanged = definition.checks.filter((check) => before.has(JSON.stringify(check)));
-      kept = new Set(unchanged.map(({ id }) => id));
-      const checks = health?.checks.filter(({ id }) => kept.has(id)) ?? [];
+      const { checks, ...secrets } = canSplit
+        ? await this.#splitSecrets(name, definition, current, call)
+        : { checks: definition.checks };
+      before = current;
+      kept = keptState(current, checks, restartedChecks, this.#nowMs());
       return {
-        definition: { ...definition, drain: previous?.drain ?? definition.drain },
-        health: health === null || checks.length === 0 ? null : { ...health, checks },
+        definition: { ...definition, checks, drain: current.definition?.drain ?? definition.drain },
+        health: kept.health,
         lease,
-        keptBeats: kept,
+        keptBeats: kept.ids,
+        ...secrets,
       };
     });
-    for (const { type, id, initialState } of definition.checks) {
-      if (type === "ttl" && initialState !== "critical" && !kept.has(id))
-        await this.beat(name, id, { state: initialState, reason: "" }, call);
+    for (const check of definition.checks) {
+      const { id } = check;
+      if (check.type !== "ttl" || (kept.ids.has(id) && !restartedChecks.includes(id))) continue;
+      const previous = before.definition?.checks.find((one) => one.id === id);
+      if (kept.ids.has(id) && previous?.type === "ttl") {
+        await this.#beat(name, id, null, previous.ttlSeconds !== check.ttlSeconds, call);
+        continue;
+      }
+      const inherited = kept.health?.checks.find((status) => status.id === id);
+      const result = inherited ?? { state: check.initialState, reason: "" };
+      if (result.state !== "critical") await this.beat(name, id, result, call);
     }
   }
 
@@ -113,13 +155,21 @@ export class CatalogWriter {
    * on the definition too, because a checker would restore a listing that was deleted on its own.
    */
   async deregister(name: InstanceName, options: CallOptions = {}): Promise<boolean> {
-    checkName("the service name", name.service);
-    const listing = listingKey(this.#prefix, name);
+    if (name.service !== NODE_CHECKS) checkName("the service name", name.service);
     // Only a plain listing can have a slash in its ID.
-    if (name.id.includes("/")) return await this.#store.delete(listing, options);
-    const both = [{ delete: listing }, { delete: { prefix: instancePrefix(name) } }] as const;
-    const outcome = await this.#store.transaction({ do: both }, options);
-    return outcome.results.some(({ count }) => count > 0);
+    if (name.id.includes("/"))
+      return await this.#store.delete(listingKey(this.#prefix, name), options);
+    const deletions: Operation[] = [
+      { delete: { prefix: instancePrefix(name) } },
+      ...this.#listingKeys(name).map((key) => ({ delete: key })),
+    ];
+    const stored = await unlessDenied(this.#store.entry(definitionKey(name), options));
+    const withSecrets = { do: [...deletions, { delete: secretsKey(name) }] };
+    const outcome =
+      (tryDecode(stored, decodeDefinition)?.checks.some(refersToSecrets) &&
+        (await unlessDenied(this.#store.transaction(withSecrets, options)))) ||
+      (await this.#store.transaction({ do: deletions }, options));
+    return outcome.results.some((result) => (result as { count: number }).count > 0);
   }
 
   /** Unlists an instance until `resume()`. Its checks keep running. */
@@ -166,24 +216,70 @@ export class CatalogWriter {
     checkInstanceName(name);
     if (!HEALTH_STATES.includes(result.state))
       throw invalid(`the state must be one of ${HEALTH_STATES.join(", ")}`);
-    const value = JSON.stringify({ state: result.state, reason: shortReason(result.reason) });
+    await this.#beat(name, checkId, result, false, options);
+  }
+
+  newDrain(reason: string): Drain {
+    return { reason: shortReason(reason), sinceMs: this.#nowMs() };
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.#store.ports.clock.wallMs());
+  }
+
+  /**
+   * @param result - null repeats the last heartbeat, if it has not expired.
+   * @param replacesLease - must be set if the check's TTL has changed.
+   */
+  async #beat(
+    name: InstanceName,
+    checkId: string | null,
+    result: CheckResult | null,
+    replacesLease: boolean,
+    options: CallOptions,
+  ): Promise<void> {
     await this.#retry(name, async () => {
       const current = await this.#read(name, options);
       const check = findTtlCheck(name, definitionOf(name, current), checkId);
       const key = beatKey(name, check.id);
-      const beat = current.entries.get(key);
-      let lease = beat?.lease ?? null;
+      const last = current.beats.get(check.id);
+      const next = result ?? last;
+      if (next === undefined) return true;
+      let lease = replacesLease ? null : (current.entries.get(key)?.lease ?? null);
       if (lease !== null && !(await this.#store.renewLease(lease, options))) lease = null;
-      if (lease !== null && tryDecode(beat, decodeBeat)?.state === result.state) return true;
+      if (lease !== null && last?.state === next.state) return true;
       lease ??= await this.#store.expiringLease(check.ttlSeconds, options);
-      const unchanged = revisionCondition(current, definitionKey(name));
-      const write = { if: [unchanged], do: [{ put: key, value, lease }] };
+      const value = JSON.stringify({ state: next.state, reason: shortReason(next.reason) });
+      const guarded = result === null ? [definitionKey(name), key] : [definitionKey(name)];
+      const unchanged = guarded.map((one) => revisionCondition(current, one));
+      const write = { if: unchanged, do: [{ put: key, value, lease }] };
       return (await this.#store.transaction(write, options)).succeeded;
     });
   }
 
-  newDrain(reason: string): Drain {
-    return { reason: shortReason(reason), sinceMs: Math.floor(this.#store.ports.clock.wallMs()) };
+  /**
+   * Moves the credentials of checks to the secrets key. They stay in the definition if the caller
+   * has no access to that key, because roles from earlier releases must keep working.
+   */
+  async #splitSecrets(
+    name: InstanceName,
+    { checks }: Definition,
+    { definition: previous }: Current,
+    options: CallOptions,
+  ): Promise<Pick<Definition, "checks"> & Pick<Wanted, "secrets">> {
+    if (!checks.some(containsSecrets) && previous?.checks.some(refersToSecrets) !== true)
+      return { checks };
+    const read = { do: [{ get: secretsKey(name) }] } as const;
+    const outcome = await unlessDenied(this.#store.transaction(read, options));
+    if (outcome === null) return { checks };
+    const [entry = null] = outcome.results;
+    const split = splitSecrets(checks, tryDecode(entry, decodeSecrets) ?? []);
+    return { checks: split.checks, secrets: { value: split.secrets, entry } };
+  }
+
+  /** The checks of a node have no listing. */
+  #listingKeys(name: InstanceName): string[] {
+    return name.service === NODE_CHECKS ? [] : [listingKey(this.#prefix, name)];
   }
 
   async #setDrain(name: InstanceName, drain: Drain | null, options: CallOptions): Promise<void> {
@@ -198,18 +294,27 @@ export class CatalogWriter {
 
   /**
    * Fails if the instance needs a checker and none is running. The instance would otherwise
-   * silently stay unlisted.
+   * silently stay unlisted. Returns false if the checkers are too old to read a secrets key.
    */
-  async #requireChecker(definition: Definition, options: CallOptions): Promise<void> {
-    if (definition.isCheckedByAgent) return;
+  async #requireChecker(
+    { service }: InstanceName,
+    definition: Definition,
+    options: CallOptions,
+  ): Promise<boolean> {
+    if (definition.isCheckedByAgent) return true;
     const checkers = await readCheckers(this.#store, options);
-    if (checkers === null) return;
+    if (checkers === null) return true;
     const other = checkers.find(({ prefix }) => prefix !== this.#prefix);
     if (other !== undefined)
       throw invalid(`the cluster's --catalog-prefix is "${other.prefix}", not "${this.#prefix}"`);
+    if (definition.checks.every(({ type }) => type === "static")) return true;
+    const isChecked = (stored: Definition) =>
+      checkers.some((one) => canCheck(one, service, stored));
+    if (isChecked(definition))
+      return isChecked({ ...definition, checks: splitSecrets(definition.checks, []).checks });
     const needsProbes = definition.checks.some(isNetworkCheck);
-    if (definition.checks.length === 0 || checkers.some((one) => one.canProbe || !needsProbes))
-      return;
+    if (checkers.some((one) => one.canProbe || !needsProbes))
+      throw new CatalogError("NoChecker", "no member runs these checks; upgrade the members");
     const flags = needsProbes ? "--enable-catalog and --health-check-allow" : "--enable-catalog";
     throw new CatalogError("NoChecker", `no member runs these checks; start one with ${flags}`);
   }
@@ -217,18 +322,27 @@ export class CatalogWriter {
   async #read(name: InstanceName, options: CallOptions): Promise<Current> {
     const reads = [
       { getAll: { prefix: instancePrefix(name) } },
-      { get: listingKey(this.#prefix, name) },
-    ] as const;
-    const outcome = await this.#store.transaction({ do: reads }, options);
-    const [own = [], listing = null] = outcome.results;
-    const entries = new Map([...own, ...(listing ? [listing] : [])].map((one) => [one.key, one]));
+      ...this.#listingKeys(name).map((key) => ({ get: key })),
+    ];
+    const entries = new Map((await this.#readAll(reads, options)).map((one) => [one.key, one]));
+    const beats = new Map<string, CheckResult>();
+    for (const [key, entry] of entries) {
+      const beat = key.startsWith(beatKey(name, "")) ? tryDecode(entry, decodeBeat) : null;
+      if (beat !== null) beats.set(key.slice(beatKey(name, "").length), beat);
+    }
     const stored = entries.get(definitionKey(name));
     return {
       entries,
       definition: tryDecode(stored, decodeDefinition),
       health: tryDecode(entries.get(healthKey(name)), decodeHealth),
       lease: stored?.lease ?? null,
+      beats,
     };
+  }
+
+  async #readAll(reads: readonly Operation[], options: CallOptions): Promise<Entry[]> {
+    const { results } = await this.#store.transaction({ do: reads }, options);
+    return (results as readonly (Entry | Entry[] | null)[]).flatMap((result) => result ?? []);
   }
 
   /**
@@ -236,14 +350,16 @@ export class CatalogWriter {
    * assumed to be healthy, and the checker corrects the listing later.
    */
   async #readNode(node: string, options: CallOptions): Promise<NodeFacts> {
-    const reads = { do: [{ get: nodeKey(node) }, { get: nodeDrainKey(node) }] } as const;
-    const outcome =
-      node === "" ? null : await unlessDenied(this.#store.transaction(reads, options));
-    const [agent, drain] = outcome?.results ?? [];
-    return {
-      node: tryDecode(agent, decodeNode),
-      nodeDrain: tryDecode(drain, (text) => readDrain(JSON.parse(text))),
-    };
+    if (node === "") return NO_NODE;
+    const reads = [{ get: nodeKey(node) }, { getAll: { prefix: `${nodeKey(node)}/` } }];
+    const entries = await unlessDenied(this.#readAll(reads, options));
+    if (entries === null) return HEALTHY_NODE;
+    const view = new CatalogView(DEFAULT_LAYOUT);
+    view.apply(
+      entries.map((entry) => ({ key: entry.key, entry })),
+      1,
+    );
+    return view.nodeFacts(node);
   }
 
   /**
@@ -253,13 +369,15 @@ export class CatalogWriter {
   async #update(
     name: InstanceName,
     options: CallOptions,
-    decide: (current: Current) => Wanted | null,
+    decide: (current: Current) => Promise<Wanted> | Wanted | null,
   ): Promise<void> {
     await this.#retry(name, async () => {
       const current = await this.#read(name, options);
-      const wanted = decide(current);
+      const wanted = await decide(current);
       if (wanted === null) return true;
       const node = await this.#readNode(wanted.definition.node, options);
+      const secrets = wanted.secrets?.entry;
+      if (secrets) current.entries.set(secrets.key, secrets);
       const { changes, values } = this.#changes(name, current, wanted, node);
       if (changes.length === 0) return true;
       const unchanged = [...values.keys()].map((key) => revisionCondition(current, key));
@@ -276,19 +394,19 @@ export class CatalogWriter {
   #changes(name: InstanceName, current: Current, wanted: Wanted, node: NodeFacts) {
     const { definition, health, lease, keptBeats } = wanted;
     const changes: Operation[] = [];
-    const beats = new Map<string, CheckResult>();
-    for (const [key, entry] of current.entries) {
-      if (!key.startsWith(beatKey(name, ""))) continue;
+    const beats = new Map([...current.beats].filter(([id]) => keptBeats?.has(id) !== false));
+    for (const key of current.entries.keys()) {
       const id = key.slice(beatKey(name, "").length);
-      const beat = tryDecode(entry, decodeBeat);
-      if (keptBeats?.has(id) === false) changes.push({ delete: key });
-      else if (beat !== null) beats.set(id, beat);
+      if (key.startsWith(beatKey(name, "")) && keptBeats?.has(id) === false)
+        changes.push({ delete: key });
     }
     const values = new Map([
-      [definitionKey(name), JSON.stringify(definition)],
+      [definitionKey(name), encodeDefinition(definition)],
       [healthKey(name), health && JSON.stringify(health)],
-      [listingKey(this.#prefix, name), assess({ definition, health, beats, ...node }).listingValue],
     ]);
+    for (const key of this.#listingKeys(name))
+      values.set(key, assess({ definition, health, beats, ...node }).listingValue);
+    if (wanted.secrets !== undefined) values.set(secretsKey(name), wanted.secrets.value);
     for (const [key, value] of values) {
       const entry = current.entries.get(key);
       if (value === null) {
@@ -310,7 +428,7 @@ export class CatalogWriter {
 }
 
 function checkInstanceName({ service, id }: InstanceName): void {
-  checkName("the service name", service);
+  if (service !== NODE_CHECKS) checkName("the service name", service);
   checkName("the instance ID", id);
 }
 

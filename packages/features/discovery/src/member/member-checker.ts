@@ -9,7 +9,9 @@ import {
   type CheckerRecord,
   type CheckResult,
   checkerKey,
+  DEFINITION_VERSION,
   type HealthWrite,
+  type InstanceName,
   isNetworkCheck,
   type ProbedCheck,
 } from "@kvorum/catalog";
@@ -20,6 +22,7 @@ import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { AllowList } from "../probing/allow-list.ts";
 import { writeHealth } from "../probing/health-writer.ts";
 import { probeNetwork } from "../probing/network-probe.ts";
+import { withSecrets } from "./check-secrets.ts";
 import type { Flags } from "./flags.ts";
 import { listenerPorts } from "./listener-ports.ts";
 import type { CatalogMetrics } from "./metrics.ts";
@@ -108,7 +111,12 @@ export class MemberChecker {
     }
     try {
       const canProbe = flags["health-check-allow"].length > 0;
-      const record: CheckerRecord = { name: config.name, canProbe, ...this.#view.layout };
+      const record: CheckerRecord = {
+        name: config.name,
+        canProbe,
+        definitionVersion: DEFINITION_VERSION,
+        ...this.#view.layout,
+      };
       const key = checkerKey(this.#id);
       const { revision } = await etcd.put(key, JSON.stringify(record), { ...call, lease });
       this.#checkUntilEnd({ etcd, lease, end }, revision);
@@ -136,7 +144,7 @@ export class MemberChecker {
       timers,
       random: { below: (bound) => randomInt(bound) },
       owns: (instance) => isRegistered() && assignedChecker(instance, view.checkers) === id,
-      probe: (_, check) => this.#probe(check, end.signal),
+      probe: (instance, check) => this.#probe(instance, check, end.signal),
       isConnected: () => this.#isConnected(),
       write: (write) => this.#write(term, write),
       resign: () => this.#resign(term),
@@ -155,10 +163,13 @@ export class MemberChecker {
     });
   }
 
-  async #probe(check: ProbedCheck, signal: AbortSignal): Promise<CheckResult> {
-    if (!isNetworkCheck(check))
+  async #probe(name: InstanceName, stored: ProbedCheck, signal: AbortSignal): Promise<CheckResult> {
+    if (!isNetworkCheck(stored))
       return { state: "critical", reason: "only an agent runs this check" };
-    const { timers, lookup } = this.#host;
+    const { timers, lookup, replica } = this.#host;
+    const check = withSecrets(replica, name, stored);
+    if (check === null)
+      return { state: "critical", reason: "the check's secrets are missing; register it again" };
     const denial = (ip: string, port: number) => this.#allowList.denial(ip, port, this.#ports());
     const result = await probeNetwork(check, { timers, lookup, denial, signal });
     if (!signal.aborted) this.#metrics.probes.child(check.type, result.state).increment();

@@ -4,6 +4,7 @@ import {
   healthKey,
   instancePrefix,
   listingKey,
+  secretsKey,
 } from "@kvorum/catalog";
 import type { Condition, Etcd, Operation } from "@kvorum/library";
 
@@ -31,7 +32,11 @@ export async function writeHealth(
   };
   const listing = listingKey(prefix, write);
   if (write.isExpired)
-    return await commit([{ delete: listing }, { delete: { prefix: instancePrefix(write) } }]);
+    return await commit([
+      { delete: listing },
+      { delete: { prefix: instancePrefix(write) } },
+      { delete: secretsKey(write) },
+    ]);
   try {
     return await commit([...set(healthKey(write), write.health), ...set(listing, write.listing)]);
   } catch (error) {

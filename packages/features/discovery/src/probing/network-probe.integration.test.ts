@@ -147,3 +147,21 @@ test("HTTPS and gRPC probes verify the certificate unless tlsSkipVerify is set",
     assert.equal(serverNames.at(-1), "other.test");
   }
 });
+
+test("followsRedirects stays on the same host name", async (t) => {
+  const [first, second] = [await startTarget(t), await startTarget(t)];
+  const check = { type: "http", url: "/", method: "POST", body: "b", followsRedirects: true };
+  for (const [status, method] of [
+    [302, "GET"],
+    [307, "POST"],
+  ] as const) {
+    Object.assign(first, { status, location: `http://${second.address}/next` });
+    assert.equal(await probe(first.address, check), "passing: POST http://TARGET/: status 200");
+    assert.equal(second.requests.at(-1)!.method, method);
+  }
+  first.location = `http://localhost:${second.port}/`;
+  assert.match(await probe(first.address, check), /^critical: .*other hosts are not followed/);
+  assert.equal(second.requests.length, 2);
+  first.location = "/";
+  assert.match(await probe(first.address, check), /^critical: .*too many redirects/);
+});

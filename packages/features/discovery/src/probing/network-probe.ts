@@ -14,6 +14,7 @@ import {
   type HostPort,
   type HttpCheck,
   type NetworkCheck,
+  withoutQuery,
 } from "@kvorum/catalog";
 import { GrpcChannel, GrpcError } from "@kvorum/http2";
 import { canonicalIp, connectTls, type TlsSettings } from "@kvorum/net";
@@ -35,6 +36,9 @@ const USER_AGENT = `kvorum-health-check/${KVORUM_VERSION}`;
 const MAX_BODY_BYTES = 64 * 1024;
 const MAX_BODY_WAIT_MS = 100;
 
+const MAX_REDIRECTS = 10;
+const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
+
 const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset",
@@ -55,11 +59,17 @@ interface Attempt {
   readonly timers: Timers;
 }
 
+interface ProbeResult extends CheckResult {
+  /** The request that a redirect asks for. */
+  readonly redirect?: HttpCheck;
+}
+
 /** Never rejects. Time during which this process is suspended does not count toward the timeout. */
 export function probeNetwork(
   check: NetworkCheck,
   environment: ProbeEnvironment,
 ): Promise<CheckResult> {
+  // The query may contain a token, and the reason is visible to every reader of the service.
   const subject =
     check.type === "http" ? `${check.method} ${withoutQuery(check.url)}` : check.address;
   return new Promise((resolve) => {
@@ -76,25 +86,48 @@ export function probeNetwork(
       fail(`timed out after ${check.timeoutMs} ms`),
     );
     environment.signal.addEventListener("abort", cancel);
-    tryAddresses(check, environment, finished.signal).then(finish, (error: Error) =>
+    followRedirects(check, environment, finished.signal).then(finish, (error: Error) =>
       fail(SYSTEM_ERRORS[codeOf(error)] ?? rootCause(error).message),
     );
   });
 }
 
+async function followRedirects(
+  check: NetworkCheck,
+  environment: ProbeEnvironment,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  let result = await tryAddresses(check, environment, signal);
+  for (let count = 0; result.redirect !== undefined; count++) {
+    if (count === MAX_REDIRECTS) return { state: "critical", reason: "too many redirects" };
+    result = await tryAddresses(result.redirect, environment, signal);
+  }
+  return result;
+}
+
 /**
- * Strips the query, because it may contain a token and failure reasons are visible to every reader
- * of the service.
+ * Returns the request that follows a redirect, or null if it must not be followed. The host name
+ * must stay the same and TLS must stay on, because the request may contain credentials.
  */
-function withoutQuery(url: string): string {
-  return url.replace(/[?#].*/s, "");
+function redirectOf(check: HttpCheck, status: number, location: string | undefined) {
+  if (check.followsRedirects !== true || !REDIRECT_STATUSES.includes(status)) return null;
+  if (location === undefined || !URL.canParse(location, check.url)) return null;
+  const [from, to] = [new URL(check.url), new URL(location, check.url)];
+  // A server builds an absolute URL from the Host header, which a check may override.
+  const hostHeader = Object.entries(check.headers).find(([name]) => /^host$/i.test(name))?.[1];
+  if (to.hostname === hostHeader?.replace(/:\d+$/, "")) to.hostname = from.hostname;
+  if (to.hostname !== from.hostname || ![from.protocol, "https:"].includes(to.protocol))
+    return null;
+  if (status >= 307 || check.method === "HEAD") return { ...check, url: to.href };
+  const { body: _body, ...rest } = check;
+  return { ...rest, method: "GET", url: to.href } as const;
 }
 
 async function tryAddresses(
   check: NetworkCheck,
   { lookup, denial, timers }: ProbeEnvironment,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<ProbeResult> {
   const target =
     check.type === "http" ? urlTarget(check.url) : checkAddress("address", check.address);
   const ips = await resolveHost(target.host, lookup);
@@ -179,8 +212,7 @@ function dial({ ip, target, signal }: Attempt, tls: TlsSettings | null): Promise
   });
 }
 
-/** Redirects are not followed, because the allow list has not approved their targets. */
-async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<CheckResult> {
+async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<ProbeResult> {
   const { protocol, host, pathname, search } = new URL(check.url);
   const socket = await dial(attempt, protocol === "https:" ? tlsOf(check, attempt.target) : null);
   return await new Promise((resolve, reject) => {
@@ -195,10 +227,12 @@ async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<CheckResul
       const status = response.statusCode ?? 0;
       const state =
         status >= 200 && status < 300 ? "passing" : status === 429 ? "warning" : "critical";
-      const hint = status >= 300 && status < 400 ? " (redirects are not followed)" : "";
+      const subject = check.followsRedirects ? "redirects to other hosts" : "redirects";
+      const hint = status >= 300 && status < 400 ? ` (${subject} are not followed)` : "";
+      const redirect = redirectOf(check, status, response.headers.location);
       const finish = (): void => {
         timer.cancel();
-        resolve({ state, reason: `status ${status}${hint}` });
+        resolve({ state, reason: `status ${status}${hint}`, ...(redirect && { redirect }) });
       };
       const timer = attempt.timers.after(MAX_BODY_WAIT_MS, finish);
       outgoing.off("error", reject).on("error", finish);
@@ -207,7 +241,7 @@ async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<CheckResul
       });
       response.on("error", finish).on("close", finish);
     });
-    outgoing.end();
+    outgoing.end(check.body);
   });
 }
 

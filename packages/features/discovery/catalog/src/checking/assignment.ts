@@ -1,6 +1,9 @@
 /** Divides the instances among the live checkers by rendezvous hashing. */
 
 import { isNetworkCheck } from "../model/check.ts";
+import { type Definition, versionOf } from "../model/definition.ts";
+import { NODE_CHECKS } from "../model/keys.ts";
+import type { CheckerRecord } from "../model/records.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import { hasInvalidDefinition, type Instance } from "../view/instance.ts";
 
@@ -15,15 +18,21 @@ export function assignedChecker(
   const { definition } = instance;
   if (definition === null ? !hasInvalidDefinition(instance) : definition.isCheckedByAgent)
     return null;
-  const needsProbes = definition?.checks.some(isNetworkCheck) ?? false;
   let best: { readonly id: string; readonly score: number } | null = null;
   for (const [id, { value }] of checkers) {
-    if (needsProbes && !value.canProbe) continue;
+    if (definition !== null && !canCheck(value, instance.service, definition)) continue;
     const score = hash(`${id}/${instance.service}/${instance.id}`);
     if (best === null || score > best.score || (score === best.score && id < best.id))
       best = { id, score };
   }
   return best?.id ?? null;
+}
+
+/** During a rolling upgrade, members of the earlier release skip the instances that they cannot read. */
+export function canCheck(checker: CheckerRecord, service: string, definition: Definition): boolean {
+  const version = service === NODE_CHECKS ? 2 : versionOf(definition);
+  if (version > (checker.definitionVersion ?? 1)) return false;
+  return checker.canProbe || !definition.checks.some(isNetworkCheck);
 }
 
 /** FNV-1a with MurmurHash3's finalizer. All releases must compute the same hash. */

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeDefinition, parseDefinition } from "../model/definition.ts";
+import { DEFAULT_LAYOUT } from "../model/keys.ts";
 import { type Condition, SimulatedCluster } from "../testing/simulated-cluster.ts";
+import { canCheck } from "./assignment.ts";
 
 async function startListed(count: number, members = 1, seed = 1) {
   const cluster = new SimulatedCluster(seed, members);
@@ -132,12 +135,12 @@ test("an instance whose definition becomes invalid is unlisted until it is check
 test("an instance whose definition has a later version is left to that release", async () => {
   const { cluster } = await startListed(1, 3);
   const { writeCount } = cluster;
-  cluster.commit([[DEFINITION, '{"version":2,"address":"a:1","checks":[{"type":"new"}]}']]);
+  cluster.commit([[DEFINITION, '{"version":3,"address":"a:1","checks":[{"type":"new"}]}']]);
   await cluster.time.advanceSettled(30_000);
   const { isListed, reasons } = cluster.view.local.instance("web", "i0")!;
   assert.deepEqual([cluster.writeCount, isListed], [writeCount, true]);
   assert.deepEqual(reasons, ["only a later release can check this instance"]);
-  assert.match(cluster.view.unreadable.get(DEFINITION)!, /version 2; upgrade/);
+  assert.match(cluster.view.unreadable.get(DEFINITION)!, /version 3; upgrade/);
 });
 
 test("a checker that cannot reach its targets resigns before it unlists any", async () => {
@@ -192,4 +195,40 @@ test(`member faults never unlist a healthy instance, nor keep a dead one (seeds 
     }
     assert.deepEqual(wrong, [], `seed ${seed}`);
   }
+});
+
+test("a check's deregistration delay applies only while that check is critical", async () => {
+  const cluster = new SimulatedCluster(1, 1);
+  const checks = [
+    { type: "tcp", deregisterAfterMs: 60_000 },
+    { type: "ttl", ttlSeconds: 10 },
+  ] as const;
+  cluster.register("i0", { checks });
+  await cluster.time.advanceSettled(120_000);
+  assert.ok(cluster.keys.has(DEFINITION));
+  cluster.targets.set("i0", "critical");
+  const elapsedMs = await cluster.timeUntil(() => !cluster.keys.has(DEFINITION));
+  assert.ok(elapsedMs >= 60_000 && elapsedMs <= 67_000, `${elapsedMs} ms`);
+});
+
+test("retryIntervalMs spaces the failures, and failuresBeforeWarning reports them earlier", async () => {
+  const cluster = new SimulatedCluster(1, 1);
+  const thresholds = { failuresBeforeWarning: 2, failuresBeforeCritical: 4 };
+  cluster.register("i0", { checks: [{ type: "tcp", retryIntervalMs: 5000, ...thresholds }] });
+  await cluster.timeUntil(() => cluster.isListed("i0"));
+  cluster.targets.set("i0", "critical");
+  await cluster.timeUntil(() => cluster.view.local.instance("web", "i0")!.state === "warning");
+  const elapsedMs = await cluster.timeUntil(() => !cluster.isListed("i0"));
+  assert.ok(Math.abs(elapsedMs - 10_000) <= 100, `${elapsedMs} ms`);
+});
+
+test("a member of an earlier release is not assigned an instance that it cannot read", () => {
+  const record = { name: "m", canProbe: true, ...DEFAULT_LAYOUT };
+  const withMethod = (method: string) =>
+    parseDefinition({ address: "a:1", checks: [{ type: "http", url: "/", method }] });
+  assert.equal(canCheck(record, "web", withMethod("GET")), true);
+  assert.equal(canCheck(record, "web", withMethod("POST")), false);
+  assert.equal(canCheck({ ...record, definitionVersion: 2 }, "web", withMethod("POST")), true);
+  assert.doesNotMatch(encodeDefinition(withMethod("GET")), /version/);
+  assert.match(encodeDefinition(withMethod("POST")), /^{"version":2,/);
 });

@@ -74,7 +74,8 @@ export class Checker {
   }
 
   #reassign(): void {
-    for (const instance of this.#ports.view.local.all())
+    const { local, nodeChecks } = this.#ports.view;
+    for (const instance of [...local.all(), ...nodeChecks.all()])
       this.#assign(`${instance.service}/${instance.id}`, instance);
   }
 

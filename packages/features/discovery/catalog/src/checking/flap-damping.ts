@@ -12,14 +12,14 @@ import {
  * Returns the health record for the current statuses. The record includes the history of changes,
  * so damping continues if another checker takes over.
  *
- * @param hasListedPeer - whether the service has another listed instance. Listing a flapping
- *   instance is better than listing no instance.
+ * @param mayHold - whether flap damping may keep the instance unlisted. It may not if the service
+ *   has no other listed instance, because a flapping instance is better than none.
  */
 export function nextHealth(
   stored: Health | null,
   checks: readonly CheckStatus[],
   nowMs: number,
-  hasListedPeer: () => boolean,
+  mayHold: () => boolean,
 ): Health | null {
   if (checks.length === 0) return null;
   if (stored === null) return { checks, changesMs: [], heldUntilMs: 0 };
@@ -33,5 +33,5 @@ export function nextHealth(
   }
   // A hold that exceeds the maximum was written by a member whose clock is ahead.
   const isHeld = !isCritical && heldUntilMs > nowMs && heldUntilMs <= nowMs + MAX_HOLD_MS;
-  return { checks, changesMs, heldUntilMs: isHeld && hasListedPeer() ? heldUntilMs : 0 };
+  return { checks, changesMs, heldUntilMs: isHeld && mayHold() ? heldUntilMs : 0 };
 }

@@ -1,8 +1,8 @@
 import type { TimerHandle } from "@kvorum/base";
 import { assess } from "../model/assessment.ts";
-import type { ProbedCheck } from "../model/check.ts";
+import { isProbedCheck, type ProbedCheck } from "../model/check.ts";
 import type { Definition } from "../model/definition.ts";
-import { healthKey, type InstanceName } from "../model/keys.ts";
+import { healthKey, type InstanceName, NODE_CHECKS } from "../model/keys.ts";
 import type { CheckResult, CheckStatus } from "../model/records.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import { factsOf, type Instance } from "../view/instance.ts";
@@ -101,7 +101,7 @@ export class InstanceMonitor {
 
   update(instance: Instance): void {
     this.#instance = instance;
-    const checks = instance.definition?.checks.filter((check) => check.type !== "ttl") ?? [];
+    const checks = instance.definition?.checks.filter(isProbedCheck) ?? [];
     const current = new Set(checks.map((check) => JSON.stringify(check)));
     for (const [id, probed] of this.#probed) {
       if (!current.has(probed.settings)) {
@@ -209,8 +209,13 @@ export class InstanceMonitor {
     const nowMs = Math.floor(clock.wallMs());
     const statuses = this.#statuses(nowMs);
     const stored = keys.health?.value ?? null;
-    const health = nextHealth(stored, statuses, nowMs, () =>
-      view.local.instances(service).some((other) => other.isListed && other.id !== id),
+    const health = nextHealth(
+      stored,
+      statuses,
+      nowMs,
+      () =>
+        definition.ignoresFlapping !== true &&
+        view.local.instances(service).some((other) => other.isListed && other.id !== id),
     );
     const heldUntilMs = health?.heldUntilMs || Number.POSITIVE_INFINITY;
     if (heldUntilMs === Number.POSITIVE_INFINITY) this.#context.held.delete(this);
@@ -220,7 +225,8 @@ export class InstanceMonitor {
     this.#wakeAfter(isExpired ? WRITE_RETRY_MS : Math.min(heldUntilMs, expiresMs) - nowMs);
 
     const facts = factsOf(keys, definition, view.nodeFacts(definition.node));
-    const { listingValue, reasons } = assess({ ...facts, health });
+    const assessment = assess({ ...facts, health });
+    const listingValue = service === NODE_CHECKS ? null : assessment.listingValue;
     const { revision, lease } = keys.definition!;
     const isHealthCurrent =
       JSON.stringify(health) === JSON.stringify(stored) &&
@@ -237,7 +243,7 @@ export class InstanceMonitor {
       health: isHealthCurrent ? undefined : health && JSON.stringify(health),
       listing: isListingCurrent ? undefined : listingValue,
       isExpired,
-      reasons,
+      reasons: assessment.reasons,
     };
   }
 
@@ -256,13 +262,14 @@ export class InstanceMonitor {
    * toward expiry only after this checker has also observed the failure.
    */
   #expiresMs(statuses: readonly CheckStatus[]): number {
-    const { deregisterAfterMs } = this.#definition;
-    if (deregisterAfterMs === 0 || this.#instance.keys.definition!.lease !== null)
-      return Number.POSITIVE_INFINITY;
-    const failed = statuses.filter(
-      ({ id, state }) => state === "critical" && (this.#probed.get(id)?.loop?.isFailing ?? true),
-    );
-    return Math.min(...failed.map(({ sinceMs }) => sinceMs)) + deregisterAfterMs;
+    const { checks, deregisterAfterMs } = this.#definition;
+    if (this.#instance.keys.definition!.lease !== null) return Number.POSITIVE_INFINITY;
+    const deadlinesMs = statuses.flatMap(({ id, state, sinceMs }) => {
+      const delayMs = checks.find((one) => one.id === id)!.deregisterAfterMs ?? deregisterAfterMs;
+      const isFailing = state === "critical" && (this.#probed.get(id)?.loop?.isFailing ?? true);
+      return isFailing && delayMs > 0 ? [sinceMs + delayMs] : [];
+    });
+    return Math.min(...deadlinesMs);
   }
 }
 

@@ -118,14 +118,18 @@ export class ProbeLoop {
     if (becomesCritical && !(isConnected && (await this.#owner.acceptsFailure()))) after = before;
     if (this.#isStopped) return;
     this.#streak = after.streak;
-    const { intervalMs, failuresBeforeCritical } = this.#schedule;
+    const {
+      intervalMs,
+      failuresBeforeCritical,
+      retryIntervalMs = CONFIRMATION_DELAY_MS,
+    } = this.#schedule;
     // When a checker takes over, it starts many checks at the same time, so the second probe is
     // scheduled at a random offset. Later probes run 5 to 10% early, so that a failure can still be
     // written within the documented time limit.
     const permille = isFirst ? 200 + random.below(750) : 900 + random.below(50);
     const regularMs = startMs + (intervalMs * permille) / 1000 - clock.monotonicMs();
     const isSuspect = this.isFailing && after.status.state !== "critical";
-    const confirmationMs = failuresBeforeCritical === 1 && !wasFailing ? 0 : CONFIRMATION_DELAY_MS;
+    const confirmationMs = failuresBeforeCritical === 1 && !wasFailing ? 0 : retryIntervalMs;
     this.#probeAfter(isSuspect ? confirmationMs : regularMs);
     this.#owner.onResult(after.status);
   }

@@ -26,7 +26,15 @@ export function observe(
   const isFirst = status.sinceMs === 0 && direction >= 0;
   const isConfirmed =
     next >= schedule.successesBeforePassing || -next >= schedule.failuresBeforeCritical;
-  if (!isFirst && !isConfirmed) return { status, streak: next };
-  const reason = shortReason(result.reason);
-  return { status: { id: status.id, state: result.state, reason, sinceMs: nowMs }, streak: 0 };
+  const changed = {
+    id: status.id,
+    state: result.state,
+    reason: shortReason(result.reason),
+    sinceMs: nowMs,
+  };
+  if (isFirst || isConfirmed) return { status: changed, streak: 0 };
+  const becomesWarning =
+    status.state === "passing" &&
+    -next >= (schedule.failuresBeforeWarning ?? Number.POSITIVE_INFINITY);
+  return { status: becomesWarning ? { ...changed, state: "warning" } : status, streak: next };
 }

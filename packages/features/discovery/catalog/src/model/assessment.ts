@@ -1,16 +1,22 @@
 /** Decides whether an instance is listed. Owners, checkers and readers all use this rule. */
 
-import { type Check, HEALTH_STATES, type HealthState } from "./check.ts";
+import { type Check, HEALTH_STATES, type HealthState, isProbedCheck } from "./check.ts";
 import { type Definition, type Drain, listingOf } from "./definition.ts";
 import { encodeListing } from "./listing.ts";
-import type { CheckResult, CheckStatus, Health, NodeRecord } from "./records.ts";
+import {
+  type CheckResult,
+  type CheckStatus,
+  type Health,
+  isAgentRecord,
+  type NodeRecord,
+} from "./records.ts";
 
 export interface InstanceFacts {
   readonly definition: Definition;
   readonly health: Health | null;
   /** By check ID. */
   readonly beats: ReadonlyMap<string, CheckResult>;
-  /** Null if the instance's node has no agent. */
+  /** Null if the instance's node has no record and no checks. */
   readonly node: NodeRecord | null;
   readonly nodeDrain: Drain | null;
 }
@@ -42,12 +48,14 @@ export function assess(facts: InstanceFacts): Assessment {
   const checks = definition.checks.map((check) => statusOf(check, facts));
   const nodeChecks = node?.checks ?? [];
   const isHeld = (health?.heldUntilMs ?? 0) > 0;
-  const state = isHeld ? "critical" : worstState([...checks, ...nodeChecks]);
+  const lacksAgent = definition.needsAgent === true && !isAgentRecord(node);
+  const state = isHeld || lacksAgent ? "critical" : worstState([...checks, ...nodeChecks]);
   const reasons: string[] = [];
   const add = (subject: string, reason: string): void =>
     void reasons.push(reason === "" ? subject : `${subject}: ${reason}`);
   if (drain !== null) add("drained", drain.reason);
   if (nodeDrain !== null) add(`node ${definition.node} is drained`, nodeDrain.reason);
+  if (lacksAgent) add(`the agent of node ${definition.node} is not running`, "");
   for (const bad of ["critical", "warning"]) {
     for (const one of checks) if (one.state === bad) add(`check ${one.id} is ${bad}`, one.reason);
     for (const one of nodeChecks)
@@ -67,11 +75,14 @@ export function assess(facts: InstanceFacts): Assessment {
 function statusOf(check: Check, { health, beats }: InstanceFacts): CheckStatus {
   const { id } = check;
   const stored = health?.checks.find((one) => one.id === id);
-  if (check.type !== "ttl")
+  if (isProbedCheck(check))
     return stored ?? { id, state: check.initialState, reason: "not checked yet", sinceMs: 0 };
-  const { state, reason } = beats.get(id) ?? {
-    state: "critical",
-    reason: `no heartbeat in the last ${check.ttlSeconds} s`,
-  };
+  const { state, reason }: CheckResult =
+    check.type === "static"
+      ? { state: check.initialState, reason: check.reason }
+      : (beats.get(id) ?? {
+          state: "critical",
+          reason: `no heartbeat in the last ${check.ttlSeconds} s`,
+        });
   return { id, state, reason, sinceMs: stored?.state === state ? stored.sinceMs : 0 };
 }

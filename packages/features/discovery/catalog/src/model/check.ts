@@ -1,7 +1,7 @@
 /** The health checks of a definition. */
 
 import { checkAddress } from "./address.ts";
-import { Fields } from "./fields.ts";
+import { Fields, unlessZero } from "./fields.ts";
 import {
   DEFAULT_INTERVAL_MS,
   DEFAULT_THRESHOLD,
@@ -9,6 +9,7 @@ import {
   MAX_INTERVAL_MS,
   MAX_THRESHOLD,
   MAX_TIMEOUT_MS,
+  MAX_TTL_SECONDS,
   MIN_INTERVAL_MS,
 } from "./limits.ts";
 
@@ -27,6 +28,8 @@ interface CheckBase {
   readonly notes: string;
   /** The state before the first result. */
   readonly initialState: HealthState;
+  /** Overrides the definition's `deregisterAfterMs` for the time that this check is critical. */
+  readonly deregisterAfterMs?: number;
 }
 
 export interface ProbeSchedule {
@@ -36,6 +39,10 @@ export interface ProbeSchedule {
   readonly failuresBeforeCritical: number;
   /** Consecutive successes that a critical check needs to recover. */
   readonly successesBeforePassing: number;
+  /** Consecutive failures that turn a passing check into a warning before it becomes critical. */
+  readonly failuresBeforeWarning?: number;
+  /** The delay between the failed probes that make the check critical. Default: 1 s. */
+  readonly retryIntervalMs?: number;
 }
 
 export interface TlsSettings {
@@ -44,6 +51,8 @@ export interface TlsSettings {
   readonly tlsServerName: string;
 }
 
+export const HTTP_METHODS = ["GET", "HEAD", "OPTIONS", "POST"] as const;
+
 export interface HttpCheck extends CheckBase, ProbeSchedule, TlsSettings {
   readonly type: "http";
   /**
@@ -51,8 +60,13 @@ export interface HttpCheck extends CheckBase, ProbeSchedule, TlsSettings {
    * the instance's address.
    */
   readonly url: string;
-  readonly method: "GET" | "HEAD";
+  readonly method: (typeof HTTP_METHODS)[number];
   readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string;
+  /** Follow redirects to the same host name. Each target must be allowed as well. */
+  readonly followsRedirects?: boolean;
+  /** The headers, the body and the query are stored in the instance's secrets key instead. */
+  readonly hasSecrets?: boolean;
 }
 
 export interface TcpCheck extends CheckBase, ProbeSchedule {
@@ -75,6 +89,12 @@ export interface TtlCheck extends CheckBase {
   readonly ttlSeconds: number;
 }
 
+/** A check that nothing runs. It stays in its `initialState` until it is registered again. */
+export interface StaticCheck extends CheckBase {
+  readonly type: "static";
+  readonly reason: string;
+}
+
 /**
  * A check that only an agent runs. Its command or path is stored in the agent's configuration file,
  * never in the cluster.
@@ -85,7 +105,7 @@ export interface AgentCheck extends CheckBase, ProbeSchedule {
 
 export type NetworkCheck = HttpCheck | TcpCheck | GrpcCheck;
 export type ProbedCheck = NetworkCheck | AgentCheck;
-export type Check = ProbedCheck | TtlCheck;
+export type Check = ProbedCheck | TtlCheck | StaticCheck;
 
 type Input<Of extends Check, Required extends keyof Of> = Pick<Of, Required> & Partial<Of>;
 
@@ -94,16 +114,31 @@ export type CheckInput =
   | Input<HttpCheck, "type" | "url">
   | Input<TcpCheck, "type">
   | Input<GrpcCheck, "type">
-  | Input<TtlCheck, "type" | "ttlSeconds">;
+  | Input<TtlCheck, "type" | "ttlSeconds">
+  | Input<StaticCheck, "type">;
 
-const CHECK_TYPES = ["http", "tcp", "grpc", "ttl", "command", "memory", "disk", "inodes"] as const;
+const CHECK_TYPES = [
+  "http",
+  "tcp",
+  "grpc",
+  "ttl",
+  "static",
+  "command",
+  "memory",
+  "disk",
+  "inodes",
+] as const;
 
 export function isNetworkCheck(check: Check): check is NetworkCheck {
   return check.type === "http" || check.type === "tcp" || check.type === "grpc";
 }
 
+export function isProbedCheck(check: Check): check is ProbedCheck {
+  return check.type !== "ttl" && check.type !== "static";
+}
+
 export function isAgentCheck(check: Check): check is AgentCheck {
-  return check.type !== "ttl" && !isNetworkCheck(check);
+  return isProbedCheck(check) && !isNetworkCheck(check);
 }
 
 export interface CheckContext {
@@ -129,6 +164,7 @@ export function parseCheck(value: unknown, path: string, context: CheckContext):
     name: fields.text("name", ""),
     notes: fields.text("notes", ""),
     initialState: fields.oneOf("initialState", HEALTH_STATES, "critical"),
+    ...unlessZero({ deregisterAfterMs: fields.time("deregisterAfterMs", 0) }),
     ...parseSettings(type, fields, context.address),
   };
   if (context.isStrict) fields.rejectUnknown();
@@ -136,8 +172,8 @@ export function parseCheck(value: unknown, path: string, context: CheckContext):
 }
 
 function parseSettings(type: Check["type"], fields: Fields, address: string) {
-  if (type === "ttl")
-    return { type, ttlSeconds: fields.integer("ttlSeconds", 1, MAX_INTERVAL_MS / 1000) };
+  if (type === "ttl") return { type, ttlSeconds: fields.integer("ttlSeconds", 1, MAX_TTL_SECONDS) };
+  if (type === "static") return { type, reason: fields.text("reason", "") };
   const schedule = parseSchedule(fields);
   if (type === "tcp") return { type, address: parseTarget(fields, address), ...schedule };
   if (type !== "http" && type !== "grpc") return { type, ...schedule };
@@ -151,8 +187,18 @@ function parseSettings(type: Check["type"], fields: Fields, address: string) {
     const tls = fields.flag("tls");
     return { type, address: parseTarget(fields, address), service, tls, ...shared };
   }
-  const method = fields.oneOf("method", ["GET", "HEAD"], "GET");
-  return { type, url: parseUrl(fields, address), method, headers: parseHeaders(fields), ...shared };
+  return {
+    type,
+    url: parseUrl(fields, address),
+    method: fields.oneOf("method", HTTP_METHODS, "GET"),
+    headers: parseHeaders(fields),
+    ...shared,
+    ...unlessZero({
+      body: fields.text("body", ""),
+      followsRedirects: fields.flag("followsRedirects"),
+      hasSecrets: fields.flag("hasSecrets"),
+    }),
+  };
 }
 
 function parseSchedule(fields: Fields): ProbeSchedule {
@@ -163,6 +209,13 @@ function parseSchedule(fields: Fields): ProbeSchedule {
     timeoutMs: fields.integer("timeoutMs", 1, MAX_TIMEOUT_MS, DEFAULT_TIMEOUT_MS),
     failuresBeforeCritical: threshold("failuresBeforeCritical"),
     successesBeforePassing: threshold("successesBeforePassing"),
+    ...unlessZero({
+      failuresBeforeWarning: fields.integer("failuresBeforeWarning", 0, MAX_THRESHOLD, 0),
+      retryIntervalMs:
+        fields.get("retryIntervalMs") === undefined
+          ? 0
+          : fields.integer("retryIntervalMs", MIN_INTERVAL_MS, MAX_INTERVAL_MS),
+    }),
   };
 }
 

@@ -3,10 +3,11 @@
 import { utf8ToBytes } from "@kvorum/base";
 import { checkAddress, formatAddress } from "./address.ts";
 import { type Check, type CheckInput, isAgentCheck, parseCheck } from "./check.ts";
-import { checkName, checkText, Fields, invalid, isObject } from "./fields.ts";
+import { checkName, checkText, Fields, invalid, isObject, unlessZero } from "./fields.ts";
 import {
   DEFAULT_DEREGISTER_AFTER_MS,
   MAX_CHECKS,
+  MAX_INTERVAL_MS,
   MAX_TAGS,
   MAX_VALUE_BYTES,
   MAX_WEIGHT,
@@ -37,6 +38,10 @@ export interface Definition {
   readonly deregisterAfterMs: number;
   /** True if the checks are run by the node's agent instead of by the members. */
   readonly isCheckedByAgent: boolean;
+  /** The instance is critical while its node has no running agent. */
+  readonly needsAgent?: boolean;
+  /** Turns off flap damping. */
+  readonly ignoresFlapping?: boolean;
   readonly drain: Drain | null;
   /**
    * Opaque data that the catalog stores but does not interpret, such as unused fields of a Consul
@@ -63,18 +68,33 @@ export function parseDefinition(input: unknown, isCheckedByAgent = false): Defin
 }
 
 /**
- * The format of stored definitions, and the default of their `version` field. A release must write
+ * The newest format of stored definitions. Their `version` field defaults to 1. A release must write
  * a higher version into any definition that earlier releases cannot decode, such as one with a new
  * type of check. Otherwise members of those releases would unlist the instance as invalid.
  */
-const DEFINITION_VERSION = 1;
+export const DEFINITION_VERSION = 2;
+
+/** Returns the oldest format that can represent the definition. */
+export function versionOf({ checks, needsAgent }: Definition): number {
+  const needsVersion2 = (check: Check): boolean => {
+    if (check.type === "ttl") return check.ttlSeconds > MAX_INTERVAL_MS / 1000;
+    if (check.type !== "http") return check.type === "static";
+    return !["GET", "HEAD"].includes(check.method) || Boolean(check.body ?? check.hasSecrets);
+  };
+  return needsAgent === true || checks.some(needsVersion2) ? 2 : 1;
+}
+
+export function encodeDefinition(definition: Definition): string {
+  const version = versionOf(definition);
+  return JSON.stringify(version === 1 ? definition : { version, ...definition });
+}
 
 /** A stored definition was written by a later release. */
 export class NewerDefinitionError extends Error {}
 
 export function decodeDefinition(text: string): Definition {
   const fields = new Fields(JSON.parse(text), "");
-  const version = fields.integer("version", 1, Number.MAX_SAFE_INTEGER, DEFINITION_VERSION);
+  const version = fields.integer("version", 1, Number.MAX_SAFE_INTEGER, 1);
   if (version > DEFINITION_VERSION)
     throw new NewerDefinitionError(
       `the definition has version ${version}; upgrade Kvorum to read it`,
@@ -114,6 +134,10 @@ function readFields(fields: Fields, isStrict: boolean, isCheckedByAgent: boolean
     deregisterAfterMs: fields.time("deregisterAfterMs", DEFAULT_DEREGISTER_AFTER_MS),
     isCheckedByAgent,
     extra,
+    ...unlessZero({
+      needsAgent: fields.flag("needsAgent"),
+      ignoresFlapping: fields.flag("ignoresFlapping"),
+    }),
   };
 }
 

@@ -23,6 +23,16 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/**
+ * Omits the fields that are 0, false or empty. Stored values leave out the optional fields that
+ * are not in use.
+ */
+export function unlessZero<Optional extends object>(fields: Optional): Partial<Optional> {
+  return Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => value),
+  ) as Partial<Optional>;
+}
+
 /** Validates a name that becomes one segment of a key. */
 export function checkName(what: string, name: unknown): string {
   if (typeof name !== "string" || name === "") throw invalid(`${what} must be a non-empty string`);

@@ -12,6 +12,16 @@ export const NODES_PREFIX = `${CATALOG_ROOT}nodes/`;
 export const CHECKERS_PREFIX = `${CATALOG_ROOT}checkers/`;
 export const IMPORTS_PREFIX = `${CATALOG_ROOT}imports/`;
 
+/** The credentials of checks. They are outside the root, so that it can be granted to any reader. */
+export const SECRETS_PREFIX = "kvorum/catalog-secrets/";
+
+/**
+ * The reserved service name of the instance that holds the registered checks of a node. Its ID is
+ * the node's name, its keys are stored with the node's, and it has no listing. It is not a valid
+ * name for any other service.
+ */
+export const NODE_CHECKS = "/node";
+
 /** Where a cluster keeps its listings. */
 export interface CatalogLayout {
   /** The prefix that listings are written to. */
@@ -42,7 +52,15 @@ export function servicePrefix(service: string): string {
 
 /** The key prefix of an instance's definition, health and heartbeats. */
 export function instancePrefix({ service, id }: InstanceName): string {
-  return `${servicePrefix(service)}${id}/`;
+  return service === NODE_CHECKS ? `${nodeKey(id)}/checks/` : `${servicePrefix(service)}${id}/`;
+}
+
+export function secretsPrefix(service: string): string {
+  return `${SECRETS_PREFIX}${service}/`;
+}
+
+export function secretsKey({ service, id }: InstanceName): string {
+  return secretsPrefix(service) + id;
 }
 
 export function definitionKey(name: InstanceName): string {
@@ -125,17 +143,22 @@ function parseInstanceName(path: string): InstanceName | null {
   return { service: path.slice(0, slash), id: path.slice(slash + 1) };
 }
 
+function parseInstanceKey(name: InstanceName, [kind, ...check]: string[]): ParsedKey | null {
+  if (kind === "beat") return { kind, ...name, check: check.join("/") };
+  const isKnown = (kind === "definition" || kind === "health") && check.length === 0;
+  return isKnown ? { kind, ...name } : null;
+}
+
 function parseRootKey(path: string): ParsedKey | null {
   const [folder, name = "", ...rest] = path.split("/");
   if (name === "") return null;
   const suffix = rest.length === 0 ? null : rest.join("/");
   if (folder === "services") {
-    const [id = "", kind, ...check] = rest;
-    if (id === "") return null;
-    if (kind === "beat") return { kind, service: name, id, check: check.join("/") };
-    const isKnown = (kind === "definition" || kind === "health") && check.length === 0;
-    return isKnown ? { kind, service: name, id } : null;
+    const [id = "", ...path] = rest;
+    return id === "" ? null : parseInstanceKey({ service: name, id }, path);
   }
+  if (folder === "nodes" && rest[0] === "checks")
+    return parseInstanceKey({ service: NODE_CHECKS, id: name }, rest.slice(1));
   if (folder === "remote") {
     const instance = parseInstanceName(suffix ?? "");
     return instance && { kind: "remote", datacenter: name, ...instance };

@@ -23,6 +23,7 @@ export const MIN_INTERVAL_MS = 1000;
 export const DEFAULT_TIMEOUT_MS = 2000;
 export const MAX_TIMEOUT_MS = 60_000;
 export const MAX_INTERVAL_MS = 24 * 3_600_000;
+export const MAX_TTL_SECONDS = 10 * 365 * 24 * 3600;
 export const DEFAULT_THRESHOLD = 2;
 export const MAX_THRESHOLD = 100;
 export const DEFAULT_DEREGISTER_AFTER_MS = 72 * 3_600_000;

@@ -52,7 +52,7 @@ test("invalid checks are rejected with the path of the field", () => {
     [[{ type: "ttl" }], /checks\[0\].ttlSeconds is required/],
     [[{ type: "tcp", intervalMs: 5 }], /intervalMs must be an integer from 1000/],
     [[{ type: "tcp", address: "a" }], /needs a port/],
-    [[{ ...http, method: "POST" }], /must be one of GET, HEAD/],
+    [[{ ...http, method: "DELETE" }], /must be one of GET, HEAD/],
     [[{ ...http, url: "file:///a" }], /must be an http or https URL/],
     [[{ ...http, url: "http://user:pw@a/" }], /must not contain credentials/],
     [[{ ...http, headers: { "Content-Length": "5" } }], /cannot set "Content-Length"/],

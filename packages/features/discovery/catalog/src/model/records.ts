@@ -1,7 +1,7 @@
 /** The values that checkers and agents write. Times are milliseconds since the Unix epoch. */
 
 import { HEALTH_STATES, type HealthState } from "./check.ts";
-import { checkText, Fields, invalid } from "./fields.ts";
+import { checkText, Fields, invalid, unlessZero } from "./fields.ts";
 import type { CatalogLayout } from "./keys.ts";
 import { MAX_CHECKS, MAX_MAP_ENTRIES, MAX_REASON_LENGTH } from "./limits.ts";
 
@@ -32,11 +32,22 @@ export interface Health {
   readonly heldUntilMs: number;
 }
 
-/** What an agent publishes about its host. */
+/** The optional fields come from the definition of a registered check. */
+export type NodeCheckStatus = CheckStatus & {
+  readonly name?: string;
+  readonly notes?: string;
+  readonly type?: string;
+};
+
+/** What an agent publishes about its host, or what a client has registered about a node. */
 export interface NodeRecord {
   readonly address: string;
   readonly metadata: Readonly<Record<string, string>>;
-  readonly checks: readonly CheckStatus[];
+  readonly checks: readonly NodeCheckStatus[];
+  /** The record was not written by an agent. */
+  readonly isAgentless?: boolean;
+  /** The node was registered through Consul's `catalog/register`, with these optional fields. */
+  readonly external?: { readonly id: string; readonly addresses: Readonly<Record<string, string>> };
 }
 
 /**
@@ -46,11 +57,17 @@ export interface CheckerRecord extends CatalogLayout {
   readonly name: string;
   /** Whether the member has `--health-check-allow`, and therefore runs network checks. */
   readonly canProbe: boolean;
+  /** The newest format of definitions that the member can check. Default: 1. */
+  readonly definitionVersion?: number;
 }
 
 export interface ImportRecord {
   /** Failover tries imports in ascending order. */
   readonly order: number;
+}
+
+export function isAgentRecord(node: NodeRecord | null): boolean {
+  return node !== null && node.isAgentless !== true;
 }
 
 export function shortReason(reason: string): string {
@@ -79,10 +96,16 @@ export function decodeHealth(text: string): Health {
 
 export function decodeNode(text: string): NodeRecord {
   const fields = fieldsOf(text);
+  const external = fields.get("external") && new Fields(fields.get("external"), "external");
   return {
     address: fields.text("address"),
     metadata: fields.textMap("metadata"),
-    checks: fields.list("checks", MAX_CHECKS, readStatus),
+    // An imported record includes the node's registered checks.
+    checks: fields.list("checks", 2 * MAX_CHECKS, readNodeStatus),
+    ...unlessZero({ isAgentless: fields.flag("isAgentless") }),
+    ...(external instanceof Fields
+      ? { external: { id: external.text("id", ""), addresses: external.textMap("addresses") } }
+      : {}),
   };
 }
 
@@ -91,6 +114,7 @@ export function decodeChecker(text: string): CheckerRecord {
   return {
     name: fields.text("name"),
     canProbe: fields.flag("canProbe"),
+    definitionVersion: fields.integer("definitionVersion", 1, Number.MAX_SAFE_INTEGER, 1),
     prefix: fields.text("prefix"),
     readPrefixes: fields.list("readPrefixes", MAX_MAP_ENTRIES, (one, path) => checkText(path, one)),
     datacenter: fields.text("datacenter"),
@@ -112,4 +136,11 @@ function readResult(fields: Fields): CheckResult {
 function readStatus(value: unknown, path: string): CheckStatus {
   const fields = new Fields(value, path);
   return { id: fields.text("id"), ...readResult(fields), sinceMs: fields.time("sinceMs", 0) };
+}
+
+function readNodeStatus(value: unknown, path: string): NodeCheckStatus {
+  const fields = new Fields(value, path);
+  const text = (name: string): string => fields.text(name, "");
+  const details = { name: text("name"), notes: text("notes"), type: text("type") };
+  return { ...readStatus(value, path), ...unlessZero(details) };
 }

@@ -4,13 +4,14 @@ import { assignedChecker } from "../checking/assignment.ts";
 import type { Check, HealthState } from "../model/check.ts";
 import type { Drain } from "../model/definition.ts";
 import type { CheckStatus } from "../model/records.ts";
+import { containsSecrets, withoutQuery } from "../model/secrets.ts";
 import type { CatalogView } from "../view/catalog-view.ts";
 import type { CatalogNode, Instance } from "../view/instance.ts";
 
 export interface CheckReport extends CheckStatus {
   readonly type: Check["type"];
   readonly name: string;
-  /** The URL or address of a network check. Empty for other kinds of checks. */
+  /** The URL, without its query, or the address of a network check. Empty for other kinds of checks. */
   readonly target: string;
 }
 
@@ -49,7 +50,7 @@ export function instanceReport(view: CatalogView, instance: Instance): InstanceR
   const { service, id, datacenter, address, weight, tags, metadata, node } = instance;
   const { definition, state, drain } = instance;
   const checker = checkerOf(view, instance);
-  const isFrozen = checker === null && instance.checks.length > 0;
+  const isFrozen = checker === null && needsChecker(view, instance);
   return {
     service,
     id,
@@ -66,16 +67,22 @@ export function instanceReport(view: CatalogView, instance: Instance): InstanceR
     hasDefinition: definition !== null,
     checks: instance.checks.map((status, at) => {
       const check = definition!.checks[at]!;
-      const target = "url" in check ? check.url : "address" in check ? check.address : "";
+      const target =
+        "url" in check ? withoutQuery(check.url) : "address" in check ? check.address : "";
       return { ...status, type: check.type, name: check.name, target };
     }),
     checker,
   };
 }
 
+function needsChecker(view: CatalogView, { datacenter, definition }: Instance): boolean {
+  const hasChecks = definition?.checks.some(({ type }) => type !== "static") ?? false;
+  return hasChecks && datacenter === view.layout.datacenter;
+}
+
 function checkerOf(view: CatalogView, instance: Instance): string | null {
   if (instance.definition?.isCheckedByAgent === true) return `agent on ${instance.node}`;
-  const id = instance.checks.length === 0 ? null : assignedChecker(instance, view.checkers);
+  const id = needsChecker(view, instance) ? assignedChecker(instance, view.checkers) : null;
   return id === null ? null : view.checkers.get(id)!.value.name;
 }
 
@@ -100,7 +107,7 @@ export function nodeReport(node: CatalogNode): NodeReport {
 export function uncheckedCount(view: CatalogView): number {
   let count = 0;
   for (const instance of view.local.all())
-    if (instance.checks.length > 0 && checkerOf(view, instance) === null) count++;
+    if (needsChecker(view, instance) && checkerOf(view, instance) === null) count++;
   return count;
 }
 
@@ -113,6 +120,12 @@ export function catalogWarnings(view: CatalogView): string[] {
     const subject = unchecked === 1 ? "1 instance is" : `${unchecked} instances are`;
     warnings.push(`${subject} not being checked, because no live member has ${flag}`);
   }
+  if (
+    Array.from(view.local.all()).some(({ definition }) => definition?.checks.some(containsSecrets))
+  )
+    warnings.push(
+      "the headers or query of a check are visible to readers of its service; run 'kvorum service grant' again and register the instance again",
+    );
   if (view.isIncomplete)
     warnings.push("the catalog exceeds its memory limits, so some of its keys are ignored");
   const layouts = [...view.checkers.values()].map(

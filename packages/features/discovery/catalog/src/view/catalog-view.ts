@@ -12,7 +12,13 @@ import {
   readDrain,
 } from "../model/definition.ts";
 import { invalid } from "../model/fields.ts";
-import { type CatalogLayout, type InstanceName, type ParsedKey, parseKey } from "../model/keys.ts";
+import {
+  type CatalogLayout,
+  type InstanceName,
+  NODE_CHECKS,
+  type ParsedKey,
+  parseKey,
+} from "../model/keys.ts";
 import { MAX_DELETED_SERVICES, MAX_VALUE_BYTES, memoryLimits } from "../model/limits.ts";
 import { decodeListing } from "../model/listing.ts";
 import {
@@ -24,14 +30,17 @@ import {
   decodeImport,
   decodeNode,
   type ImportRecord,
+  isAgentRecord,
   type NodeRecord,
 } from "../model/records.ts";
+import { decodeImported } from "./imported.ts";
 import {
   buildInstance,
   type CatalogNode,
   type Instance,
   type InstanceKeys,
   NO_KEYS,
+  NO_NODE,
   type NodeFacts,
   type Stored,
 } from "./instance.ts";
@@ -52,8 +61,9 @@ export interface InstanceChange {
 }
 
 export interface CatalogChange {
+  /** Includes the instances of `nodeChecks`. */
   readonly instances: readonly InstanceChange[];
-  /** The nodes whose agent record or drain changed. */
+  /** The nodes whose record, checks or drain changed. */
   readonly nodes: readonly string[];
   readonly checkersChanged: boolean;
   readonly importsChanged: boolean;
@@ -74,6 +84,7 @@ type FullName = InstanceName & { readonly datacenter: string };
 /** The changes that one call of `apply()` has made. */
 class Batch {
   readonly instances = new Map<string, FullName>();
+  readonly nodeChecks = new Map<string, FullName>();
   readonly nodes = new Set<string>();
   checkersChanged = false;
   importsChanged = false;
@@ -82,6 +93,7 @@ class Batch {
 export class CatalogView {
   readonly layout: CatalogLayout;
   readonly #local = new ServiceTable(MAX_DELETED_SERVICES);
+  readonly #nodeChecks = new ServiceTable(0);
   /** The data centers that have at least one copied listing. */
   readonly #remote = new Map<string, ServiceTable>();
   readonly #instanceKeys = new Map<string, InstanceKeys>();
@@ -132,6 +144,11 @@ export class CatalogView {
     return this.#local;
   }
 
+  /** The instances of the service `NODE_CHECKS`. `nodeFacts` includes their checks. */
+  get nodeChecks(): Services {
+    return this.#nodeChecks;
+  }
+
   /** Returns null for a data center that is neither local nor imported. */
   datacenter(name: string): Datacenter | null {
     if (name === this.layout.datacenter)
@@ -169,7 +186,7 @@ export class CatalogView {
     );
     if (agent === null && drain === null && instances.length === 0) return null;
     const { address = instances[0]?.host ?? "", metadata = {}, checks = [] } = agent ?? {};
-    const hasAgent = agent !== null;
+    const hasAgent = isAgentRecord(agent);
     return {
       name,
       address,
@@ -186,6 +203,7 @@ export class CatalogView {
   nodes(): CatalogNode[] {
     const maps = [this.#agents, this.#nodeDrains, this.#instancesByNode];
     const names = new Set(maps.flatMap((map) => [...map.keys()]));
+    for (const { id, checks } of this.#nodeChecks.all()) if (checks.length > 0) names.add(id);
     return [...names].sort().map((name) => this.node(name)!);
   }
 
@@ -195,7 +213,24 @@ export class CatalogView {
   }
 
   nodeFacts(name: string): NodeFacts {
-    return { node: this.#agents.get(name) ?? null, nodeDrain: this.#nodeDrains.get(name) ?? null };
+    const record = this.#agents.get(name) ?? null;
+    const nodeDrain = this.#nodeDrains.get(name) ?? null;
+    const holder = this.#nodeChecks.instance(NODE_CHECKS, name);
+    if (holder === null || holder.checks.length === 0) return { node: record, nodeDrain };
+    const base = record ?? { address: holder.host, metadata: {}, checks: [], isAgentless: true };
+    const registered = holder.definition!.checks.map(({ name, notes, type }, at) => ({
+      ...holder.checks[at]!,
+      name,
+      notes,
+      type,
+    }));
+    return { node: { ...base, checks: [...base.checks, ...registered] }, nodeDrain };
+  }
+
+  /** Like `nodeFacts`, but also works for an imported instance. */
+  nodeFactsOf({ datacenter, node, keys }: Instance): NodeFacts {
+    if (datacenter === this.layout.datacenter) return this.nodeFacts(node);
+    return keys.importedNode ?? NO_NODE;
   }
 
   /** The live checkers, by member ID. */
@@ -230,12 +265,14 @@ export class CatalogView {
   apply(updates: Iterable<KeyUpdate>, revision: number): void {
     const batch = new Batch();
     for (const update of updates) this.#update(update, batch);
+    // The instances of a node depend on the node's checks, so those are rebuilt first.
+    const holders = this.#rebuild(batch.nodeChecks.values(), revision);
     for (const node of batch.nodes) {
       for (const instance of this.#instancesByNode.get(node) ?? [])
         batch.instances.set(pathOf(instance), instance);
     }
     if (batch.nodes.size > 0) this.#nodesRevision = Math.max(this.#nodesRevision + 1, revision);
-    const instances = this.#rebuild(batch.instances.values(), revision);
+    const instances = [...holders, ...this.#rebuild(batch.instances.values(), revision)];
     const { checkersChanged, importsChanged } = batch;
     const hasChanged = instances.length + batch.nodes.size > 0 || checkersChanged || importsChanged;
     if (this.isLoaded && hasChanged)
@@ -258,13 +295,19 @@ export class CatalogView {
     this.#loadedRevision = revision;
     this.#nodesRevision = revision;
     this.#remoteFloor = revision;
-    const tables = [this.#local, ...this.#remote.values()];
+    const tables = [this.#local, this.#nodeChecks, ...this.#remote.values()];
     for (const table of tables) table.raiseFloor(revision);
     this.#notify({
       instances: tables.flatMap((one) =>
         [...one.all()].map((current) => ({ previous: null, current })),
       ),
-      nodes: [...new Set([...this.#agents.keys(), ...this.#nodeDrains.keys()])],
+      nodes: [
+        ...new Set([
+          ...this.#agents.keys(),
+          ...this.#nodeDrains.keys(),
+          ...Array.from(this.#nodeChecks.all(), ({ id }) => id),
+        ]),
+      ],
       checkersChanged: true,
       importsChanged: true,
     });
@@ -274,7 +317,8 @@ export class CatalogView {
     for (const listener of [...this.#listeners]) listener(change);
   }
 
-  #table(datacenter: string): ServiceTable {
+  #table({ datacenter, service }: FullName): ServiceTable {
+    if (service === NODE_CHECKS) return this.#nodeChecks;
     if (datacenter === this.layout.datacenter) return this.#local;
     const table = this.#remote.get(datacenter) ?? this.#newRemoteTable();
     this.#remote.set(datacenter, table);
@@ -334,13 +378,19 @@ export class CatalogView {
       const datacenter = key.kind === "remote" ? key.datacenter : this.layout.datacenter;
       const name = { datacenter, service: key.service, id: key.id };
       const path = pathOf(name);
+      if (key.kind === "remote") {
+        this.#instanceKeys.set(path, stored === null ? NO_KEYS : decodeImported(stored));
+        batch.instances.set(path, name);
+        return;
+      }
       let keys = this.#instanceKeys.get(path) ?? NO_KEYS;
       if (key.kind === "beat") {
         this.#storeBeat(path, key.check, stored && decodeBeat(stored.value));
         if (!keys.definition?.value.checks.some(({ id }) => id === key.check)) return;
       } else keys = withKey(keys, key, stored);
       this.#instanceKeys.set(path, { ...keys, beats: this.#declaredBeats(path, keys) });
-      batch.instances.set(path, name);
+      if (key.service === NODE_CHECKS) batch.nodes.add(key.id);
+      (key.service === NODE_CHECKS ? batch.nodeChecks : batch.instances).set(path, name);
       return;
     }
     const { kind, name } = key;
@@ -384,16 +434,19 @@ export class CatalogView {
     const datacenters = new Set<string>();
     for (const name of names) {
       datacenters.add(name.datacenter);
-      const table = this.#table(name.datacenter);
+      const table = this.#table(name);
       const keys = this.#instanceKeys.get(pathOf(name))!;
       const previous = table.instance(name.service, name.id);
-      const current = buildInstance(name, keys, (node) => this.nodeFacts(node));
+      const isLocal = table === this.#local;
+      const current = buildInstance(name, keys, (node) =>
+        isLocal ? this.nodeFacts(node) : (keys.importedNode ?? NO_NODE),
+      );
       if (current === null && keys.health === null && keys.unreadableDefinition === null)
         this.#instanceKeys.delete(pathOf(name));
       if (previous === null && current === null) continue;
       table.set(name.service, name.id, current);
       touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
-      if (table === this.#local) this.#indexByNode(previous, current);
+      if (isLocal) this.#indexByNode(previous, current);
       changes.push({ previous, current });
     }
     for (const [table, services] of touched) table.touch(services, revision);
@@ -436,7 +489,7 @@ function decoded<Value>(
 
 function withKey(
   keys: InstanceKeys,
-  key: Exclude<Extract<ParsedKey, InstanceName>, { kind: "beat" }>,
+  key: Exclude<Extract<ParsedKey, InstanceName>, { kind: "beat" | "remote" }>,
   stored: Stored<string> | null,
 ): InstanceKeys {
   if (key.kind === "definition")

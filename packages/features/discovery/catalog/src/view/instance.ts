@@ -1,7 +1,7 @@
 /** The instances and nodes that a `CatalogView` presents. They are immutable; a change replaces them. */
 
 import { formatAddress } from "../model/address.ts";
-import { type Assessment, assess, type InstanceFacts } from "../model/assessment.ts";
+import { type Assessment, assess, type InstanceFacts, worstState } from "../model/assessment.ts";
 import type { HealthState } from "../model/check.ts";
 import { type Definition, type Drain, listingOf } from "../model/definition.ts";
 import type { InstanceName } from "../model/keys.ts";
@@ -39,6 +39,8 @@ export interface InstanceKeys {
   readonly health: Stored<Health> | null;
   /** The heartbeats of the checks that the definition declares. Other heartbeats are omitted. */
   readonly beats: ReadonlyMap<string, CheckResult>;
+  /** The state of an imported instance's node. */
+  readonly importedNode?: NodeFacts;
 }
 
 export const NO_KEYS: InstanceKeys = {
@@ -62,7 +64,7 @@ export interface Instance extends InstanceName, Listing {
   readonly checks: readonly CheckStatus[];
   /** Why the instance is drained or not passing, most important first. */
   readonly reasons: readonly string[];
-  /** Null for a plain listing, for an imported instance, and if the definition is unreadable. */
+  /** Null for a plain listing, and if the definition is unreadable. */
   readonly definition: Definition | null;
   /** The instance's drain, or its node's drain if the instance has none. */
   readonly drain: Drain | null;
@@ -72,7 +74,7 @@ export interface Instance extends InstanceName, Listing {
   readonly keys: InstanceKeys;
 }
 
-/** A host that runs an agent, is drained, or is named by a local instance. */
+/** A host that runs an agent, is registered, has checks, is drained, or is named by a local instance. */
 export interface CatalogNode {
   readonly name: string;
   /**
@@ -89,6 +91,8 @@ export interface CatalogNode {
 }
 
 export type NodeFacts = Pick<InstanceFacts, "node" | "nodeDrain">;
+
+export const NO_NODE: NodeFacts = { node: null, nodeDrain: null };
 
 export function factsOf(
   keys: InstanceKeys,
@@ -142,7 +146,18 @@ export function buildInstance(
 export function listingOnly(instance: Instance): Instance {
   if (instance.definition === null) return instance;
   const keys = { ...instance.keys, definition: null, health: null, beats: NO_KEYS.beats };
-  return buildInstance(instance, keys, () => ({ node: null, nodeDrain: null }))!;
+  return buildInstance(instance, keys, () => NO_NODE)!;
+}
+
+/** Returns an instance without the names and reasons of its node's checks and drain. */
+export function withoutNodeDetails(instance: Instance, { node, nodeDrain }: NodeFacts): Instance {
+  const state = worstState(node?.checks ?? []);
+  if (state === "passing" && nodeDrain === null) return instance;
+  const checks = [{ id: "hidden", state, reason: "", sinceMs: 0 }];
+  return buildInstance(instance, instance.keys, () => ({
+    node: node && { ...node, checks },
+    nodeDrain: nodeDrain && { reason: "", sinceMs: 0 },
+  }))!;
 }
 
 /** Whether a checker must unlist the instance because no release can run its checks. */

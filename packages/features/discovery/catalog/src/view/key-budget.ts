@@ -9,7 +9,7 @@
  * to all services together.
  */
 
-import type { ParsedKey } from "../model/keys.ts";
+import { NODE_CHECKS, type ParsedKey } from "../model/keys.ts";
 import { MAX_VALUE_BYTES } from "../model/limits.ts";
 
 export interface MemoryLimits {
@@ -154,6 +154,8 @@ const FOLDER_SCOPES: ReadonlySet<string> = new Set(Object.values(FOLDERS));
 export function ownerOf(key: ParsedKey): KeyOwner {
   if (!("service" in key))
     return { owner: `${FOLDERS[key.kind]}:${key.name}`, scopes: [FOLDERS[key.kind]] };
+  if (key.service === NODE_CHECKS)
+    return { owner: `node checks:${key.id}`, scopes: [FOLDERS.node], isBeat: key.kind === "beat" };
   const scope = `${key.kind === "remote" ? key.datacenter : ""}/${key.service}`;
   return {
     owner: `${scope}/${key.id}`,

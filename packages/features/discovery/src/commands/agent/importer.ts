@@ -1,5 +1,5 @@
 /**
- * Copies the listings of another cluster. A lock elects one importing agent per data center. The
+ * Copies the instances of another cluster. A lock elects one importing agent per data center. The
  * copies share a lease, which is renewed only while they are known to be current. The copies
  * therefore survive a short outage but expire during a long one.
  */
@@ -8,16 +8,19 @@ import { setMaxListeners } from "node:events";
 import {
   CatalogError,
   CatalogView,
-  encodeListing,
+  encodeImported,
   type ImportRecord,
   importKey,
   importLiveKey,
   importLockName,
+  NODE_CHECKS,
+  NODES_PREFIX,
   remotePrefix,
+  SERVICES_PREFIX,
 } from "@kvorum/catalog";
 import { ClientError, systemClock } from "@kvorum/client";
 import { type Etcd, type LockHandle, Mutex, type Operation } from "@kvorum/library";
-import { CatalogFollower } from "@kvorum/library/catalog";
+import { CatalogFollower, unlessDenied } from "@kvorum/library/catalog";
 import { findLayout } from "../catalog-session.ts";
 import type { ImportConfig } from "./config.ts";
 import { abortWith, type Log, RetryableError, runTerms, Wakeup } from "./retry.ts";
@@ -91,15 +94,36 @@ class ImportTerm {
     view.subscribe(({ instances }) => {
       for (const { previous, current } of instances) {
         const { service, id } = (current ?? previous)!;
-        this.#pending.set(`${this.#prefix}${service}/${id}`, current && encodeListing(current));
+        if (service === NODE_CHECKS) continue;
+        const value = current && encodeImported(current, view.nodeFactsOf(current));
+        this.#pending.set(`${this.#prefix}${service}/${id}`, value);
       }
       this.#wakeup.notify();
     });
     // Listings that the remote cluster has itself imported are not under these prefixes, so they
     // are not copied.
-    const prefixes = [view.layout.prefix, ...view.layout.readPrefixes];
+    const prefixes = [
+      view.layout.prefix,
+      ...view.layout.readPrefixes,
+      ...(await this.#statePrefixes()),
+    ];
     const follower = new CatalogFollower(remote, view, { prefixes });
     await Promise.all([follower.run(this.#signal), this.#copy(follower)]);
+  }
+
+  /** Both prefixes or neither, because the state of an instance depends on its node. */
+  async #statePrefixes(): Promise<string[]> {
+    const { remote, config, log } = this.#options;
+    const prefixes = [SERVICES_PREFIX, NODES_PREFIX];
+    for (const prefix of prefixes) {
+      if ((await unlessDenied(remote.count({ prefix }, { signal: this.#signal }))) !== null)
+        continue;
+      log(
+        `import of ${config.datacenter}: copying only listings, without read permission on ${prefix}`,
+      );
+      return [];
+    }
+    return prefixes;
   }
 
   async #copy(follower: CatalogFollower): Promise<void> {

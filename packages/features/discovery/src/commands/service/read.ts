@@ -89,8 +89,8 @@ export const watch = defineCatalogRun(
     const printed = new Map<string, string>();
     view.subscribe(({ instances }) => {
       for (const { previous, current } of instances) {
-        const { datacenter, id } = (current ?? previous)!;
-        if (datacenter !== name) continue;
+        const { datacenter, id, service: changed } = (current ?? previous)!;
+        if (datacenter !== name || changed !== service) continue;
         const instance = current && instanceReport(view, current);
         const line = instance === null ? `${id} deregistered` : changeLine(instance);
         if (printed.get(id) === line) continue;

@@ -11,6 +11,7 @@ import {
   NODES_PREFIX,
   nodeKey,
   remotePrefix,
+  secretsPrefix,
   servicePrefix,
 } from "@kvorum/catalog";
 import type { Session } from "@kvorum/feature-kit/command";
@@ -62,6 +63,7 @@ export const grant = defineCatalogRun(
     const permissions = [
       { access, prefix: `${layout.prefix}${service}/` },
       { access, prefix: servicePrefix(service) },
+      ...(access === "read" ? [] : [{ access, prefix: secretsPrefix(service) }]),
       { access: "read", prefix: CHECKERS_PREFIX },
       { access: "read", prefix: NODES_PREFIX },
       ...nodes.map((node) => ({ access: "read and write" as const, key: nodeKey(node) })),

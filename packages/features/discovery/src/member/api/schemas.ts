@@ -2,11 +2,13 @@
 
 import {
   HEALTH_STATES,
+  HTTP_METHODS,
   MAX_CHECKS,
   MAX_INTERVAL_MS,
   MAX_TAGS,
   MAX_THRESHOLD,
   MAX_TIMEOUT_MS,
+  MAX_TTL_SECONDS,
   MAX_WEIGHT,
   MIN_INTERVAL_MS,
 } from "@kvorum/catalog";
@@ -21,13 +23,21 @@ const drain = nullable(object({ reason: string, sinceMs: integer }));
 const status = { id: string, state, reason: string, sinceMs: integer };
 const between = (minimum: number, maximum: number) => ({ type: "integer", minimum, maximum });
 
-const anyCheck = { id: string, name: string, notes: string, initialState: state };
+const anyCheck = {
+  id: string,
+  name: string,
+  notes: string,
+  initialState: state,
+  deregisterAfterMs: integer,
+};
 const probed = {
   ...anyCheck,
   intervalMs: between(MIN_INTERVAL_MS, MAX_INTERVAL_MS),
   timeoutMs: between(1, MAX_TIMEOUT_MS),
   failuresBeforeCritical: between(1, MAX_THRESHOLD),
   successesBeforePassing: between(1, MAX_THRESHOLD),
+  failuresBeforeWarning: between(0, MAX_THRESHOLD),
+  retryIntervalMs: between(MIN_INTERVAL_MS, MAX_INTERVAL_MS),
 };
 const overTls = { ...probed, tlsSkipVerify: boolean, tlsServerName: string };
 
@@ -36,17 +46,21 @@ export const schemas = {
     oneOf: [
       strictObject(
         { type: { const: "http" }, url: string },
-        { ...overTls, method: { enum: ["GET", "HEAD"] }, headers: textMap },
+        {
+          ...overTls,
+          method: { enum: HTTP_METHODS },
+          headers: textMap,
+          body: string,
+          followsRedirects: boolean,
+        },
       ),
       strictObject({ type: { const: "tcp" } }, { ...probed, address: string }),
       strictObject(
         { type: { const: "grpc" } },
         { ...overTls, address: string, service: string, tls: boolean },
       ),
-      strictObject(
-        { type: { const: "ttl" }, ttlSeconds: between(1, MAX_INTERVAL_MS / 1000) },
-        anyCheck,
-      ),
+      strictObject({ type: { const: "ttl" }, ttlSeconds: between(1, MAX_TTL_SECONDS) }, anyCheck),
+      strictObject({ type: { const: "static" } }, { ...anyCheck, reason: string }),
     ],
   },
   ServiceDefinition: strictObject(
@@ -59,6 +73,8 @@ export const schemas = {
       node: string,
       checks: { ...array(schema.ref("ServiceCheck")), maxItems: MAX_CHECKS },
       deregisterAfterMs: integer,
+      needsAgent: boolean,
+      ignoresFlapping: boolean,
       extra: { type: "object" },
     },
   ),

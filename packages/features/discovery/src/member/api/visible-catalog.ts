@@ -5,10 +5,14 @@ import {
   type CatalogNode,
   type CatalogView,
   type Datacenter,
+  definitionKey,
   type Instance,
   importKey,
   listingOnly,
+  NODE_CHECKS,
+  nodeDrainKey,
   nodeKey,
+  withoutNodeDetails,
 } from "@kvorum/catalog";
 import type { Calls } from "@kvorum/feature-kit";
 import {
@@ -33,7 +37,7 @@ const CATCH_UP_TIMEOUT_MS = 5000;
  * @throws Problem
  */
 export async function catchUp(
-  follower: CatalogFollower,
+  follower: Pick<CatalogFollower, "reaches" | "revision">,
   calls: Calls,
   consistency: Consistency,
 ): Promise<void> {
@@ -65,7 +69,7 @@ export class VisibleCatalog {
   static async open(follower: CatalogFollower, calls: Calls, consistency: Consistency) {
     const access = await accessOf(calls);
     await catchUp(follower, calls, consistency);
-    if (access === null || access.isRoot) return new VisibleCatalog(follower.view, () => true);
+    if (access === null || access.isRoot) return VisibleCatalog.complete(follower.view);
     const permits = (kind: "read" | "write") => {
       const permitted = union(access.permissions.filter((one) => one[kind]).map(ofRequest));
       return (key: string): boolean => {
@@ -74,6 +78,10 @@ export class VisibleCatalog {
       };
     };
     return new VisibleCatalog(follower.view, permits("read"), permits("write"));
+  }
+
+  static complete(view: CatalogView): VisibleCatalog {
+    return new VisibleCatalog(view, () => true);
   }
 
   /** The catalog of a caller without credentials. */
@@ -106,12 +114,31 @@ export class VisibleCatalog {
    */
   instance(instance: Instance): Instance | null {
     const { definition, listing, foreignListing } = instance.keys;
-    if (definition !== null && this.canRead(definition.key)) return instance;
+    if (definition !== null && this.canRead(definition.key)) {
+      // The owner chooses the node, so naming one must not reveal anything about it.
+      const isNodeVisible = instance.node === "" || this.canReadNode(instance.node);
+      return isNodeVisible
+        ? instance
+        : withoutNodeDetails(instance, this.view.nodeFactsOf(instance));
+    }
     const key = (listing ?? foreignListing)?.key;
     return key !== undefined && this.canRead(key) ? listingOnly(instance) : null;
   }
 
+  /** Whether the caller may read a node's record, its checks and its drain. */
+  canReadNode(name: string): boolean {
+    const checks = definitionKey({ service: NODE_CHECKS, id: name });
+    return [nodeKey(name), nodeDrainKey(name), checks].every(this.canRead);
+  }
+
+  /** Omits the nodes that only hidden instances name, and everything derived from such instances. */
   nodes(): CatalogNode[] {
-    return this.view.nodes().filter(({ name }) => this.canRead(nodeKey(name)));
+    return this.view.nodes().flatMap((node) => {
+      if (!this.canReadNode(node.name)) return [];
+      const record = this.view.nodeFacts(node.name).node;
+      const instances = node.instances.flatMap((instance) => this.instance(instance) ?? []);
+      if (record === null && node.drain === null && instances.length === 0) return [];
+      return [{ ...node, instances, address: record?.address ?? instances[0]?.host ?? "" }];
+    });
   }
 }
