@@ -6,6 +6,7 @@ import { type TestContext, test } from "node:test";
 import { Etcd } from "@kvorum/library";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { clusterFlags, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { startTarget } from "../testing/check-target.ts";
 import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 
 const as = (token: string) => ({ headers: { "x-consul-token": token } });
@@ -161,6 +162,90 @@ test("a write does not reveal whether an ID that the caller may not read exists"
   assert.deepEqual((await ok("GET health/service/web", alice)).json, []);
 });
 
+test("sessions belong to their creator, and locks and transactions need permission on each key", async (t) => {
+  const { ok, send, url } = await startWithAuth(t);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  const create = async (sent: object) => (await ok("PUT session/create", sent)).json.ID;
+  const [own, other] = [await create(alice), await create(as("root:pw"))];
+  const txn = (Verb: string, Key: string) => ({ ...alice, body: [{ KV: { Verb, Key } }] });
+  for (const [line, sent] of [
+    ["PUT session/create", {}],
+    ["GET session/list", {}],
+    [`PUT session/destroy/${other}`, alice],
+    [`PUT session/renew/${other}`, alice],
+    [`PUT kv/app/a?acquire=${other}`, alice],
+    [`PUT kv/secret?acquire=${own}`, alice],
+    ["PUT txn", txn("get", "secret")],
+    ["PUT txn", txn("check-not-exists", "secret")],
+    ["PUT txn", txn("delete-tree", "app")],
+    ["PUT catalog/register", { ...alice, body: { Node: "n", Address: "a" } }],
+    ["PUT catalog/deregister", { ...alice, body: { Node: "n" } }],
+    ["PUT agent/check/register", { ...alice, body: { Name: "host", TTL: "1m" } }],
+    ["PUT agent/maintenance?enable=true", alice],
+  ] as const)
+    assert.equal((await send(line, sent)).status, 403, line);
+  assert.equal((await ok("GET session/list", alice)).json.length, 1);
+  assert.deepEqual((await ok("GET agent/members")).json, []);
+  assert.equal((await ok("PUT txn", txn("get-tree", ""))).json.Results.length, 1);
+  assert.equal((await ok(`PUT kv/app/a?acquire=${own}`, alice)).json, true);
+
+  await root.auth.allow("alice", "write", { prefix: "consul/drop/" });
+  await ok("PUT kv/drop/a", { ...alice, body: "1" });
+  assert.equal((await send("GET kv/drop/a", alice)).status, 403);
+  assert.equal(await root.get("consul/drop/a"), "1");
+});
+
+test("naming a node reveals nothing about it, and a node reveals no hidden instance", async (t) => {
+  const { ok, url } = await startWithAuth(t, [], startWithChecker);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  const node = {
+    address: "10.9.9.9",
+    checks: [{ id: "private", state: "critical", reason: "private" }],
+  };
+  await root.put("kvorum/catalog/nodes/n1", JSON.stringify(node));
+  await root.put("kvorum/catalog/nodes/n1/drain", '{"reason":"private"}');
+  await root.put(
+    "kvorum/catalog/services/web/1/definition",
+    '{"address":"10.0.0.7:80","node":"n1"}',
+  );
+  await root.put("services/hidden/3", '{"address":"10.8.8.8:80","node":"n2"}');
+  const plain = async (path: string) =>
+    await (
+      await fetch(`${url}/api/v1/${path}`, {
+        headers: { authorization: `Basic ${btoa("alice:secret")}` },
+      })
+    ).text();
+  const texts = [
+    await plain("services/web"),
+    await plain("services"),
+    (await ok("GET health/service/web", alice)).text,
+  ];
+  for (const text of texts) {
+    assert.match(text, /critical/);
+    assert.doesNotMatch(text, /private|10\.9\.9\.9/);
+  }
+  await root.auth.allow("alice", "read", { prefix: "kvorum/catalog/nodes/" });
+  for (const text of [await plain("nodes"), (await ok("GET catalog/nodes", alice)).text]) {
+    assert.match(text, /10\.9\.9\.9/);
+    assert.doesNotMatch(text, /n2|10\.8\.8\.8/);
+  }
+});
+
+test("a role without the secrets prefix can still register a check with headers", async (t) => {
+  const { register, url } = await startWithAuth(t, [], startWithChecker);
+  const target = await startTarget(t);
+  const Check = { HTTP: `http://${target.address}/`, Interval: "1s", Header: { "X-Key": ["k"] } };
+  await register({ Name: "web", Check }, alice);
+  await until(() => target.requests.length > 0);
+  assert.equal(target.requests[0]!.headers["x-key"], "k");
+  const response = await fetch(`${url}/api/v1/services`, {
+    headers: { authorization: `Basic ${btoa("root:pw")}` },
+  });
+  assert.match(await response.text(), /are visible to readers of its service/);
+});
+
 test("the audit log names the Consul API, the user and denials", async (t) => {
   const directory = TemporaryDirectory.create({ name: "consul-audit" });
   t.after(() => directory.remove());
@@ -168,6 +253,7 @@ test("the audit log names the Consul API, the user and denials", async (t) => {
   const { register, send, server } = await startWithAuth(t, [`--audit-log-path=${path}`]);
   await register({ Name: "web" }, alice);
   await send("PUT kv/a?token=alice:hunter2");
+  await send(`PUT kv/app/lock?acquire=${(await send("PUT session/create", alice)).json.ID}`, alice);
   await server.stop();
   const log = readFileSync(path, "utf8");
   const records = log.split("\n").filter((line) => line.includes('"api":"consul"'));
@@ -177,6 +263,10 @@ test("the audit log names the Consul API, the user and denials", async (t) => {
   );
   assert.ok(
     records.some((line) => line.includes("PUT /v1/kv/a")),
+    log,
+  );
+  assert.ok(
+    records.some((line) => /"user":"alice".*consul\/app\/lock/.test(line)),
     log,
   );
   assert.doesNotMatch(log, /hunter2/);

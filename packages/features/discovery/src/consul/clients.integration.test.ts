@@ -52,7 +52,9 @@ test("npm consul registers, reports health, discovers, and watches a key", async
   await consul.kv.set("app/color", "blue");
   assert.equal((await changed)[0].Value, "blue");
   assert.deepEqual(await consul.kv.keys("app/"), ["app/color"]);
-  await assert.rejects(consul.session.create(), /not implemented/);
+  const { ID: acquire } = await consul.session.create({ ttl: "60s" });
+  assert.equal(await consul.kv.set({ key: "app/lock", value: "", acquire }), true);
+  await assert.rejects(consul.event.list(), /not implemented/);
   watch.end();
 });
 

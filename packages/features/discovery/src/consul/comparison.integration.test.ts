@@ -1,54 +1,10 @@
-/** Sends the same requests to Kvorum and to a real Consul. docs/consul.md lists the differences. */
+/** Compares with a real Consul what the differential test does not generate: probes and bad input. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { skipWithout, startConsul } from "@kvorum/testkit";
-import { type Received, sendTo, startBackend, startWithChecker } from "./testing/consul-member.ts";
-
-/** Fields of the service mesh and of Consul's internals, which Kvorum omits. */
-const OMITTED = new Set([
-  "Proxy",
-  "Connect",
-  "ServiceProxy",
-  "ServiceConnect",
-  "Definition",
-  "ServiceTaggedAddresses",
-  "lan_ipv4",
-  "wan_ipv4",
-  "consul-network-segment",
-]);
-const INDEXES = new Set(["CreateIndex", "ModifyIndex"]);
-
-/** Removes the documented differences. The order of a list has no meaning in either API. */
-function normalize(value: unknown, name = ""): unknown {
-  if (typeof value === "string")
-    return value.replace(/^[\da-f-]{36}$/, "UUID").replace(/^[\w.]+:\d{4,5}$/, "ADDRESS");
-  if (Array.isArray(value)) {
-    return value
-      .map((item) => JSON.stringify(normalize(item)))
-      .sort()
-      .map((item) => JSON.parse(item));
-  }
-  if (value === null) return name === "Meta" ? {} : null;
-  if (typeof value !== "object") return value;
-  const { Port, Status, Type } = value as Record<string, unknown>;
-  const isOutputGenerated = Type === "http" || Type === "tcp" || Status === "critical";
-  const isKept = (key: string): boolean => {
-    if (key === "Output") return !isOutputGenerated;
-    if (key === "TaggedAddresses") return Port === undefined;
-    // Consul lists itself as the service "consul".
-    return !OMITTED.has(key) && !INDEXES.has(key) && key !== "consul";
-  };
-  const entries = Object.entries(value)
-    .filter(([key]) => isKept(key))
-    .sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([key, field]) => [key, normalize(field, key)]));
-}
-
-function summarize({ headers, index, json, status, text }: Received) {
-  const body = json === undefined ? text : normalize(json);
-  return { status, body, hasIndex: status < 500 && index >= 1, type: headers["content-type"] };
-}
+import { sendTo, startBackend, startWithChecker } from "./testing/consul-member.ts";
+import { comparable } from "./testing/differences.ts";
 
 test("the same requests give equivalent responses", { skip: skipWithout("consul") }, async (t) => {
   const [kvorum, consul, backend] = await Promise.all([
@@ -61,7 +17,8 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     Promise.all([sendTo(kvorum.consulUrl, line, { body }), sendTo(consul.url, line, { body })]);
   const same = async (line: string, body?: string | object) => {
     const [ours, theirs] = await both(line, body);
-    assert.deepEqual(summarize(ours), summarize(theirs), line);
+    const [actual, expected] = comparable(line, ours, theirs);
+    assert.deepEqual(actual, expected, line);
   };
   // Consul's agent copies its state to the catalog in the background, and both servers run their
   // probes in the background.
@@ -182,8 +139,6 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     "GET kv/ab?index=1",
     "GET kv/ab?index=999999&wait=10ms",
 
-    "GET status/leader",
-    "GET status/peers",
     "GET catalog/datacenters",
     "GET catalog/node/none",
 
@@ -206,6 +161,8 @@ test("the same requests give equivalent responses", { skip: skipWithout("consul"
     await same(line, line.split(" ")[2]);
   }
 
+  for (const line of ["GET status/leader", "GET status/peers"])
+    for (const { text } of await both(line)) assert.match(text, /^\[?\s*"[\w.]+:\d+"\s*]?\s*$/);
   const [ours, theirs] = await both("GET agent/self");
   for (const field of ["Datacenter", "NodeName"])
     assert.equal(ours.json.Config[field], theirs.json.Config[field]);

@@ -3,6 +3,7 @@
 import { CatalogError } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
 import { Problem, problemOfCall } from "@kvorum/feature-kit";
+import { MAX_KV_LIST_BYTES } from "./limits.ts";
 
 export function httpError(status: number, message: string): Problem {
   return new Problem({ code: "Consul", status, title: message, advice: "" }, message);
@@ -10,6 +11,12 @@ export function httpError(status: number, message: string): Problem {
 
 export const unsupported = (feature: string): Problem =>
   httpError(400, `${feature} is not supported by Kvorum's Consul API`);
+
+export const listTooLarge = (): Problem =>
+  httpError(
+    413,
+    `The result is larger than ${MAX_KV_LIST_BYTES >> 20} MiB; request a longer prefix`,
+  );
 
 /**
  * NoChecker maps to status 500, because Spring Cloud Consul 5 ignores a 4xx response to a

@@ -39,3 +39,35 @@ export const MAX_UNSENT_BYTES = 128 << 20;
  */
 export const MAX_CACHED_RESULTS = 8192;
 export const MAX_CACHED_RESULT_BYTES = 64 << 20;
+
+/** Consul's limit on the operations of a transaction. `--max-txn-ops` applies as well. */
+export const MAX_TXN_OPERATIONS = 128;
+/** Maximum number of attempts for a KV write whose keys other clients keep changing. */
+export const MAX_KV_ATTEMPTS = 100;
+
+/** These values match Consul's, where a session also lasts twice its TTL. */
+export const MIN_SESSION_TTL_MS = 10_000;
+export const MAX_SESSION_TTL_MS = 24 * 3_600_000;
+export const SESSION_TTL_FACTOR = 2;
+export const DEFAULT_LOCK_DELAY_MS = 15_000;
+export const MAX_LOCK_DELAY_MS = 60_000;
+/**
+ * A shorter lock delay is ignored instead of being rounded up to a lease's minimum TTL. Clients send
+ * such a value to turn the delay off, because the Go client omits 0.
+ */
+export const MIN_LOCK_DELAY_MS = 10;
+/** Every member holds all sessions in memory. With auth, one user may hold half of them. */
+export const MAX_SESSIONS = 16_384;
+export const MAX_SESSION_BYTES = 2048;
+/** The delay before the locks of an invalid session are released again after a failure. */
+export const RELEASE_RETRY_MS = 1000;
+
+/** Consul raises a shorter `DeregisterCriticalServiceAfter` to this value. */
+export const MIN_DEREGISTER_AFTER_MS = 60_000;
+
+/** Limits on a `filter` expression. They bound the time that it takes for one element. */
+export const MAX_FILTER_LENGTH = 4096;
+export const MAX_FILTER_DEPTH = 32;
+export const MAX_PATTERN_LENGTH = 256;
+/** The limit for the compiled regular expressions of one filter together. */
+export const MAX_PATTERN_INSTRUCTIONS = 1000;

@@ -9,23 +9,36 @@ import { ConsulProtocol } from "./http/protocol.ts";
 import { AgentIndex } from "./model/agent-index.ts";
 import { CONSUL_ROUTES } from "./route-key.ts";
 import { agentRoutes } from "./routes/agent.ts";
+import { agentReadRoutes } from "./routes/agent-reads.ts";
 import { catalogRoutes } from "./routes/catalog.ts";
 import { CatalogReader } from "./routes/catalog-reader.ts";
+import { catalogWriteRoutes } from "./routes/catalog-writes.ts";
 import { kvRoutes } from "./routes/kv.ts";
+import { memberRoutes } from "./routes/members.ts";
+import { SessionRoutes } from "./routes/session.ts";
 import { statusRoutes } from "./routes/status.ts";
+import { txnRoutes } from "./routes/txn.ts";
 
 export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const metrics = createMetrics(host.metrics, {
     responses: counter("kvorum_consul_responses_total", "Responses of the Consul API.", "status"),
+    sessions: gauge("kvorum_consul_sessions", "Sessions in the cluster."),
     waiting: gauge("kvorum_consul_blocking_queries", "Blocking queries that are waiting."),
   });
   const blocking = new BlockingQueries(host.timers);
   metrics.waiting.readFrom(() => blocking.count);
   const reader = new CatalogReader(host, sharedCatalog(host), blocking);
   const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
+  const sessions = new SessionRoutes(host, reader, blocking);
+  metrics.sessions.readFrom(() => sessions.table.size);
   const routes = [
     ...agentRoutes(reader, index),
+    ...agentReadRoutes(reader, index),
+    ...memberRoutes(host, reader),
     ...catalogRoutes(reader),
+    ...catalogWriteRoutes(reader),
+    ...sessions.routes,
+    ...txnRoutes(host),
     ...kvRoutes(host, blocking),
     ...statusRoutes(host),
   ];

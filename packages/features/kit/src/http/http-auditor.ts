@@ -22,7 +22,7 @@ export interface HttpSender {
 
 /** What a request does, for the audit policy and the record. */
 export interface AuditedAction {
-  readonly verb: "read" | "admin";
+  readonly verb: "read" | "write" | "admin";
   readonly key?: ByteText;
   /** The member that the request applies to. */
   readonly target?: string;

@@ -1,5 +1,5 @@
 /**
- * A Patroni node with its own PostgreSQL, coordinated through a member's v2 API. All files are in
+ * A Patroni node with its own PostgreSQL, coordinated through a member. All files are in
  * one directory. Both programs run as an unprivileged user, since PostgreSQL does not run as root.
  */
 
@@ -20,8 +20,8 @@ export interface PatroniPlace {
   readonly name: string;
   /** Parent of the node's directory. Must be traversable by other users. */
   readonly directory: string;
-  /** Host and port of a member. */
-  readonly etcd: string;
+  /** Patroni's section for its store, such as `{ etcd: { host } }`. */
+  readonly store: object;
   readonly postgresPort: number;
   readonly restPort: number;
 }
@@ -125,13 +125,13 @@ export class PatroniNode {
   }
 
   #settings(): object {
-    const { name, etcd, postgresPort, restPort } = this.#place;
+    const { name, store, postgresPort, restPort } = this.#place;
     const restAddress = `127.0.0.1:${restPort}`;
     const postgresAddress = `127.0.0.1:${postgresPort}`;
     return {
       scope: CLUSTER,
       name,
-      etcd: { host: etcd },
+      ...store,
       restapi: { listen: restAddress, connect_address: restAddress },
       bootstrap: {
         // The minimum values that Patroni accepts.

@@ -1,9 +1,10 @@
 /**
- * Runs a Patroni-managed PostgreSQL cluster on the v2 API: election, replication, switchover and
- * failover.
+ * Runs a Patroni-managed PostgreSQL cluster on the v2 API and on the Consul API: election,
+ * replication, switchover and failover.
  */
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { chmodSync } from "node:fs";
 import { test } from "node:test";
 import {
@@ -24,29 +25,68 @@ const missing =
   skipWithout("patroni", "patronictl") ||
   (postgresPrograms() === null && "neither on PATH nor in /usr/lib/postgresql: PostgreSQL");
 
+const timeout = 3 * HANG_LIMIT_MS;
+
 test("Patroni runs PostgreSQL on two nodes and changes the leader", {
   skip: typeof server === "string" ? server : missing,
-  timeout: 3 * HANG_LIMIT_MS,
+  timeout,
 }, async () => {
   assert.ok(typeof server !== "string");
   await using member = await MemberProcess.start({ command: server, flags: ["--enable-v2"] });
+  await runCluster({ etcd: { host: `127.0.0.1:${member.clientPort}` } }, changeLeaders);
+});
+
+test("Patroni does the same with the Consul API, and registers the primary as a service", {
+  skip: typeof server === "string" ? server : missing || skipWithoutConsulClient(),
+  timeout,
+}, async () => {
+  assert.ok(typeof server !== "string");
+  const host = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const flags = [
+    `--listen-consul-urls=http://${host}`,
+    "--enable-catalog",
+    "--health-check-allow=127.0.0.1",
+  ];
+  await using _member = await MemberProcess.start({ command: server, flags });
+  const consul = { host, register_service: true, service_check_interval: "1s" };
+  await runCluster({ consul }, async (ann, ben) => {
+    await changeLeaders(ann, ben);
+    const primaries = async () => {
+      const response = await fetch(`http://${host}/v1/health/service/people?passing&tag=primary`);
+      return ((await response.json()) as { Service: { ID: string } }[]).map(
+        ({ Service }) => Service.ID,
+      );
+    };
+    await until(async () => (await primaries()).join() === "people/ann", {
+      limitMs: HANG_LIMIT_MS,
+      what: "ann is the only primary in the catalog",
+    });
+  });
+});
+
+/** Patroni needs a Python module for each store. This reads its interpreter from its script. */
+function skipWithoutConsulClient(): string | false {
+  const script = `exec $(sed -n '1s/^#!//p' "$(command -v patroni)") -c 'import consul'`;
+  return spawnSync("sh", ["-c", script]).status !== 0 && "not on PATH: Python's consul module";
+}
+
+async function runCluster(store: object, scenario: typeof changeLeaders): Promise<void> {
   using directory = TemporaryDirectory.create({ name: "patroni" });
   chmodSync(directory.path, 0o755);
   const ports = await freePorts(4);
   const [ann, ben] = ["ann", "ben"].map((name, i) => {
     const [postgresPort, restPort] = ports.slice(i * 2) as [number, number];
-    const etcd = `127.0.0.1:${member.clientPort}`;
-    return new PatroniNode({ name, directory: directory.path, etcd, postgresPort, restPort });
+    return new PatroniNode({ name, directory: directory.path, store, postgresPort, restPort });
   }) as [PatroniNode, PatroniNode];
   try {
-    await changeLeaders(ann, ben);
+    await scenario(ann, ben);
   } catch (error) {
     const logs = [ann, ben].map(({ name, output }) => `${name}:\n${output.slice(-6000)}`);
     throw new Error([messageOf(error), ...logs].join("\n"), { cause: error });
   } finally {
     await Promise.all([ann.kill(), ben.kill()]);
   }
-});
+}
 
 async function changeLeaders(ann: PatroniNode, ben: PatroniNode): Promise<void> {
   ann.start();

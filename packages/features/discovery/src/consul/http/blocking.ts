@@ -53,3 +53,22 @@ export class BlockingQueries {
     }
   }
 }
+
+/** Resolves when `condition` holds after a notification of `source`, or when `signal` is aborted. */
+export function untilNotified(
+  source: { subscribe(listener: () => void): () => void },
+  signal: AbortSignal,
+  condition: () => boolean,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const check = (): void => {
+      if (!signal.aborted && !condition()) return;
+      unsubscribe();
+      signal.removeEventListener("abort", check);
+      resolve();
+    };
+    const unsubscribe = source.subscribe(check);
+    signal.addEventListener("abort", check);
+    check();
+  });
+}

@@ -1,7 +1,8 @@
 /** The routing and the response format of the Consul API. */
 
-import { type CatalogView, parseAddress } from "@kvorum/catalog";
+import { type CatalogView, checkAddress, checkName, parseAddress } from "@kvorum/catalog";
 import {
+  auditRequest,
   type HttpProtocol,
   type HttpRequest,
   type Operation,
@@ -9,8 +10,10 @@ import {
   percentDecode,
 } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import { parse, stringify } from "lossless-json";
 import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
+import { NODE_ADDRESS_HEADER, NODE_HEADER, UNAVAILABLE_HEADER } from "./agent-headers.ts";
 import { Query } from "./query.ts";
 import type { Reply, Route } from "./route.ts";
 import { identify } from "./token.ts";
@@ -26,6 +29,20 @@ const ESSENTIAL_PATH =
 /** Collapses repeated slashes. Consul redirects such a path to the collapsed path. */
 const pathOf = ({ target }: HttpExchange): string =>
   /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(target)![1]!.replace(/\/+/g, "/");
+
+type ByteText = NonNullable<Parameters<typeof auditRequest>[1]["key"]>;
+
+/** The parts of Consul's API that Kvorum leaves out, by the start of their paths. */
+const OMITTED_FEATURES = [
+  [/^\/v1\/(?:acl\/|agent\/token\/)/, "use etcd's users and roles instead of Consul's ACLs"],
+  [
+    /\/(?:connect|config|discovery-chain|ingress|gateway-services|peerings?)(?:\/|$)/,
+    "it has no service mesh",
+  ],
+  [/^\/v1\/event\//, "it has no user events; watch a key instead"],
+  [/^\/v1\/query(?:\/|$)/, "it has no prepared queries; the DNS name <service>.query fails over"],
+  [/^\/v1\/snapshot$/, "use etcdctl snapshot save"],
+] as const;
 
 export interface ConsulProtocolOptions {
   readonly routes: readonly Route[];
@@ -78,25 +95,35 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
           target: percentDecode(path.slice(`/v1/${route.path}`.length)),
           query,
           body,
-          clientHost: clientHostOf(exchange),
+          ...originOf(exchange),
           isAnonymous: host.replica.isAuthEnabled && calls.caller.identity === undefined,
           calls,
           budget: output.budget,
           signal: calls.signal,
+          async audited(verb, key, work) {
+            const action = { verb, key: Buffer.from(key).toString("latin1") as ByteText };
+            const handle = async () => ({ status: 200, result: await work() });
+            return (await auditRequest({ api: "consul", exchange, calls }, action, handle)).result;
+          },
         }),
     };
   }
 
   #findRoute(exchange: HttpExchange, path: string): Route {
-    const matching = this.#options.routes.filter((route) =>
+    const candidates = this.#options.routes.filter((route) =>
       route.path.endsWith("/")
         ? path.startsWith(`/v1/${route.path}`)
         : path === `/v1/${route.path}`,
     );
+    const longest = Math.max(...candidates.map((route) => route.path.length));
+    const matching = candidates.filter((route) => route.path.length === longest);
     const route = matching.find(({ method }) => method === exchange.method);
     if (route !== undefined) return route;
-    if (matching.length === 0)
-      throw httpError(501, `${path} is not implemented by Kvorum's Consul API`);
+    if (matching.length === 0) {
+      const advice = OMITTED_FEATURES.find(([pattern]) => pattern.test(path))?.[1];
+      const message = `${path} is not implemented by Kvorum's Consul API`;
+      throw httpError(501, advice === undefined ? message : `${message}: ${advice}`);
+    }
     exchange.setHeader("Allow", matching.map(({ method }) => method).join(", "));
     throw httpError(405, `method ${exchange.method} not allowed`);
   }
@@ -127,6 +154,8 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
       status,
       error: message.slice(0, MAX_LOGGED_LENGTH),
     });
+    if (status === 503 || problem.code === "NoLeader")
+      exchange.setHeader(UNAVAILABLE_HEADER, problem.code);
     this.respond(request, { status, body: Buffer.from(message) });
   }
 
@@ -142,9 +171,28 @@ export class ConsulProtocol implements HttpProtocol<Reply> {
     const isJson = typeof body === "string" && body !== "";
     if (body !== "") exchange.setHeader("Content-Type", isJson ? "application/json" : TEXT);
     const isPretty = isJson && new Query(queryString).has("pretty");
-    output.respond(status, isPretty ? `${JSON.stringify(JSON.parse(body), null, 4)}\n` : body);
+    output.respond(status, isPretty ? `${indent(body)}\n` : body);
     this.#options.onResponse(status);
   }
+}
+
+/** The flags of a key have 64 bits, which the much faster built-in parser would round. */
+function indent(json: string): string {
+  const hasLargeFlags = /"Flags":\d{16}/.test(json);
+  return hasLargeFlags
+    ? stringify(parse(json), null, 4)!
+    : JSON.stringify(JSON.parse(json), null, 4);
+}
+
+function originOf(exchange: HttpExchange) {
+  const node = exchange.header(NODE_HEADER);
+  const clientHost = clientHostOf(exchange);
+  if (node === undefined) return { clientHost, node: clientHost, isFromAgent: false };
+  return {
+    clientHost: checkAddress(NODE_ADDRESS_HEADER, exchange.header(NODE_ADDRESS_HEADER) ?? "").host,
+    node: checkName(NODE_HEADER, percentDecode(node).toString()),
+    isFromAgent: true,
+  };
 }
 
 /**

@@ -15,6 +15,7 @@ const NEUTRAL_VALUES = new Map([
   ["peer", ""],
   ["filter", ""],
   ["flags", "0"],
+  ["segment", "_all"],
 ]);
 
 export class Query extends URLSearchParams {
@@ -55,6 +56,14 @@ export class Query extends URLSearchParams {
     if (text === "" && !(name === "cas" && this.has(name))) return null;
     if (!/^\d{1,20}$/.test(text)) throw httpError(400, `Invalid ${name}`);
     return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** The `flags` of a key. */
+  get flags(): bigint {
+    const text = this.get("flags") ?? "0";
+    if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 2n ** 64n)
+      throw httpError(400, "Invalid flags");
+    return BigInt(text);
   }
 
   get waitMs(): number {

@@ -21,14 +21,26 @@ export interface ConsulRequest {
   readonly target: Buffer;
   readonly query: Query;
   readonly body: Buffer;
-  /** The client's IP address. */
+  /** The client's IP address, or the address of the `kvorum agent` that forwarded the request. */
   readonly clientHost: string;
+  /** The client's node: the name of the forwarding agent, or else `clientHost`. */
+  readonly node: string;
+  readonly isFromAgent: boolean;
   /** True if auth is enabled and the request has no credentials. */
   readonly isAnonymous: boolean;
   readonly calls: Calls;
   readonly budget: OutputBudget;
   /** Aborted when the client disconnects or shutdown starts. */
   readonly signal: AbortSignal;
+  /**
+   * Runs `work` and logs it as the caller's access to `key`. The audit log otherwise misses direct
+   * reads of the local store, and writes that the member makes under its own identity.
+   */
+  audited<Result>(
+    verb: "read" | "write",
+    key: Uint8Array,
+    work: () => Promise<Result>,
+  ): Promise<Result>;
 }
 
 export interface Reply {

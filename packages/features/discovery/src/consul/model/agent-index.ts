@@ -1,25 +1,8 @@
-/**
- * Indexes the instances that were registered through the Consul API. Consul's service IDs are
- * unique only within a node. The client's address is used as the node name, and the ID in the
- * catalog is `<ID>@<node>`.
- */
+/** Indexes the instances and node checks that the agent routes manage, by node and by Consul's IDs. */
 
-import type { CatalogView, Instance } from "@kvorum/catalog";
+import { type CatalogView, type Instance, NODE_CHECKS } from "@kvorum/catalog";
 import { MultiMap } from "../../member/multi-map.ts";
-
-/** The `extra` of a definition that was registered through this API. */
-export const CONSUL_EXTRA = { consul: true } as const;
-
-export const isConsulInstance = ({ definition }: Instance): boolean =>
-  definition?.extra["consul"] === true;
-
-/**
- * Returns the service ID that the client chose. This also works for an imported instance, which has
- * no definition but keeps its node name.
- */
-export function serviceIdOf({ id, node }: Instance): string {
-  return node !== "" && id.endsWith(`@${node}`) ? id.slice(0, -node.length - 1) : id;
-}
+import { detailsOf, isConsulInstance, serviceIdOf } from "./consul-instance.ts";
 
 export class AgentIndex {
   /** Whether IDs are global (`--consul-id-scope=cluster`). */
@@ -33,27 +16,29 @@ export class AgentIndex {
     this.isClusterScope = isClusterScope;
     view.subscribe(({ instances }) => {
       for (const { previous, current } of instances) {
+        if ((current ?? previous)!.datacenter !== view.layout.datacenter) continue;
         if (previous !== null) this.#update(previous, false);
         if (current !== null) this.#update(current, true);
       }
     });
   }
 
-  /** The instances that the agent routes show to a client. */
-  instances(clientHost: string): Instance[] {
-    return [...this.#byScope.get(this.#scope(clientHost))];
+  /** The instances that the agent routes show to a client on `node`. */
+  instances(node: string): Instance[] {
+    return [...this.#byScope.get(this.#scope(node))];
   }
 
   /**
    * Returns the instances with this service ID. There is more than one instance only while the ID
    * is being moved to another service.
    */
-  withServiceId(clientHost: string, id: string): Instance[] {
-    return [...this.#byServiceId.get(`${this.#scope(clientHost)}/${id}`)];
+  withServiceId(node: string, id: string): Instance[] {
+    return [...this.#byServiceId.get(`${this.#scope(node)}/${id}`)];
   }
 
-  withCheckId(clientHost: string, id: string): Instance[] {
-    return [...this.#byCheckId.get(`${this.#scope(clientHost)}/${id}`)];
+  /** The result may include the instance that holds a node's checks. */
+  withCheckId(node: string, id: string): Instance[] {
+    return [...this.#byCheckId.get(`${this.#scope(node)}/${id}`)];
   }
 
   #scope(node: string): string {
@@ -61,11 +46,13 @@ export class AgentIndex {
   }
 
   #update(instance: Instance, isPresent: boolean): void {
-    if (!isConsulInstance(instance)) return;
-    const scope = this.#scope(instance.node);
+    if (!isConsulInstance(instance) || detailsOf(instance).isExternal) return;
+    const isNode = instance.service === NODE_CHECKS;
+    const scope = this.#scope(isNode ? instance.id : instance.node);
+    for (const { id, type } of instance.definition!.checks)
+      if (type !== "static") this.#byCheckId.update(`${scope}/${id}`, instance, isPresent);
+    if (isNode) return;
     this.#byScope.update(scope, instance, isPresent);
     this.#byServiceId.update(`${scope}/${serviceIdOf(instance)}`, instance, isPresent);
-    for (const { id } of instance.checks)
-      this.#byCheckId.update(`${scope}/${id}`, instance, isPresent);
   }
 }

@@ -13,11 +13,20 @@ import { httpError, unsupported } from "../errors.ts";
  */
 const normalize = (name: string): string => name.toLowerCase().replaceAll("_", "");
 
+const MAX_UNSET_DEPTH = 3;
+
 const isZero = (value: unknown): boolean => !value || (Array.isArray(value) && value.length === 0);
 
-/** Client libraries send the zero value of every field that the application has not set. */
-export const isUnset = (value: unknown): boolean =>
-  isZero(value) || (isObject(value) && Object.values(value).every(isZero));
+/**
+ * Client libraries send the zero value of every field that the application has not set. An empty
+ * `SidecarService` is not a zero value: it requests a sidecar with the default settings.
+ */
+export function isUnset(value: unknown, depth = 0): boolean {
+  if (!isObject(value) || depth === MAX_UNSET_DEPTH) return isZero(value);
+  return Object.entries(value).every(([name, field]) =>
+    normalize(name) === "sidecarservice" ? isZero(field) : isUnset(field, depth + 1),
+  );
+}
 
 export class BodyFields {
   readonly #path: string;
@@ -66,6 +75,17 @@ export class BodyFields {
     return value;
   }
 
+  strings(name: string): string[] {
+    const items = this.list(name);
+    if (items.every((item) => typeof item === "string")) return [...(items as string[])];
+    throw this.invalid(name, "a list of strings");
+  }
+
+  /** Accepts fields that have no effect in Consul either, such as those that it only returns. */
+  skip(...names: readonly string[]): void {
+    for (const name of names) this.take(name);
+  }
+
   /** Reads a Go duration or a number of nanoseconds. Returns 0 if the field is absent. */
   durationMs(name: string): number {
     const value = this.take(name) || 0;
@@ -83,8 +103,10 @@ export class BodyFields {
    * @throws Problem if an unread field is set, so that no field is silently ignored.
    */
   rejectUnread(): void {
-    for (const { name, value } of this.#unread.values()) {
-      if (!isUnset(value))
+    for (const [normalized, { name, value }] of this.#unread) {
+      const isDefaultTenant =
+        ["namespace", "partition"].includes(normalized) && value === "default";
+      if (!isUnset(value) && !isDefaultTenant)
         throw unsupported(`The field ${JSON.stringify(this.#path + name.slice(0, 64))}`);
     }
   }

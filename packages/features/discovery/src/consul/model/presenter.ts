@@ -2,11 +2,15 @@
 
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
-import { type HealthState, type Instance, type NodeFacts, nodeKey } from "@kvorum/catalog";
+import {
+  type HealthState,
+  type Instance,
+  isAgentRecord,
+  NO_NODE,
+  type NodeFacts,
+} from "@kvorum/catalog";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
-import { isConsulInstance, serviceIdOf } from "./agent-index.ts";
-
-const NO_FACTS: NodeFacts = { node: null, nodeDrain: null };
+import { detailsOf, isConsulInstance, serviceIdOf } from "./consul-instance.ts";
 
 export interface ConsulCheck {
   readonly Node: string;
@@ -53,21 +57,22 @@ export class Presenter {
     return this.#catalog.instance(instance) !== null;
   }
 
-  /** Whether the node has an agent whose record the caller may read. */
-  hasAgent(name: string): boolean {
-    return this.#facts(name).node !== null;
+  /** Whether the node has a record, checks or a drain that the caller may read. */
+  hasNode(name: string): boolean {
+    const { node, nodeDrain } = this.#facts(name, undefined);
+    return node !== null || nodeDrain !== null;
   }
 
-  /** @param instance - any instance of the node, which supplies the address if there is no agent. */
+  /** @param instance - any visible instance of the node. It supplies what the node's keys do not. */
   node(name: string, instance: Instance | undefined) {
-    const { node } = this.#facts(name);
+    const { node } = this.#facts(name, instance);
     const address = node?.address || (isIP(name) === 0 ? (instance?.host ?? "") : name);
     return {
-      ID: nodeIdOf(this.#datacenter, name),
+      ID: node?.external?.id || nodeIdOf(this.#datacenter, name),
       Node: name,
       Address: address,
       Datacenter: this.#datacenter,
-      TaggedAddresses: { lan: address, wan: address },
+      TaggedAddresses: node?.external?.addresses ?? { lan: address, wan: address },
       Meta: node?.metadata ?? {},
       // Nodes are derived from instances and agents, so they have no revisions.
       CreateIndex: 1,
@@ -75,20 +80,25 @@ export class Presenter {
     };
   }
 
-  service(instance: Instance) {
+  /** @param stored - must be visible. */
+  service(stored: Instance) {
+    const instance = this.#catalog.instance(stored)!;
     const { definition, keys, weight } = instance;
+    const { taggedAddresses, enableTagOverride, locality } = detailsOf(instance);
     return {
       ID: serviceIdOf(instance),
       Service: instance.service,
       Tags: instance.tags,
       Address: instance.host,
+      TaggedAddresses: taggedAddresses ?? undefined,
       Meta: instance.metadata,
       Port: instance.port,
       Weights: {
         Passing: definition?.weight ?? weight,
         Warning: definition?.warningWeight ?? weight,
       },
-      EnableTagOverride: false,
+      EnableTagOverride: enableTagOverride,
+      Locality: locality ?? undefined,
       CreateIndex: instance.createRevision,
       ModifyIndex: keys.definition?.revision ?? instance.modRevision,
     };
@@ -106,31 +116,39 @@ export class Presenter {
       ServiceName: service.Service,
       ServiceTags: service.Tags,
       ServiceAddress: service.Address,
+      ServiceTaggedAddresses: service.TaggedAddresses,
       ServiceWeights: service.Weights,
       ServiceMeta: service.Meta,
       ServicePort: service.Port,
-      ServiceEnableTagOverride: false,
+      ServiceEnableTagOverride: service.EnableTagOverride,
+      ServiceLocality: service.Locality,
       CreateIndex: service.CreateIndex,
       ModifyIndex: service.ModifyIndex,
     };
   }
 
-  nodeChecks(name: string): ConsulCheck[] {
-    const { node, nodeDrain } = this.#facts(name);
-    const checks: CheckFields[] = [
-      {
+  nodeChecks(name: string, instance: Instance | undefined): ConsulCheck[] {
+    const { node, nodeDrain } = this.#facts(name, instance);
+    const checks: CheckFields[] = (node?.checks ?? []).map((check) => ({
+      CheckID: check.id,
+      Name: check.name ?? check.id,
+      Status: check.state,
+      Notes: check.notes ?? "",
+      Output: check.reason,
+      Type: typeOf(check.type ?? ""),
+    }));
+    if (node?.external === undefined) {
+      const hasFailed =
+        instance?.definition?.needsAgent === true &&
+        this.#catalog.canReadNode(name) &&
+        !isAgentRecord(node);
+      checks.unshift({
         CheckID: "serfHealth",
         Name: "Serf Health Status",
-        Status: "passing",
-        Output: "Agent alive and reachable",
-      },
-      ...(node?.checks ?? []).map(({ id, reason, state }) => ({
-        CheckID: id,
-        Name: id,
-        Status: state,
-        Output: reason,
-      })),
-    ];
+        Status: hasFailed ? "critical" : "passing",
+        Output: hasFailed ? "Agent not live or unreachable" : "Agent alive and reachable",
+      });
+    }
     if (nodeDrain !== null) checks.push(maintenance("_node_maintenance", "Node", nodeDrain.reason));
     return checks.map((fields) => withDefaults(name, fields));
   }
@@ -144,16 +162,16 @@ export class Presenter {
       ({ id, name, notes, type }, index): CheckFields => ({
         // The IDs of other checks, such as `http`, are unique only within their instance.
         CheckID: isConsulInstance(instance) ? id : `service:${ServiceID}:${id}`,
-        Name: name || id,
+        Name: isConsulInstance(instance) ? name : name || id,
         Status: instance.checks[index]!.state,
         Notes: notes,
         Output: instance.checks[index]!.reason,
-        Type: type,
+        Type: typeOf(type),
       }),
     );
     if (drain !== null)
       all.push(maintenance(`_service_maintenance:${ServiceID}`, "Service", drain.reason));
-    const shown = [...all, ...this.nodeChecks(nodeNameOf(instance))];
+    const shown = [...all, ...this.nodeChecks(nodeNameOf(instance), instance)];
     const isOut = instance.state === "critical" || instance.drain !== null;
     if (isOut && !shown.some(({ Status }) => Status === "critical")) {
       // The instance is unlisted because of flap damping or because of a node that the caller may
@@ -175,12 +193,17 @@ export class Presenter {
     return all.map((fields) => withDefaults(nodeNameOf(instance), { ...fields, ...common }));
   }
 
-  #facts(name: string): NodeFacts {
-    const { canRead, view } = this.#catalog;
-    const isLocal = this.#datacenter === view.layout.datacenter;
-    return isLocal && canRead(nodeKey(name)) ? view.nodeFacts(name) : NO_FACTS;
+  #facts(name: string, instance: Instance | undefined): NodeFacts {
+    const { view } = this.#catalog;
+    if (!this.#catalog.canReadNode(name)) return NO_NODE;
+    if (this.#datacenter === view.layout.datacenter) return view.nodeFacts(name);
+    return instance?.keys.importedNode ?? NO_NODE;
   }
 }
+
+/** Consul's names for the types of checks. */
+const typeOf = (type: string): string =>
+  type === "static" ? "" : type === "command" ? "script" : type;
 
 /** Spring Cloud Consul recognizes maintenance mode by the check's name. */
 function maintenance(CheckID: string, subject: "Node" | "Service", reason: string): CheckFields {

@@ -1,53 +1,72 @@
-/** Converts Consul's service and check registrations to the catalog's data model. */
+/** Converts Consul's service registrations to the catalog's data model. */
 
 import {
-  type CheckInput,
   type DefinitionInput,
   formatAddress,
-  HEALTH_STATES,
-  type HealthState,
   isObject,
-  MAX_THRESHOLD,
   MAX_WEIGHT,
-  MIN_INTERVAL_MS,
   parseAddress,
 } from "@kvorum/catalog";
-import { httpError, unsupported } from "../errors.ts";
+import { httpError } from "../errors.ts";
 import { BodyFields, isUnset } from "./body-fields.ts";
+import { type CheckRegistration, checkIdOf, type parseCheck } from "./check-registration.ts";
+import type { ConsulDetails, TaggedAddresses } from "./consul-instance.ts";
 
-const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_PORT = 65_535;
-const SCRIPT_FIELDS = ["Args", "ScriptArgs", "Script", "DockerContainerID"];
 
-export interface CheckRegistration {
-  readonly check: CheckInput & { readonly id: string };
-  /** 0 if the check does not set it. */
-  readonly deregisterAfterMs: number;
-}
-
-export interface ServiceRegistration {
+export interface ServiceFields {
   readonly id: string;
   readonly service: string;
   readonly host: string;
   /** The definition, not yet validated by `parseDefinition`. */
   readonly definition: Omit<DefinitionInput, "checks">;
-  readonly checks: readonly CheckRegistration[];
+  readonly details: Omit<ConsulDetails, "isExternal">;
 }
 
-/** @param defaultHost - the address to use if the service does not specify one. */
-export function parseService(body: unknown, defaultHost: string): ServiceRegistration {
+export interface ServiceRegistration<Check = CheckRegistration> extends ServiceFields {
+  readonly checks: readonly Check[];
+}
+
+/**
+ * Parses the body of `agent/service/register`, or a service in one of Consul's files.
+ *
+ * @param defaultHost - the address to use if the service does not specify one.
+ */
+export function parseService<Check>(
+  body: unknown,
+  defaultHost: string,
+  readCheck: (...args: Parameters<typeof parseCheck>) => Check,
+): ServiceRegistration<Check> {
   const fields = new BodyFields(body);
-  const service = fields.string("Name");
+  const parsed = readServiceFields(fields, fields.string("Name"), defaultHost);
+  const { id, service } = parsed;
+  const given = [fields.take("Check"), ...fields.list("Checks")].filter((one) => !isUnset(one));
+  const checks = given.map((value, index) => {
+    const check = new BodyFields(value, "Check");
+    if (![id, ""].includes(check.string("ServiceID")))
+      throw check.invalid("ServiceID", "the ID of the service");
+    const defaultId = given.length === 1 ? `service:${id}` : `service:${id}:${index + 1}`;
+    return readCheck(
+      check,
+      checkIdOf(check) || defaultId,
+      check.string("Name") || `Service '${service}' check`,
+    );
+  });
+  // The API takes the token from the request, as Consul's does.
+  fields.skip("Token");
+  fields.rejectUnread();
+  return { ...parsed, checks };
+}
+
+/** Reads the fields that a service has in both the agent API and the catalog API. */
+export function readServiceFields(
+  fields: BodyFields,
+  service: string,
+  defaultHost: string,
+): ServiceFields {
   if (service === "") throw httpError(400, "Missing service name");
   const id = fields.string("ID") || service;
-  const address = parseAddress(fields.string("Address") || defaultHost);
-  if (address === null || address.port !== 0 || /^(?:0\.0\.0\.0|::)$/.test(address.host)) {
-    throw httpError(
-      400,
-      "Invalid service address: expected a host name or an IP address without a port",
-    );
-  }
-  const { host } = address;
+  const host = parseHost(fields.string("Address") || defaultHost, "service");
   const weights = new BodyFields(fields.take("Weights") ?? { Passing: 1, Warning: 1 }, "Weights");
   const weight = weights.integer("Passing", MAX_WEIGHT);
   const warningWeight = weights.integer("Warning", MAX_WEIGHT);
@@ -58,115 +77,44 @@ export function parseService(body: unknown, defaultHost: string): ServiceRegistr
     metadata: (fields.take("Meta") ?? {}) as Record<string, string>,
     weight: weight || 1,
     warningWeight: weight === 0 ? warningWeight || 1 : warningWeight,
+    // Consul lists an instance as soon as its checks pass.
+    ignoresFlapping: true,
   };
-  const given = [fields.take("Check"), ...fields.list("Checks")].filter((one) => !isUnset(one));
-  const checks = given.map((value, index) => {
-    const check = new BodyFields(value, "Check");
-    if (![id, ""].includes(check.string("ServiceID")))
-      throw check.invalid("ServiceID", "the ID of the service");
-    const defaultId = given.length === 1 ? `service:${id}` : `service:${id}:${index + 1}`;
-    return parseCheck(
-      check,
-      checkIdOf(check) || defaultId,
-      check.string("Name") || `Service '${service}' check`,
-    );
-  });
-  for (const name of ["Namespace", "Partition"]) {
-    if (!["", "default"].includes(fields.string(name))) throw unsupported(`The field "${name}"`);
-  }
-  fields.rejectUnread();
-  return { id, service, host, definition, checks };
+  const details = {
+    taggedAddresses: readTaggedAddresses(fields),
+    enableTagOverride: fields.boolean("EnableTagOverride"),
+    locality: readLocality(fields),
+  };
+  return { id, service, host, definition, details };
 }
 
-/** Parses the body of `agent/check/register`. */
-export function parseStandaloneCheck(
-  body: unknown,
-): CheckRegistration & { readonly serviceId: string } {
-  const fields = new BodyFields(body);
-  const name = fields.string("Name");
-  if (name === "") throw httpError(400, "Missing check name");
-  const serviceId = fields.string("ServiceID");
-  if (serviceId === "") throw unsupported("A check without a ServiceID");
-  return { ...parseCheck(fields, checkIdOf(fields) || name, name), serviceId };
-}
-
-export function parseStatus(status: string): HealthState {
-  const state = HEALTH_STATES.find((one) => one === status);
-  if (state === undefined) throw httpError(400, `Invalid check status: '${status}'`);
-  return state;
-}
-
-function checkIdOf(fields: BodyFields): string {
-  const id = fields.string("ID");
-  return fields.string("CheckID") || id;
-}
-
-function parseCheck(fields: BodyFields, id: string, name: string): CheckRegistration {
-  if (SCRIPT_FIELDS.some((field) => !isUnset(fields.take(field))))
-    throw unsupported("A script check");
-  const common = {
-    id,
-    name,
-    notes: fields.string("Notes"),
-    initialState: parseStatus(fields.string("Status") || "critical"),
-  };
-  const deregisterAfterMs = fields.durationMs("DeregisterCriticalServiceAfter");
-  const ttlMs = fields.durationMs("TTL");
-  const [url, tcp, grpc] = [fields.string("HTTP"), fields.string("TCP"), fields.string("GRPC")];
-  const intervalMs = fields.durationMs("Interval");
-  const schedule = {
-    intervalMs: Math.max(intervalMs, MIN_INTERVAL_MS),
-    timeoutMs: fields.durationMs("Timeout") || DEFAULT_TIMEOUT_MS,
-    successesBeforePassing: fields.integer("SuccessBeforePassing", MAX_THRESHOLD) || 1,
-    failuresBeforeCritical: fields.integer("FailuresBeforeCritical", MAX_THRESHOLD) || 1,
-  };
-  const tlsSettings = {
-    tlsSkipVerify: fields.boolean("TLSSkipVerify"),
-    tlsServerName: fields.string("TLSServerName"),
-  };
-  const tls = fields.boolean("GRPCUseTLS");
-  const method = fields.string("Method").toUpperCase() || "GET";
-  if (method !== "GET" && method !== "HEAD")
-    throw unsupported("A check method other than GET or HEAD");
-  const headers = parseHeaders(fields);
-  // Redirects are never followed.
-  fields.boolean("DisableRedirects");
-  fields.rejectUnread();
-  if ([ttlMs, url, tcp, grpc].filter(Boolean).length !== 1) {
-    throw httpError(400, "Invalid check: set exactly one of TTL, HTTP, TCP and GRPC");
-  }
-  if (ttlMs > 0) {
-    if (intervalMs > 0)
-      throw httpError(400, "Invalid check: Interval and TTL cannot both be specified");
-    return {
-      check: { ...common, type: "ttl", ttlSeconds: Math.ceil(ttlMs / 1000) },
-      deregisterAfterMs,
-    };
-  }
-  if (intervalMs === 0)
-    throw httpError(400, "Invalid check: Interval must be > 0 for HTTP, TCP and gRPC checks");
-  const probe = { ...common, ...schedule };
-  if (tcp !== "") return { check: { ...probe, type: "tcp", address: tcp }, deregisterAfterMs };
-  if (url !== "")
-    return {
-      check: { ...probe, ...tlsSettings, type: "http", url, method, headers },
-      deregisterAfterMs,
-    };
-  const [address = "", ...path] = grpc.split("/");
-  return {
-    check: { ...probe, ...tlsSettings, type: "grpc", address, service: path.join("/"), tls },
-    deregisterAfterMs,
-  };
-}
-
-function parseHeaders(fields: BodyFields): Record<string, string> {
-  const headers = fields.take("Header") ?? {};
-  const isValid = (values: unknown): values is string[] =>
-    Array.isArray(values) && values.every((value) => typeof value === "string");
-  if (!isObject(headers) || !Object.values(headers).every(isValid)) {
-    throw fields.invalid("Header", "an object whose values are lists of strings");
-  }
-  return Object.fromEntries(
-    Object.entries(headers).map(([name, values]) => [name, (values as string[]).join(", ")]),
+export function parseHost(text: string, subject: "service" | "node"): string {
+  const address = parseAddress(text);
+  if (address !== null && address.port === 0 && !/^(?:0\.0\.0\.0|::)$/.test(address.host))
+    return address.host;
+  throw httpError(
+    400,
+    `Invalid ${subject} address: expected a host name or an IP address without a port`,
   );
+}
+
+function readTaggedAddresses(fields: BodyFields): TaggedAddresses | null {
+  const given = fields.take("TaggedAddresses") ?? {};
+  if (!isObject(given)) throw fields.invalid("TaggedAddresses", "an object");
+  const entries = Object.entries(given).map(([tag, value]) => {
+    const one = new BodyFields(value, `TaggedAddresses.${tag.slice(0, 64)}`);
+    const address = { Address: one.string("Address"), Port: one.integer("Port", MAX_PORT) };
+    one.rejectUnread();
+    return [tag, address] as const;
+  });
+  return entries.length === 0 ? null : Object.fromEntries(entries);
+}
+
+function readLocality(fields: BodyFields): ConsulDetails["locality"] {
+  const given = fields.take("Locality");
+  if (isUnset(given)) return null;
+  const locality = new BodyFields(given, "Locality");
+  const result = { Region: locality.string("Region"), Zone: locality.string("Zone") };
+  locality.rejectUnread();
+  return result;
 }

@@ -1,169 +1,172 @@
-/**
- * The catalog writes of one agent request. They run with the caller's permissions. IDs are looked up
- * in the member's unfiltered view, so an instance that the caller may not read is reported as
- * unknown, and permissions are checked before any error that depends on another instance.
- */
+/** The writes of the agent routes, which act on the client's node. */
 
-import {
-  CatalogError,
-  type CheckResult,
-  checkName,
-  type Definition,
-  definitionKey,
-  type Instance,
-  type InstanceName,
-  listingKey,
-  parseDefinition,
-} from "@kvorum/catalog";
-import { clientOfCaller, Problem } from "@kvorum/feature-kit";
-import type { Etcd } from "@kvorum/library";
-import { CatalogWriter } from "@kvorum/library/catalog";
+import { type CheckResult, definitionKey, type Instance, NODE_CHECKS } from "@kvorum/catalog";
+import { Problem } from "@kvorum/feature-kit";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest } from "../http/route.ts";
-import { MAX_WRITE_ATTEMPTS } from "../limits.ts";
-import { type AgentIndex, CONSUL_EXTRA } from "../model/agent-index.ts";
-import type { CheckRegistration, ServiceRegistration } from "../model/registration.ts";
-import type { CatalogReader } from "./catalog-reader.ts";
+import type { AgentIndex } from "../model/agent-index.ts";
+import type { CheckRegistration } from "../model/check-registration.ts";
+import { catalogIdOf, extraOf } from "../model/consul-instance.ts";
+import { isLoopback, withLocalTarget } from "../model/local-target.ts";
+import type { ServiceRegistration } from "../model/registration.ts";
+import { authorize, type CatalogEditor, mergeChecks, rejectIfFromFile } from "./catalog-editor.ts";
 
 export class AgentWriter {
   readonly #request: ConsulRequest;
-  readonly #reader: CatalogReader;
+  readonly #editor: CatalogEditor;
   readonly #index: AgentIndex;
-  readonly #etcd: Etcd;
-  readonly #writer: CatalogWriter;
 
-  /** Call `close` afterwards. @throws Problem if the caller is anonymous. */
-  constructor(request: ConsulRequest, reader: CatalogReader, index: AgentIndex) {
-    if (request.isAnonymous) throw new Problem("UserEmpty");
+  constructor(request: ConsulRequest, editor: CatalogEditor, index: AgentIndex) {
     this.#request = request;
-    this.#reader = reader;
+    this.#editor = editor;
     this.#index = index;
-    this.#etcd = clientOfCaller(request.calls.host, request.calls.caller);
-    this.#writer = new CatalogWriter(this.#etcd, reader.view.layout.prefix);
   }
 
-  close(): void {
-    this.#etcd.close();
-  }
-
-  /** As in Consul, the existing checks of the instance are kept unless `replacesChecks` is set. */
+  /**
+   * As in Consul, the existing checks of the instance are kept unless `replacesChecks` is set, and
+   * a check that keeps its ID keeps its state.
+   */
   async register(registration: ServiceRegistration, replacesChecks: boolean): Promise<void> {
-    const { checks, definition, host, service } = registration;
-    const { clientHost } = this.#request;
+    const { definition, details, host, id, service } = registration;
+    const { node: clientNode, isFromAgent } = this.#request;
     const { isClusterScope } = this.#index;
-    const node = isClusterScope ? host : clientHost;
-    const id = checkName("the service ID", registration.id);
-    const name = { service, id: isClusterScope ? id : `${id}@${node}` };
-    await this.#retry(async (catalog) => {
-      const withSameId = this.#index.withServiceId(clientHost, id);
+    const node = isClusterScope && !isFromAgent ? host : clientNode;
+    const name = { service, id: catalogIdOf(id, isClusterScope ? null : node) };
+    const checks = registration.checks.map((check) => this.#localize(check, host));
+    await this.#editor.retry(async (catalog) => {
+      const withSameId = this.#index.withServiceId(clientNode, id);
       for (const changed of [name, ...withSameId]) authorize(catalog, changed);
+      for (const other of withSameId) rejectIfFromFile(other);
       const isSame = (instance: Instance) =>
         instance.service === service && instance.id === name.id;
-      const previous = withSameId.find(isSame);
       this.#rejectTakenCheckIds(catalog, checks, withSameId);
-      const kept = replacesChecks ? undefined : previous?.definition;
+      const kept = replacesChecks ? [] : (withSameId.find(isSame)?.definition?.checks ?? []);
       const input = {
         ...definition,
         node,
-        extra: CONSUL_EXTRA,
-        ...withChecks(kept ?? null, checks),
+        needsAgent: isFromAgent,
+        extra: extraOf(details),
+        checks: mergeChecks(kept, checks),
       };
-      await this.#write(name, parseDefinition(input));
+      await this.#editor.write(
+        name,
+        input,
+        checks.map((check) => check.id),
+      );
+      // In Consul, maintenance is a check, so it is replaced too.
+      if (replacesChecks && withSameId.find(isSame)?.definition?.drain)
+        await this.#editor.writer.resume(name);
       // The ID has moved to another service.
-      for (const other of withSameId) if (!isSame(other)) await this.#writer.deregister(other);
+      for (const other of withSameId)
+        if (!isSame(other)) await this.#editor.writer.deregister(other);
     });
   }
 
   deregister(id: string): Promise<void> {
-    return this.#retry(async (catalog) => {
-      for (const instance of this.#instancesOf(catalog, id))
-        await this.#writer.deregister(instance);
+    return this.#editor.retry(async (catalog) => {
+      for (const instance of this.#instancesOf(catalog, id)) {
+        rejectIfFromFile(instance);
+        await this.#editor.writer.deregister(instance);
+      }
     });
   }
 
   /** @param reason - null ends the maintenance. */
   setMaintenance(id: string, reason: string | null): Promise<void> {
-    return this.#retry(async (catalog) => {
+    const { writer } = this.#editor;
+    return this.#editor.retry(async (catalog) => {
       const [instance] = this.#instancesOf(catalog, id);
-      await (reason === null
-        ? this.#writer.resume(instance)
-        : this.#writer.drain(instance, reason));
+      // As in Consul, the first reason stays.
+      if (reason === null) await writer.resume(instance);
+      else if (instance.definition!.drain === null) await writer.drain(instance, reason);
     });
   }
 
-  addCheck(serviceId: string, registration: CheckRegistration): Promise<void> {
-    return this.#retry(async (catalog) => {
-      const [instance] = this.#instancesOf(catalog, serviceId);
-      this.#rejectTakenCheckIds(catalog, [registration], [instance]);
-      await this.#amend(instance, withChecks(instance.definition, [registration]));
+  /** @param reason - null ends the maintenance. */
+  setNodeMaintenance(reason: string | null): Promise<void> {
+    const { writer } = this.#editor;
+    const { node } = this.#request;
+    return this.#editor.retry(async (catalog) => {
+      const drain = catalog.canReadNode(node) ? catalog.view.nodeFacts(node).nodeDrain : null;
+      if (reason === null) await writer.resumeNode(node);
+      else await writer.drainNode(node, drain?.reason ?? reason);
+      await this.#editor.reconcileNode(node);
+    });
+  }
+
+  /** @param serviceId - empty for a check of the node. */
+  addCheck(serviceId: string, given: CheckRegistration): Promise<void> {
+    const { clientHost, node } = this.#request;
+    return this.#editor.retry(async (catalog) => {
+      if (serviceId === "") authorize(catalog, { service: NODE_CHECKS, id: node });
+      const owner =
+        serviceId === ""
+          ? catalog.view.nodeChecks.instance(NODE_CHECKS, node)
+          : this.#instancesOf(catalog, serviceId)[0];
+      const check = this.#localize(given, serviceId === "" ? clientHost : owner!.host);
+      this.#rejectTakenCheckIds(catalog, [check], owner === null ? [] : [owner]);
+      const restarted = [check.id];
+      if (serviceId === "")
+        return await this.#editor.addNodeChecks(node, clientHost, [check], restarted);
+      await this.#editor.amend(
+        owner!,
+        { checks: mergeChecks(owner!.definition!.checks, [check]) },
+        restarted,
+      );
     });
   }
 
   removeCheck(id: string): Promise<void> {
-    return this.#retry(async (catalog) => {
-      const instance = this.#ownerOf(catalog, id);
-      await this.#amend(instance, {
-        checks: instance.definition!.checks.filter((check) => check.id !== id),
-      });
-    });
+    return this.#editor.retry((catalog) =>
+      this.#editor.removeCheck(this.#ownerOf(catalog, id), id),
+    );
   }
 
   beat(id: string, result: CheckResult): Promise<void> {
-    return this.#retry((catalog) => this.#writer.beat(this.#ownerOf(catalog, id), id, result));
+    const { writer } = this.#editor;
+    return this.#editor.retry((catalog) => writer.beat(this.#ownerOf(catalog, id), id, result));
   }
 
-  /**
-   * Runs `attempt` on an up-to-date view, and retries if another writer changed the definition
-   * first.
-   */
-  async #retry(attempt: (catalog: VisibleCatalog) => Promise<void>): Promise<void> {
-    for (let count = 1; ; count++) {
-      const catalog = await this.#reader.open(this.#request, false);
-      try {
-        return await attempt(catalog);
-      } catch (error) {
-        const isConflict = error instanceof CatalogError && error.code === "Conflict";
-        if (!isConflict || count === MAX_WRITE_ATTEMPTS) throw error;
-      }
-    }
-  }
-
-  #amend(instance: Instance, changes: object): Promise<void> {
-    const { drain: _drain, isCheckedByAgent: _isCheckedByAgent, ...input } = instance.definition!;
-    return this.#write(instance, parseDefinition({ ...input, ...changes }));
-  }
-
-  /** Must run in the same event-loop iteration as the lookups that `definition` is based on. */
-  #write(name: InstanceName, definition: Definition): Promise<void> {
-    const current = this.#reader.view.local.instance(name.service, name.id);
-    const ifRevision = current?.keys.definition?.revision;
-    return this.#writer.register(name, definition, ifRevision === undefined ? {} : { ifRevision });
+  /** Points a check of `localhost` at the client's host. */
+  #localize(check: CheckRegistration, serviceHost: string): CheckRegistration {
+    const { calls, clientHost, isFromAgent } = this.#request;
+    // Behind a proxy, the client's address is that of the proxy.
+    const host = this.#index.isClusterScope && !isFromAgent ? serviceHost : clientHost;
+    if (host !== "127.0.0.1" && host !== "localhost") return withLocalTarget(check, host);
+    // The client is on this member's host, which other members know by its advertised address.
+    const { config, replica } = calls.host;
+    const advertised = config.initialAdvertisePeerUrls.find(
+      ({ hostname }) => !isLoopback(hostname),
+    );
+    const isAlone = replica.members().length === 1;
+    return isAlone || advertised === undefined
+      ? check
+      : withLocalTarget(check, advertised.hostname);
   }
 
   #instancesOf(catalog: VisibleCatalog, id: string): [Instance, ...Instance[]] {
     const visible = this.#index
-      .withServiceId(this.#request.clientHost, id)
+      .withServiceId(this.#request.node, id)
       .filter((instance) => catalog.instance(instance) !== null);
-    for (const instance of visible) authorize(catalog, instance);
-    const [first, ...others] = visible;
+    const [first, ...others] = writable(catalog, visible);
     if (first === undefined) throw this.#unknown(`service ID ${JSON.stringify(id)}`);
     return [first, ...others];
   }
 
   #ownerOf(catalog: VisibleCatalog, checkId: string): Instance {
-    const instance = this.#index
-      .withCheckId(this.#request.clientHost, checkId)
-      .find((owner) => catalog.canRead(definitionKey(owner)));
+    const visible = this.#index
+      .withCheckId(this.#request.node, checkId)
+      .filter((owner) => catalog.canRead(definitionKey(owner)));
+    const [instance] = writable(catalog, visible);
     if (instance === undefined) throw this.#unknown(`check ID ${JSON.stringify(checkId)}`);
-    authorize(catalog, instance);
     return instance;
   }
 
   #unknown(subject: string): Problem {
     const scope = this.#index.isClusterScope
       ? ""
-      : ` among those registered from ${this.#request.clientHost}`;
+      : ` among those registered from ${this.#request.node}`;
     return httpError(404, `Unknown ${subject}${scope}`);
   }
 
@@ -173,34 +176,24 @@ export class AgentWriter {
     checks: readonly CheckRegistration[],
     owners: readonly Instance[],
   ): void {
-    for (const { check } of checks) {
-      const others = this.#index.withCheckId(this.#request.clientHost, check.id);
-      if (others.every((instance) => owners.includes(instance))) continue;
-      if (!others.every((other) => catalog.canRead(definitionKey(other))))
+    for (const { id } of checks) {
+      const holders = this.#index.withCheckId(this.#request.node, id);
+      // An ID that the owner already has stays usable, even if another definition claims it too.
+      if (holders.length === 0 || holders.some((instance) => owners.includes(instance))) continue;
+      if (!holders.every((other) => catalog.canRead(definitionKey(other))))
         throw new Problem("PermissionDenied");
-      throw httpError(400, `The check ID ${JSON.stringify(check.id)} belongs to another service`);
+      throw httpError(400, `The check ID ${JSON.stringify(id)} belongs to another service`);
     }
   }
 }
 
-/** @throws Problem unless the caller may read and write the instance's definition and listing. */
-function authorize({ canRead, canWrite, view }: VisibleCatalog, name: InstanceName): void {
-  const keys = [definitionKey(name), listingKey(view.layout.prefix, name)];
-  if (!keys.every((key) => canRead(key) && canWrite(key))) throw new Problem("PermissionDenied");
-}
-
 /**
- * Adds checks to the checks of `base`, replacing existing checks that have the same ID. The
- * shortest deregistration delay applies.
+ * Returns the instances that the caller may write, oldest first. A definition that is written
+ * directly can claim any node and ID, and must not take the place of the instance that has them.
+ * @throws Problem if there are instances, but the caller may write none of them.
  */
-function withChecks(base: Definition | null, added: readonly CheckRegistration[]) {
-  const kept = (base?.checks ?? []).filter(({ id }) => !added.some(({ check }) => check.id === id));
-  const delaysMs = added
-    .map(({ deregisterAfterMs }) => deregisterAfterMs)
-    .filter((delayMs) => delayMs > 0);
-  const inheritedMs = kept.length > 0 ? base?.deregisterAfterMs : undefined;
-  return {
-    checks: [...kept, ...added.map(({ check }) => check)].sort((a, b) => (a.id < b.id ? -1 : 1)),
-    deregisterAfterMs: delaysMs.length > 0 ? Math.min(...delaysMs) : inheritedMs,
-  };
+function writable(catalog: VisibleCatalog, instances: readonly Instance[]): Instance[] {
+  const permitted = instances.filter((instance) => catalog.canWrite(definitionKey(instance)));
+  for (const instance of permitted.length > 0 ? permitted : instances) authorize(catalog, instance);
+  return permitted.sort((a, b) => a.createRevision - b.createRevision);
 }

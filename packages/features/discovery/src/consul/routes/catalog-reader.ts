@@ -8,7 +8,7 @@ import type { CatalogFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { catchUp, VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
-import type { BlockingQueries } from "../http/blocking.ts";
+import { type BlockingQueries, untilNotified } from "../http/blocking.ts";
 import type { ConsulRequest, Reply } from "../http/route.ts";
 import { Presenter } from "../model/presenter.ts";
 import { type Result, ResultCache, type ResultVersion } from "../model/result-cache.ts";
@@ -27,15 +27,15 @@ export interface CatalogQuery {
 
 export class CatalogReader {
   readonly view: CatalogView;
+  readonly follower: CatalogFollower;
   readonly #host: ExtensionHost;
-  readonly #follower: CatalogFollower;
   readonly #blocking: BlockingQueries;
   readonly #cache = new ResultCache();
 
   constructor(host: ExtensionHost, follower: CatalogFollower, blocking: BlockingQueries) {
     this.view = follower.view;
     this.#host = host;
-    this.#follower = follower;
+    this.follower = follower;
     this.#blocking = blocking;
   }
 
@@ -46,8 +46,8 @@ export class CatalogReader {
   async open({ calls, isAnonymous }: ConsulRequest, stale: boolean): Promise<VisibleCatalog> {
     // Auth may have been disabled while a blocking query waited.
     if (!isAnonymous || !this.#host.replica.isAuthEnabled)
-      return await VisibleCatalog.open(this.#follower, calls, { stale });
-    await catchUp(this.#follower, calls, { stale });
+      return await VisibleCatalog.open(this.follower, calls, { stale });
+    await catchUp(this.follower, calls, { stale });
     return VisibleCatalog.empty(this.view);
   }
 
@@ -71,7 +71,7 @@ export class CatalogReader {
         return { ...version, ...(await this.#cache.get(key, version, render)) };
       },
       changed: ({ tag }, signal) =>
-        this.#until(signal, () => {
+        untilNotified(this.view, signal, () => {
           const datacenter = this.#datacenter(name);
           return (
             datacenter === null || this.#version(datacenter, query, this.#authTag()).tag !== tag
@@ -100,19 +100,5 @@ export class CatalogReader {
         : [services.revisionOf(service)];
     const tag = [...revisions, authTag].join();
     return { revision: Math.max(...revisions), tag };
-  }
-
-  #until(signal: AbortSignal, condition: () => boolean): Promise<void> {
-    return new Promise((resolve) => {
-      const check = (): void => {
-        if (!signal.aborted && !condition()) return;
-        unsubscribe();
-        signal.removeEventListener("abort", check);
-        resolve();
-      };
-      const unsubscribe = this.view.subscribe(check);
-      signal.addEventListener("abort", check);
-      check();
-    });
   }
 }

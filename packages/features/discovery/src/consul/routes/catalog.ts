@@ -2,7 +2,17 @@
 
 import { HEALTH_STATES, type Instance, type Services } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
+import { compileFilter, type Filter } from "../filter/filter.ts";
+import {
+  catalogServiceShape,
+  checkShape,
+  healthShape,
+  nodeShape,
+  type Shape,
+  serviceShape,
+} from "../filter/selectors.ts";
 import { type ConsulRequest, jsonReply, type Route } from "../http/route.ts";
+import { listJson } from "../model/json.ts";
 import { nodeNameOf, type Presenter } from "../model/presenter.ts";
 import type { CatalogQuery, CatalogReader } from "./catalog-reader.ts";
 
@@ -21,10 +31,10 @@ class Selection {
     this.#nodeMeta = query.getAll("node-meta");
   }
 
-  hasNode(name: string): boolean {
+  hasNode(name: string, instance?: Instance): boolean {
     return this.#nodeMeta.every((pair) => {
       const [key = "", ...value] = pair.split(":");
-      return this.#presenter.node(name, undefined).Meta[key] === value.join(":");
+      return this.#presenter.node(name, instance).Meta[key] === value.join(":");
     });
   }
 
@@ -32,7 +42,7 @@ class Selection {
     const hasTag = (tag: string) => instance.tags.some((one) => one.toLowerCase() === tag);
     return (
       this.#tags.every(hasTag) &&
-      this.hasNode(nodeNameOf(instance)) &&
+      this.hasNode(nodeNameOf(instance), instance) &&
       this.#presenter.isVisible(instance)
     );
   }
@@ -45,13 +55,16 @@ interface Context {
   readonly presenter: Presenter;
   readonly selection: Selection;
   readonly services: Services;
-  /** The local nodes that have an agent. */
-  readonly agents: () => string[];
+  readonly filter: Filter;
+  /** The names of the local nodes. */
+  readonly nodeNames: () => string[];
 }
 
 interface CatalogRoute {
   readonly path: string;
   readonly parameters: readonly string[];
+  /** The elements that `filter` applies to. */
+  readonly shape: Shape;
   /** What the last part of the path names. */
   readonly subject?: "service name" | "node name" | "check state";
   render(context: Context): Generator<void, string>;
@@ -61,10 +74,15 @@ const catalogRouteTable: readonly CatalogRoute[] = [
   {
     path: "catalog/services",
     parameters: ["node-meta"],
-    *render({ selection, services }) {
+    shape: catalogServiceShape,
+    *render({ filter, presenter, request, selection, services }) {
+      const isFiltered = Boolean(request.query.get("filter"));
       const tags = new Map<string, Set<string>>();
       for (const instance of allInstances(services)) {
-        if (selection.hasInstance(instance)) {
+        if (
+          selection.hasInstance(instance) &&
+          (!isFiltered || filter(presenter.catalogService(instance)))
+        ) {
           const set = tags.get(instance.service) ?? new Set();
           for (const tag of instance.tags) set.add(tag);
           tags.set(instance.service, set);
@@ -79,82 +97,135 @@ const catalogRouteTable: readonly CatalogRoute[] = [
   {
     path: "catalog/service/",
     parameters: ["tag", "node-meta"],
+    shape: catalogServiceShape,
     subject: "service name",
-    render: ({ name, presenter, selection, services }) =>
+    render: ({ filter, name, presenter, selection, services }) =>
       listJson(services.instances(name), (instance) =>
-        selection.hasInstance(instance) ? [presenter.catalogService(instance)] : [],
+        selection.hasInstance(instance) ? [presenter.catalogService(instance)].filter(filter) : [],
       ),
   },
   {
     path: "catalog/nodes",
     parameters: ["node-meta"],
+    shape: nodeShape,
     *render(context) {
+      const { filter, presenter } = context;
       const nodes = yield* instancesByNode(context);
-      return yield* listJson(nodes, ([name, [first]]) => [context.presenter.node(name, first)]);
+      return yield* listJson(nodes, ([name, instances]) =>
+        [presenter.node(name, instances[0])].filter(filter),
+      );
     },
   },
   {
     path: "catalog/node/",
     parameters: [],
+    shape: serviceShape,
     subject: "node name",
     *render(context) {
-      const { name, presenter } = context;
-      const instances = new Map(yield* instancesByNode(context)).get(name);
-      if (instances === undefined) return "null";
-      const services = instances.map((instance) => presenter.service(instance));
-      return JSON.stringify({
-        Node: presenter.node(name, instances[0]),
-        Services: Object.fromEntries(services.map((service) => [service.ID, service])),
-      });
+      const found = yield* nodeWithServices(context);
+      if (found === null) return "null";
+      const Services = Object.fromEntries(found.Services.map((service) => [service.ID, service]));
+      return JSON.stringify({ ...found, Services });
+    },
+  },
+  {
+    path: "catalog/node-services/",
+    parameters: [],
+    shape: serviceShape,
+    subject: "node name",
+    *render(context) {
+      return JSON.stringify((yield* nodeWithServices(context)) ?? { Node: null, Services: null });
     },
   },
   {
     path: "health/service/",
     parameters: ["tag", "node-meta", "passing"],
+    shape: healthShape,
     subject: "service name",
-    render({ name, presenter, request, selection, services }) {
+    render({ filter, name, presenter, request, selection, services }) {
       const isPassingOnly = request.query.boolean("passing");
       return listJson(services.instances(name), (instance) => {
         if (!selection.hasInstance(instance)) return [];
         const node = nodeNameOf(instance);
-        const Checks = [...presenter.nodeChecks(node), ...presenter.serviceChecks(instance)];
+        const Checks = [
+          ...presenter.nodeChecks(node, instance),
+          ...presenter.serviceChecks(instance),
+        ];
         const isPassing =
           instance.state === "passing" && Checks.every(({ Status }) => Status === "passing");
         if (isPassingOnly && !isPassing) return [];
         return [
           { Node: presenter.node(node, instance), Service: presenter.service(instance), Checks },
-        ];
+        ].filter(filter);
       });
     },
   },
   {
     path: "health/checks/",
     parameters: ["node-meta"],
+    shape: checkShape,
     subject: "service name",
-    render: ({ name, presenter, selection, services }) =>
+    render: ({ filter, name, presenter, selection, services }) =>
       listJson(services.instances(name), (instance) =>
-        selection.hasInstance(instance) ? presenter.serviceChecks(instance) : [],
+        selection.hasInstance(instance) ? presenter.serviceChecks(instance).filter(filter) : [],
       ),
+  },
+  {
+    path: "health/node/",
+    parameters: [],
+    shape: checkShape,
+    subject: "node name",
+    *render(context) {
+      const nodes = yield* instancesByNode(context);
+      return yield* checksJson(
+        context,
+        nodes.filter(([node]) => node === context.name),
+        "any",
+      );
+    },
   },
   {
     path: "health/state/",
     parameters: ["node-meta"],
+    shape: checkShape,
     subject: "check state",
     *render(context) {
-      const { name, presenter } = context;
+      const { name } = context;
       if (name !== "any" && !HEALTH_STATES.some((state) => state === name)) {
         throw httpError(400, "Invalid check state: expected any, passing, warning or critical");
       }
-      const nodes = yield* instancesByNode(context);
-      const owners = nodes.flatMap(([node, instances]) => [node, ...instances]);
-      return yield* listJson(owners, (owner) => {
-        const checks =
-          typeof owner === "string" ? presenter.nodeChecks(owner) : presenter.serviceChecks(owner);
-        return checks.filter(({ Status }) => name === "any" || Status === name);
-      });
+      return yield* checksJson(context, yield* instancesByNode(context), name);
     },
   },
 ];
+
+function* nodeWithServices(context: Context) {
+  const { filter, name, presenter } = context;
+  const instances = new Map(yield* instancesByNode(context)).get(name);
+  if (instances === undefined) return null;
+  const Services = [];
+  for (const instance of instances) {
+    Services.push(...[presenter.service(instance)].filter(filter));
+    yield;
+  }
+  return { Node: presenter.node(name, instances[0]), Services };
+}
+
+/** Renders the checks of the nodes and of their instances that are in `state`. */
+function checksJson({ filter, presenter }: Context, nodes: [string, Instance[]][], state: string) {
+  const parts = nodes.flatMap(([node, instances]) => [
+    // Only an instance that needs an agent shows that the node's agent has stopped.
+    () =>
+      presenter.nodeChecks(
+        node,
+        instances.find((one) => one.definition?.needsAgent) ?? instances[0],
+      ),
+    ...instances.map((instance) => () => presenter.serviceChecks(instance)),
+  ]);
+  return listJson(parts, (checks) =>
+    checks().filter((check) => (state === "any" || check.Status === state) && filter(check)),
+  );
+}
 
 export function catalogRoutes(reader: CatalogReader): Route[] {
   const { view } = reader;
@@ -167,20 +238,23 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
       return jsonReply(catalog.datacenters().map(({ name }) => name));
     },
   };
-  const agents = (): string[] => view.nodes().map(({ name }) => name);
+  const nodeNames = (): string[] => view.nodes().map(({ name }) => name);
   const toRoute = (route: CatalogRoute): Route => ({
     method: "GET",
     path: route.path,
-    parameters: route.parameters,
+    parameters: [...route.parameters, "filter"],
     readsImports: true,
     handle(request) {
       const name = request.target.toString();
       if (route.subject !== undefined && name === "")
         throw httpError(400, `Missing ${route.subject}`);
+      const filterText = request.query.get("filter") ?? "";
+      const filter = compileFilter(filterText, route.shape);
       const query: CatalogQuery = {
         key: [
           route.path,
           name,
+          filterText,
           route.parameters.map((parameter) => request.query.getAll(parameter)),
         ],
         render: (presenter, services) =>
@@ -189,7 +263,8 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
             name,
             presenter,
             services,
-            agents,
+            nodeNames,
+            filter,
             selection: new Selection(request, presenter),
           }),
       };
@@ -211,12 +286,12 @@ function allInstances(services: Services): Instance[] {
 
 /** The selected nodes with their visible instances, sorted by name. */
 function* instancesByNode({
-  agents,
+  nodeNames,
   presenter,
   selection,
   services,
 }: Context): Generator<void, [string, Instance[]][]> {
-  const selected = agents().filter((name) => presenter.hasAgent(name) && selection.hasNode(name));
+  const selected = nodeNames().filter((name) => presenter.hasNode(name) && selection.hasNode(name));
   const nodes = new Map<string, Instance[]>(selected.map((name) => [name, []]));
   for (const instance of allInstances(services)) {
     if (selection.hasInstance(instance)) {
@@ -227,16 +302,4 @@ function* instancesByNode({
     yield;
   }
   return [...nodes].sort(([a], [b]) => (a < b ? -1 : 1));
-}
-
-function* listJson<Item>(
-  items: readonly Item[],
-  present: (item: Item) => readonly object[],
-): Generator<void, string> {
-  const parts: string[] = [];
-  for (const item of items) {
-    for (const element of present(item)) parts.push(JSON.stringify(element));
-    yield;
-  }
-  return `[${parts.join(",")}]`;
 }

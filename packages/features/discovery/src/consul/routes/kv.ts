@@ -1,12 +1,9 @@
-/** `/v1/kv/`. The Consul key `a/b` is the etcd key `consul/a/b`, and its indexes are revisions. */
+/** `/v1/kv/`. */
 
 import { kv, watchMethod } from "@kvorum/client";
 import {
   type Calls,
-  checkReadable,
   type Interval,
-  intersect,
-  keyAfter,
   ofKey,
   ofPrefix,
   openView,
@@ -14,14 +11,17 @@ import {
   permittedParts,
   toRequest,
 } from "@kvorum/feature-kit";
-import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+
+import type { mvccpb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { httpError } from "../errors.ts";
+import { httpError, listTooLarge } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import { decodeEntry, entryJson, nameOf, storedKey } from "../kv/entry.ts";
+import type { KvOperation } from "../kv/plan.ts";
+import { Snapshot } from "../kv/snapshot.ts";
+import { transact } from "../kv/transact.ts";
 import { KV_ENTRY_OVERHEAD_BYTES, MAX_KV_LIST_BYTES } from "../limits.ts";
-
-const PREFIX = Buffer.from("consul/");
 
 interface KvState {
   /** The parts of the requested range that the caller may read. */
@@ -41,7 +41,7 @@ export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[
     {
       method: "PUT",
       path: "kv/",
-      parameters: ["cas"],
+      parameters: ["cas", "flags", "acquire", "release"],
       maxBodyBytes: host.config.maxRequestBytes,
       handle: put,
     },
@@ -73,7 +73,8 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
     }
     if (entries.length === 0 && !(keysOnly && target.length === 0))
       return { status: 404, body: "", index };
-    if (!isPrefix && query.has("raw")) return { status: 200, body: entries[0]!.value, index };
+    if (!isPrefix && query.has("raw"))
+      return { status: 200, body: decodeEntry(entries[0]!).value, index };
     const separator = query.get("separator") ?? "";
     const job = keysOnly ? keysJson(entries, target.toString(), separator) : entriesJson(entries);
     return { status: 200, body: await calls.host.runSliced(job), index };
@@ -92,22 +93,14 @@ function* checkListSize(
   revision: number,
   keysOnly: boolean,
 ): Generator<void, void> {
-  const { keys } = calls.host.replica;
+  const snapshot = new Snapshot(calls, revision);
   let bytes = 0;
   for (const interval of intervals) {
-    for (let rest: Interval | null = interval; rest !== null; yield) {
-      checkReadable(calls, revision);
-      const found = keys.seek(rest, revision);
-      if (found === null) break;
-      const { exists, key } = found;
-      if (exists) bytes += KV_ENTRY_OVERHEAD_BYTES + key.length;
-      if (exists && !keysOnly) bytes += keys.read(key, revision)!.value.length;
-      if (bytes > MAX_KV_LIST_BYTES)
-        throw httpError(
-          413,
-          `The result is larger than ${MAX_KV_LIST_BYTES >> 20} MiB; request a longer prefix`,
-        );
-      rest = intersect(interval, { start: exists ? keyAfter(key) : key, end: null });
+    for (const key of snapshot.keys(interval)) {
+      if (key !== null) bytes += KV_ENTRY_OVERHEAD_BYTES + key.length;
+      if (key !== null && !keysOnly) bytes += snapshot.read(key)!.value.length;
+      if (bytes > MAX_KV_LIST_BYTES) throw listTooLarge();
+      yield;
     }
   }
 }
@@ -164,16 +157,8 @@ async function nextChange(
 
 function* entriesJson(entries: readonly mvccpb.KeyValue[]): Generator<void, string> {
   const items: string[] = [];
-  for (const { createRevision, key, modRevision, value } of entries) {
-    const item = {
-      LockIndex: 0,
-      Key: nameOf(key),
-      Flags: 0,
-      Value: value.length === 0 ? null : Buffer.from(value).toString("base64"),
-      CreateIndex: createRevision,
-      ModifyIndex: modRevision,
-    };
-    items.push(JSON.stringify(item));
+  for (const entry of entries) {
+    items.push(entryJson(decodeEntry(entry)));
     yield;
   }
   return `[${items.join(",")}]`;
@@ -195,55 +180,54 @@ function* keysJson(
   return JSON.stringify([...names]);
 }
 
-async function put(request: ConsulRequest): Promise<Reply> {
-  const { body, calls, query } = request;
+const PUT_VERBS = [
+  ["cas", "cas"],
+  ["acquire", "lock"],
+  ["release", "unlock"],
+] as const;
+
+function put(request: ConsulRequest): Promise<Reply> {
+  const { query } = request;
   const key = keyOf(request);
-  const cas = query.index("cas");
-  if (cas === null) {
-    await calls.call(kv.put, { key, value: body });
-    return jsonReply(true);
-  }
-  const { succeeded } = await calls.call(kv.txn, {
-    compare: [hasModRevision(key, cas)],
-    success: [{ requestPut: { key, value: body } }],
-  });
-  return jsonReply(succeeded);
+  const modes = PUT_VERBS.filter(([parameter]) => query.has(parameter));
+  if (modes.length > 1)
+    throw httpError(400, `Conflicting flags: ${modes.map(([name]) => name).join(" and ")}`);
+  return write(request, modes[0]?.[1] ?? "set", key);
 }
 
-async function remove(request: ConsulRequest): Promise<Reply> {
-  const { calls, query } = request;
-  const cas = query.index("cas");
-  if (query.has("recurse") && cas !== null)
-    throw httpError(400, "Conflicting flags: cas and recurse");
-  const range = toRequest(query.has("recurse") ? prefixOf(request) : ofKey(keyOf(request)));
-  if (cas === null) {
-    await calls.call(kv.deleteRange, range);
-    return jsonReply(true);
-  }
-  const { responses, succeeded } = await calls.call(kv.txn, {
-    compare: [hasModRevision(range.key, cas)],
-    success: [{ requestDeleteRange: range }],
-    failure: [{ requestRange: { ...range, countOnly: true } }],
-  });
-  // Consul also reports success if the key does not exist.
-  return jsonReply(succeeded || responses[0]?.responseRange?.count === 0);
+function remove(request: ConsulRequest): Promise<Reply> {
+  const { query, target } = request;
+  if (!query.has("recurse"))
+    return write(request, query.has("cas") ? "delete-cas" : "delete", keyOf(request));
+  if (query.has("cas")) throw httpError(400, "Conflicting flags: cas and recurse");
+  return write(request, "delete-tree", storedKey(target));
 }
 
-/** A key that does not exist has revision 0, which is what `cas=0` means. */
-function hasModRevision(key: Uint8Array, modRevision: number) {
-  return {
+async function write(
+  request: ConsulRequest,
+  verb: KvOperation["verb"],
+  key: Buffer,
+): Promise<Reply> {
+  const { body: value, query } = request;
+  const session = query.get("acquire") ?? query.get("release") ?? "";
+  const operation = {
+    verb,
     key,
-    target: pb.CompareTarget.MOD,
-    result: pb.CompareResult.EQUAL,
-    modRevision: BigInt(modRevision),
+    value,
+    session,
+    flags: query.flags,
+    index: query.index("cas") ?? 0,
   };
+  const [failure] = (await transact(request, [operation])).failures;
+  // Patroni creates a new session if it gets status 500 and a message that starts with "invalid
+  // session".
+  if (failure?.isInvalid) throw httpError(500, failure.message);
+  return jsonReply(failure === undefined);
 }
 
 function keyOf({ target }: ConsulRequest): Buffer {
   if (target.length === 0) throw httpError(400, "Missing key name");
-  return Buffer.concat([PREFIX, target]);
+  return storedKey(target);
 }
 
-const prefixOf = ({ target }: ConsulRequest): Interval => ofPrefix(Buffer.concat([PREFIX, target]));
-
-const nameOf = (key: Uint8Array): string => Buffer.from(key.subarray(PREFIX.length)).toString();
+const prefixOf = ({ target }: ConsulRequest): Interval => ofPrefix(storedKey(target));

@@ -1,0 +1,94 @@
+import { kv } from "@kvorum/client";
+import { isProblem, linearize, ofKey, ofPrefix, ofRequest, Problem } from "@kvorum/feature-kit";
+import { httpError } from "../errors.ts";
+import type { ConsulRequest } from "../http/route.ts";
+import { MAX_KV_ATTEMPTS } from "../limits.ts";
+import { KvAccess } from "./access.ts";
+import type { KvEntry } from "./entry.ts";
+import { type KvFailure, type KvOperation, KvPlan, PENDING, WRITE_VERBS } from "./plan.ts";
+import { Snapshot } from "./snapshot.ts";
+
+export interface KvOutcome {
+  readonly results: readonly KvEntry[];
+  /** If there are any, nothing was written. */
+  readonly failures: readonly KvFailure[];
+}
+
+const isWrite = ({ verb }: KvOperation): boolean => WRITE_VERBS.some((one) => one === verb);
+
+/**
+ * Runs the operations atomically. A plan from an outdated snapshot is harmless if it writes,
+ * because its conditions then fail. Any other outcome needs a snapshot that is known to be current.
+ * @throws Problem
+ */
+export async function transact(
+  request: ConsulRequest,
+  operations: readonly KvOperation[],
+): Promise<KvOutcome> {
+  const { calls, query } = request;
+  const access = await KvAccess.of(calls);
+  for (const operation of operations) authorize(access, operation);
+  let isCurrent = query.isStale && !operations.some(isWrite);
+  for (let attempt = 0; attempt < MAX_KV_ATTEMPTS; attempt++) {
+    const plan = new KvPlan(new Snapshot(calls), access);
+    try {
+      await calls.host.runSliced(plan.evaluate(operations));
+    } catch (error) {
+      if (isProblem(error, "Compacted")) continue;
+      throw error;
+    }
+    if (plan.writes.length === 0) {
+      if (isCurrent) return plan;
+      await linearize(calls);
+    } else {
+      const revision = await commit(request, access, plan, operations);
+      if (revision !== null)
+        return { results: plan.results.map(atRevision(revision)), failures: [] };
+    }
+    // The local store has applied the failed transaction, and so everything before it.
+    isCurrent = true;
+  }
+  throw httpError(429, "The keys are being changed by too many concurrent requests");
+}
+
+/** The result of `get-tree` is filtered instead, as that of `?recurse` is. */
+function authorize(access: KvAccess, operation: KvOperation): void {
+  const { verb, key } = operation;
+  const keys = verb === "delete-tree" ? ofPrefix(key) : ofKey(key);
+  if (verb !== "get-tree" && !access.permits(isWrite(operation) ? "write" : "read", keys))
+    throw new Problem("PermissionDenied");
+}
+
+/**
+ * Returns the revision, or null after a conflict. The member commits under its own identity if the
+ * transaction involves keys that the caller may not access: those of sessions, or those that the
+ * caller may only write, because a condition needs read permission.
+ */
+async function commit(
+  { calls, audited }: ConsulRequest,
+  access: KvAccess,
+  { compare, writes, usesSessions }: KvPlan,
+  operations: readonly KvOperation[],
+): Promise<number | null> {
+  const isPermitted = compare.every(({ key, rangeEnd = new Uint8Array(0) }) =>
+    access.permits("read", ofRequest({ key: key!, rangeEnd })),
+  );
+  const isOnBehalf = usesSessions || !isPermitted;
+  const sender = isOnBehalf ? calls.detached("system") : calls;
+  let send = () => sender.call(kv.txn, { compare, success: writes });
+  for (const { key } of isOnBehalf ? operations.filter(isWrite) : []) {
+    const inner = send;
+    send = () => audited("write", key, inner);
+  }
+  const { succeeded, header } = await send();
+  return succeeded ? header!.revision : null;
+}
+
+function atRevision(revision: number) {
+  const resolve = (index: number): number => (index === PENDING ? revision : index);
+  return (entry: KvEntry): KvEntry => ({
+    ...entry,
+    createIndex: resolve(entry.createIndex),
+    modifyIndex: resolve(entry.modifyIndex),
+  });
+}

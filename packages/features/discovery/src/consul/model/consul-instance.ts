@@ -1,0 +1,61 @@
+/** How the catalog stores the parts of a Consul registration that it has no fields for. */
+
+import { checkName, type Instance, isObject, unlessZero } from "@kvorum/catalog";
+import { httpError } from "../errors.ts";
+
+export type TaggedAddresses = Readonly<Record<string, { Address: string; Port: number }>>;
+
+export interface ConsulDetails {
+  readonly taggedAddresses: TaggedAddresses | null;
+  readonly enableTagOverride: boolean;
+  readonly locality: { readonly Region: string; readonly Zone: string } | null;
+  /** The instance was registered through `catalog/register`, so it belongs to no agent. */
+  readonly isExternal: boolean;
+}
+
+/** Returns the `extra` of a definition that is registered through this API. */
+export const extraOf = (details: Partial<ConsulDetails>) => ({
+  consul: true,
+  ...unlessZero(details),
+});
+
+export const isConsulInstance = ({ definition }: Instance): boolean =>
+  definition?.extra["consul"] === true;
+
+/** Any client that may write a definition controls `extra`, so wrong types are tolerated. */
+export function detailsOf({ definition }: Instance): ConsulDetails {
+  const { taggedAddresses, enableTagOverride, locality, isExternal } = definition?.extra ?? {};
+  const text = (value: unknown): string => (typeof value === "string" ? value : "");
+  const address = (value: unknown) => {
+    const { Address, Port } = isObject(value) ? value : { Address: "", Port: 0 };
+    return { Address: text(Address), Port: Number.isSafeInteger(Port) ? (Port as number) : 0 };
+  };
+  return {
+    taggedAddresses: isObject(taggedAddresses)
+      ? Object.fromEntries(Object.entries(taggedAddresses).map(([tag, one]) => [tag, address(one)]))
+      : null,
+    enableTagOverride: enableTagOverride === true,
+    locality: isObject(locality)
+      ? { Region: text(locality["Region"]), Zone: text(locality["Zone"]) }
+      : null,
+    isExternal: isExternal === true,
+  };
+}
+
+/**
+ * Returns the catalog's ID for a service ID. Consul's IDs are unique only within a node and may
+ * contain slashes, so the result is `<ID>@<node>` with each slash encoded.
+ *
+ * @param node - null if IDs are unique in the whole cluster.
+ */
+export function catalogIdOf(serviceId: string, node: string | null): string {
+  if (serviceId.includes("%2F")) throw httpError(400, 'The service ID must not contain "%2F"');
+  const id = checkName("the service ID", serviceId.replaceAll("/", "%2F"));
+  return node === null ? id : `${id}@${node}`;
+}
+
+/** Returns the service ID that the client chose. This needs only the listing. */
+export function serviceIdOf({ id, node }: Instance): string {
+  const hasNode = node !== "" && id.endsWith(`@${node}`);
+  return (hasNode ? id.slice(0, -node.length - 1) : id).replaceAll("%2F", "/");
+}

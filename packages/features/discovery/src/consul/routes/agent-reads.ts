@@ -1,0 +1,137 @@
+/** The reads of `/v1/agent/`, which show the client's node. */
+
+import { type HealthState, type Instance, worstState } from "@kvorum/catalog";
+import { httpError } from "../errors.ts";
+import { compileFilter, type Filter } from "../filter/filter.ts";
+import { checkShape, type Shape, serviceShape } from "../filter/selectors.ts";
+import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import type { AgentIndex } from "../model/agent-index.ts";
+import { objectJson } from "../model/json.ts";
+import { nodeIdOf, nodeNameOf, Presenter } from "../model/presenter.ts";
+import type { CatalogReader } from "./catalog-reader.ts";
+
+const HEALTH_STATUSES: Record<HealthState, number> = { passing: 200, warning: 429, critical: 503 };
+
+export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route[] {
+  const { datacenter } = reader.view.layout;
+  const open = async (request: ConsulRequest) =>
+    new Presenter(await reader.open(request, request.query.isStale), datacenter);
+  const serviceOf = (presenter: Presenter, instance: Instance) => ({
+    ...presenter.service(instance),
+    Datacenter: datacenter,
+  });
+  /** The checks of the node that an agent runs, and its maintenance. */
+  const nodeChecksOf = (presenter: Presenter, node: string) =>
+    presenter
+      .nodeChecks(node, undefined)
+      .filter(({ CheckID, Type }) => Type !== "" || (CheckID !== "serfHealth" && hasAgent(node)));
+  const hasAgent = (node: string): boolean => reader.view.node(node)?.hasAgent === true;
+
+  const list = (
+    path: string,
+    shape: Shape,
+    render: (
+      presenter: Presenter,
+      instances: Instance[],
+      node: string,
+      filter: Filter,
+    ) => Generator<void, string>,
+  ): Route => ({
+    method: "GET",
+    path,
+    parameters: ["filter"],
+    async handle(request) {
+      const { budget, calls, node, query } = request;
+      const filter = compileFilter(query.get("filter") ?? "", shape);
+      const presenter = await open(request);
+      const instances = index.instances(node).filter((one) => presenter.isVisible(one));
+      const job = render(presenter, instances, node, filter);
+      return { status: 200, body: await budget.withPageSlot(() => calls.host.runSliced(job)) };
+    },
+  });
+
+  /** Load balancers poll these routes, so the status reflects the worst check. */
+  const health = (by: "id" | "name"): Route => ({
+    method: "GET",
+    path: `agent/health/service/${by}/`,
+    parameters: ["format"],
+    async handle(request): Promise<Reply> {
+      const { node, query } = request;
+      const target = request.target.toString();
+      const presenter = await open(request);
+      const instances =
+        by === "id"
+          ? index.withServiceId(node, target)
+          : index.instances(node).filter(({ service }) => service === target);
+      const reports = instances
+        .filter((instance) => presenter.isVisible(instance))
+        .map((instance) => {
+          const ofNode = nodeChecksOf(presenter, nodeNameOf(instance));
+          const Checks = [...presenter.serviceChecks(instance), ...ofNode];
+          const state = worstState(Checks.map(({ Status }) => ({ state: Status })));
+          const isInMaintenance = Checks.some(({ Type }) => Type === "maintenance");
+          const AggregatedStatus = isInMaintenance ? "maintenance" : state;
+          return {
+            state,
+            json: { AggregatedStatus, Service: serviceOf(presenter, instance), Checks },
+          };
+        });
+      if (reports.length === 0)
+        throw httpError(404, `Unknown service ${by} ${JSON.stringify(target)}`);
+      const state = worstState(reports);
+      const status = HEALTH_STATUSES[state];
+      if (query.get("format") === "text")
+        return {
+          status,
+          body: Buffer.from(by === "id" ? reports[0]!.json.AggregatedStatus : state),
+        };
+      const json = reports.map((report) => report.json);
+      return { ...jsonReply(by === "id" ? json[0] : json), status };
+    },
+  });
+
+  return [
+    {
+      method: "GET",
+      path: "agent/self",
+      handle: ({ clientHost, node }) =>
+        jsonReply({
+          Config: {
+            Datacenter: datacenter,
+            NodeName: node,
+            NodeID: nodeIdOf(datacenter, node),
+            Server: true,
+          },
+          Member: { Name: node, Addr: clientHost, Status: 1 },
+          Meta: {},
+        }),
+    },
+    list("agent/services", serviceShape, (presenter, instances, _node, filter) =>
+      objectJson(instances, (instance) =>
+        [serviceOf(presenter, instance)].filter(filter).map((service) => [service.ID, service]),
+      ),
+    ),
+    list("agent/checks", checkShape, (presenter, instances, node, filter) =>
+      objectJson([null, ...instances], (instance) =>
+        (instance === null ? nodeChecksOf(presenter, node) : presenter.serviceChecks(instance))
+          .filter(filter)
+          .map((check) => [check.CheckID, check]),
+      ),
+    ),
+    {
+      method: "GET",
+      path: "agent/service/",
+      async handle(request) {
+        const id = request.target.toString();
+        const presenter = await open(request);
+        const instance = index
+          .withServiceId(request.node, id)
+          .find((one) => presenter.isVisible(one));
+        if (instance === undefined) throw httpError(404, `unknown service ID: ${id}`);
+        return jsonReply(serviceOf(presenter, instance));
+      },
+    },
+    health("id"),
+    health("name"),
+  ];
+}

@@ -1,0 +1,192 @@
+/** `catalog/register` and `catalog/deregister`, which act on the node that the body names. */
+
+import { isDeepStrictEqual } from "node:util";
+import {
+  type Instance,
+  isAgentRecord,
+  NODE_CHECKS,
+  type NodeRecord,
+  nodeDrainKey,
+  nodeKey,
+  parseDefinition,
+} from "@kvorum/catalog";
+import { Problem, parseJsonBody } from "@kvorum/feature-kit";
+import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
+import { httpError } from "../errors.ts";
+import { jsonReply, type Route } from "../http/route.ts";
+import { MAX_AGENT_BODY_BYTES } from "../limits.ts";
+import { isUnset } from "../model/body-fields.ts";
+import {
+  type CatalogRegistration,
+  parseCatalogDeregistration,
+  parseCatalogRegistration,
+  parseCatalogService,
+} from "../model/catalog-registration.ts";
+import {
+  catalogIdOf,
+  detailsOf,
+  extraOf,
+  isConsulInstance,
+  serviceIdOf,
+} from "../model/consul-instance.ts";
+import type { ServiceFields } from "../model/registration.ts";
+import { authorize, CatalogEditor, mergeChecks, rejectIfFromFile } from "./catalog-editor.ts";
+import type { CatalogReader } from "./catalog-reader.ts";
+
+export function catalogWriteRoutes(reader: CatalogReader): Route[] {
+  const { datacenter } = reader.view.layout;
+  const write = (
+    path: string,
+    action: (editor: CatalogEditor, body: unknown) => Promise<void>,
+  ): Route => ({
+    method: "PUT",
+    path,
+    maxBodyBytes: MAX_AGENT_BODY_BYTES,
+    async handle(request) {
+      await CatalogEditor.use(request, reader, (editor) =>
+        action(editor, parseJsonBody(request.body)),
+      );
+      return jsonReply(true);
+    },
+  });
+  return [
+    write("catalog/register", (editor, body) =>
+      register(editor, parseCatalogRegistration(body, datacenter)),
+    ),
+    write("catalog/deregister", (editor, body) => {
+      const target = parseCatalogDeregistration(body, datacenter);
+      return editor.retry((catalog) => deregister(editor, catalog, target));
+    }),
+  ];
+}
+
+/** The node, the service and the checks are separate writes, so everything is validated first. */
+async function register(editor: CatalogEditor, registration: CatalogRegistration): Promise<void> {
+  const { node, checks } = registration;
+  const checksOf = (id: string) =>
+    checks.flatMap(({ check, serviceId }) => (serviceId === id ? [check] : []));
+  let service: ServiceFields | null = null;
+  let address = "";
+  await editor.retry(async (catalog) => {
+    const record = recordToWrite(catalog, registration);
+    address = (record ?? catalog.view.nodeFacts(node).node)!.address;
+    service = isUnset(registration.service)
+      ? null
+      : parseCatalogService(registration.service, address);
+    if (service !== null) {
+      authorize(catalog, { service: service.service, id: catalogIdOf(service.id, node) });
+      parseDefinition({ ...service.definition, checks: checksOf(service.id) });
+    }
+    for (const { serviceId } of checks) {
+      if (serviceId === "") authorize(catalog, { service: NODE_CHECKS, id: node });
+      else if (serviceId !== service?.id) ownerOf(catalog, node, serviceId);
+    }
+    if (record !== null) await editor.etcd.put(nodeKey(node), JSON.stringify(record));
+  });
+  if (checksOf("").length > 0) {
+    await editor.retry(() => editor.addNodeChecks(node, address, checksOf("")));
+    await editor.reconcileNode(node);
+  }
+  const parsed = service as ServiceFields | null;
+  if (parsed !== null)
+    await editor.retry((catalog) =>
+      writeService(editor, catalog, node, parsed, checksOf(parsed.id)),
+    );
+  for (const id of new Set(checks.map(({ serviceId }) => serviceId))) {
+    if (id === "" || id === parsed?.id) continue;
+    await editor.retry((catalog) => {
+      const owner = ownerOf(catalog, node, id);
+      return editor.amend(owner, { checks: mergeChecks(owner.definition!.checks, checksOf(id)) });
+    });
+  }
+}
+
+/** Returns null if the node's record stays as it is. An agent's record is never replaced. */
+function recordToWrite(
+  catalog: VisibleCatalog,
+  { node, record, skipsNodeUpdate }: CatalogRegistration,
+): NodeRecord | null {
+  const stored =
+    catalog.view.revisionOfKey(nodeKey(node)) === 0 ? null : catalog.view.nodeFacts(node).node;
+  if (!catalog.canReadNode(node)) throw new Problem("PermissionDenied");
+  if (stored !== null && (skipsNodeUpdate || isAgentRecord(stored))) return null;
+  if (record.address === "") throw httpError(400, "Must provide address for a new node");
+  return isDeepStrictEqual({ ...stored, checks: [] }, record) ? null : record;
+}
+
+async function writeService(
+  editor: CatalogEditor,
+  catalog: VisibleCatalog,
+  node: string,
+  { id, service, definition, details }: ServiceFields,
+  checks: Parameters<typeof mergeChecks>[1],
+): Promise<void> {
+  const previous = instancesOf(catalog, node, id);
+  for (const instance of previous) authorize(catalog, instance);
+  const ofAgent = previous.find((instance) => !detailsOf(instance).isExternal);
+  if (ofAgent !== undefined) {
+    if (detailsOf(ofAgent).enableTagOverride)
+      return await editor.amend(ofAgent, { tags: definition.tags });
+    throw httpError(
+      409,
+      `The service ${JSON.stringify(id)} was registered through the agent routes without EnableTagOverride`,
+    );
+  }
+  await editor.write(
+    { service, id: catalogIdOf(id, node) },
+    {
+      ...definition,
+      node,
+      checks: mergeChecks(previous[0]?.definition?.checks ?? [], checks),
+      deregisterAfterMs: 0,
+      extra: extraOf({ ...details, isExternal: true }),
+    },
+  );
+  // The ID has moved to another service.
+  for (const other of previous)
+    if (other.service !== service) await editor.writer.deregister(other);
+}
+
+async function deregister(
+  editor: CatalogEditor,
+  catalog: VisibleCatalog,
+  { node, serviceId, checkId }: ReturnType<typeof parseCatalogDeregistration>,
+): Promise<void> {
+  const { view } = catalog;
+  const holder = view.nodeChecks.instance(NODE_CHECKS, node);
+  const owners = [...(view.node(node)?.instances ?? []), ...(holder === null ? [] : [holder])];
+  if (serviceId === "" && checkId !== "") {
+    const owner = owners.find(
+      (one) =>
+        isConsulInstance(one) && catalog.instance(one)?.checks.some(({ id }) => id === checkId),
+    );
+    if (owner === undefined) return;
+    authorize(catalog, owner);
+    await editor.removeCheck(owner, checkId);
+    return;
+  }
+  const isWholeNode = serviceId === "";
+  const removed = isWholeNode ? owners : instancesOf(catalog, node, serviceId);
+  const nodeKeys = isWholeNode ? [nodeKey(node), nodeDrainKey(node)] : [];
+  if (!nodeKeys.every(catalog.canWrite)) throw new Problem("PermissionDenied");
+  for (const instance of removed) authorize(catalog, instance);
+  if (isWholeNode && isAgentRecord(view.nodeFacts(node).node))
+    throw httpError(409, `The node ${JSON.stringify(node)} has a running agent; stop it first`);
+  for (const instance of removed) rejectIfFromFile(instance);
+  for (const instance of removed) await editor.writer.deregister(instance);
+  if (isWholeNode) await editor.etcd.transaction({ do: nodeKeys.map((key) => ({ delete: key })) });
+}
+
+function instancesOf(catalog: VisibleCatalog, node: string, serviceId: string): Instance[] {
+  const instances = catalog.view.node(node)?.instances ?? [];
+  return instances.filter(
+    (one) => serviceIdOf(one) === serviceId && catalog.instance(one) !== null,
+  );
+}
+
+function ownerOf(catalog: VisibleCatalog, node: string, serviceId: string): Instance {
+  const owner = instancesOf(catalog, node, serviceId).find(isConsulInstance);
+  if (owner === undefined) throw httpError(500, "Missing service registration");
+  authorize(catalog, owner);
+  return owner;
+}

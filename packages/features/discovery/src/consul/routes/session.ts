@@ -1,0 +1,177 @@
+/** `/v1/session/`. With auth, a session is visible only to the user who created it, and to root. */
+
+import { randomUUID } from "node:crypto";
+import { isAgentRecord } from "@kvorum/catalog";
+import { kv, lease as leases } from "@kvorum/client";
+import { linearize, localClient, Problem, parseJsonBody } from "@kvorum/feature-kit";
+import type { Etcd } from "@kvorum/library";
+import { CatalogFollower } from "@kvorum/library/catalog";
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { catchUp } from "../../member/api/visible-catalog.ts";
+import { httpError } from "../errors.ts";
+import { type BlockingQueries, untilNotified } from "../http/blocking.ts";
+import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import { KvAccess } from "../kv/access.ts";
+import { Snapshot } from "../kv/snapshot.ts";
+import { MAX_AGENT_BODY_BYTES, MAX_SESSIONS, SESSION_TTL_FACTOR } from "../limits.ts";
+import { listJson } from "../model/json.ts";
+import { SESSIONS_PREFIX, sessionKey } from "../sessions/keys.ts";
+import {
+  checkIdsOf,
+  decodeSession,
+  parseSession,
+  SERF_CHECK,
+  type Session,
+  type StoredSession,
+  sessionJson,
+} from "../sessions/session.ts";
+import { checkProblem } from "../sessions/session-checks.ts";
+import { SessionReaper } from "../sessions/session-reaper.ts";
+import { SessionTable } from "../sessions/session-table.ts";
+import type { CatalogReader } from "./catalog-reader.ts";
+
+export class SessionRoutes {
+  readonly table = new SessionTable();
+  readonly #reader: CatalogReader;
+  readonly #blocking: BlockingQueries;
+  readonly #etcd: Etcd;
+  readonly #follower: CatalogFollower<SessionTable>;
+  readonly #reaper: SessionReaper;
+
+  /** Starts the background tasks, so call it from the extension's `start`. */
+  constructor(host: ExtensionHost, reader: CatalogReader, blocking: BlockingQueries) {
+    this.#reader = reader;
+    this.#blocking = blocking;
+    this.#etcd = localClient(host, "system");
+    const options = { prefixes: [SESSIONS_PREFIX], serializable: true };
+    this.#follower = new CatalogFollower<SessionTable>(this.#etcd, this.table, options);
+    this.#reaper = new SessionReaper(host, this.table, reader.follower);
+    host.run("follow the sessions", () => this.#follower.run(host.stopping));
+    host.run("release the locks of invalid sessions", () => this.#reaper.run());
+  }
+
+  get routes(): Route[] {
+    const { table } = this;
+    const read = (
+      path: string,
+      select: (request: ConsulRequest) => Iterable<StoredSession>,
+    ): Route => ({
+      method: "GET",
+      path: `session/${path}`,
+      handle: (request) => this.#list(request, () => select(request)),
+    });
+    return [
+      {
+        method: "PUT",
+        path: "session/create",
+        maxBodyBytes: MAX_AGENT_BODY_BYTES,
+        handle: (request) => this.#create(request),
+      },
+      { method: "PUT", path: "session/destroy/", handle: (request) => this.#destroy(request) },
+      { method: "PUT", path: "session/renew/", handle: (request) => this.#renew(request) },
+      read("list", () => table.all()),
+      read("node/", (request) => table.ofNode(targetOf(request, "node name"))),
+      read("info/", (request) => [table.get(targetOf(request, "session")) ?? []].flat()),
+    ];
+  }
+
+  async #create(request: ConsulRequest): Promise<Reply> {
+    const { body, calls } = request;
+    const access = await KvAccess.of(calls);
+    if (!access.mayHaveSessions) throw new Problem("PermissionDenied");
+    const parsed = parseSession(body.length === 0 ? {} : parseJsonBody(body), request.node);
+    const session = await this.#bindToNode(request, {
+      ...parsed.session,
+      owner: access.user,
+      needsAgent: false,
+    });
+    const owned = access.user === "" ? 0 : this.table.ofOwner(access.user).size;
+    if (this.table.size >= MAX_SESSIONS || owned >= MAX_SESSIONS / 2)
+      throw httpError(429, "Too many sessions; destroy unused ones, or give them a TTL");
+    const ID = randomUUID();
+    const key = sessionKey(ID);
+    const system = calls.detached("system");
+    await request.audited("write", key, async () => {
+      const TTL = Math.ceil((parsed.ttlMs * SESSION_TTL_FACTOR) / 1000);
+      const lease = TTL === 0 ? 0n : (await system.call(leases.grant, { TTL })).ID;
+      await system.call(kv.put, { key, value: Buffer.from(JSON.stringify(session)), lease });
+    });
+    return jsonReply({ ID });
+  }
+
+  /** Verifies that the session's node and checks exist, as far as the caller may see them. */
+  async #bindToNode(request: ConsulRequest, given: Session): Promise<Session> {
+    const catalog = await this.#reader.open(request, false);
+    const { node } = given;
+    const isLocal = node === request.node;
+    const record = catalog.view.nodeFacts(node).node;
+    const instances = catalog.view.node(node)?.instances ?? [];
+    const isKnown =
+      (record !== null && catalog.canReadNode(node)) ||
+      instances.some((one) => catalog.instance(one));
+    if (!isLocal && !isKnown) throw httpError(500, "Missing node registration");
+    const usesSerf = checkIdsOf(given).includes(SERF_CHECK);
+    if (usesSerf && !isLocal && record?.external !== undefined)
+      throw httpError(500, `Missing check '${SERF_CHECK}' registration`);
+    const needsAgent = usesSerf && (isAgentRecord(record) || (isLocal && request.isFromAgent));
+    const session = { ...given, needsAgent };
+    const problem = checkProblem(catalog, session);
+    if (problem !== null) throw httpError(500, problem);
+    return session;
+  }
+
+  async #destroy(request: ConsulRequest): Promise<Reply> {
+    const session = await this.#find(request);
+    if (session !== null)
+      await request.audited("write", sessionKey(session.id), () =>
+        this.#reaper.destroy(session.id),
+      );
+    return jsonReply(true);
+  }
+
+  async #renew(request: ConsulRequest): Promise<Reply> {
+    const session = await this.#find(request);
+    const { signal } = request;
+    if (
+      session !== null &&
+      (session.lease === null || (await this.#etcd.renewLease(session.lease, { signal })))
+    )
+      return jsonReply([sessionJson(session)]);
+    throw httpError(404, `Session id '${request.target.toString()}' not found`);
+  }
+
+  /** @throws Problem if the session belongs to another user. */
+  async #find(request: ConsulRequest): Promise<StoredSession | null> {
+    const id = targetOf(request, "session");
+    const access = await KvAccess.of(request.calls);
+    await linearize(request.calls);
+    const stored = new Snapshot(request.calls).read(sessionKey(id));
+    const session = stored && decodeSession(stored.value);
+    if (session === null) return null;
+    if (!access.owns(session)) throw new Problem("PermissionDenied");
+    return { ...session, id, revision: stored!.modRevision, lease: stored!.lease || null };
+  }
+
+  async #list(request: ConsulRequest, select: () => Iterable<StoredSession>): Promise<Reply> {
+    const { budget, calls, query } = request;
+    const { table } = this;
+    const { access, index } = await this.#blocking.run(request, {
+      read: async () => {
+        const access = await KvAccess.of(calls);
+        await catchUp(this.#follower, calls, { stale: query.isStale });
+        return { access, index: table.revision };
+      },
+      changed: (state, signal) => untilNotified(table, signal, () => table.revision > state.index),
+    });
+    const sessions = [...select()].sort((a, b) => (a.id < b.id ? -1 : 1));
+    const job = listJson(sessions, (session) =>
+      access.owns(session) ? [sessionJson(session)] : [],
+    );
+    return { status: 200, body: await budget.withPageSlot(() => calls.host.runSliced(job)), index };
+  }
+}
+
+function targetOf({ target }: ConsulRequest, subject: string): string {
+  if (target.length === 0) throw httpError(400, `Missing ${subject}`);
+  return target.toString();
+}

@@ -1,0 +1,95 @@
+/** `/v1/txn`, for KV operations. */
+
+import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { parse } from "lossless-json";
+import { httpError } from "../errors.ts";
+import type { ConsulRequest, Reply, Route } from "../http/route.ts";
+import { entryJson, type KvEntry, storedKey } from "../kv/entry.ts";
+import { type KvOperation, READ_VERBS, WRITE_VERBS } from "../kv/plan.ts";
+import { transact } from "../kv/transact.ts";
+import { MAX_TXN_OPERATIONS } from "../limits.ts";
+import { BodyFields } from "../model/body-fields.ts";
+
+export function txnRoutes(host: ExtensionHost): Route[] {
+  // Values are in base64.
+  const maxBodyBytes = Math.ceil((host.config.maxRequestBytes * 4) / 3);
+  return [{ method: "PUT", path: "txn", maxBodyBytes, handle }];
+}
+
+async function handle(request: ConsulRequest): Promise<Reply> {
+  const operations = parseOperations(request.body);
+  let run = async (): Promise<Reply> => {
+    const { results, failures } = await transact(request, operations);
+    if (failures.length === 0)
+      return { status: 200, body: await request.calls.host.runSliced(resultsJson(results)) };
+    const Errors = failures.map(({ operation, message }) => ({
+      OpIndex: operation,
+      What: message,
+    }));
+    return { status: 409, body: JSON.stringify({ Results: null, Errors }) };
+  };
+  for (const { key } of operations.filter(({ verb }) => verb.startsWith("get"))) {
+    const inner = run;
+    run = () => request.audited("read", key, inner);
+  }
+  const mayBeLarge = operations.some(({ verb }) => verb === "get-tree");
+  return await (mayBeLarge ? request.budget.withPageSlot(run) : run());
+}
+
+function* resultsJson(results: readonly KvEntry[]): Generator<void, string> {
+  const items: string[] = [];
+  for (const entry of results) {
+    items.push(`{"KV":${entryJson(entry)}}`);
+    yield;
+  }
+  return `{"Results":[${items.join(",")}],"Errors":null}`;
+}
+
+function parseOperations(body: Buffer): KvOperation[] {
+  let items: unknown;
+  try {
+    items = parse(body.toString(), null, (text) =>
+      /^\d{1,20}$/.test(text) ? BigInt(text) : Number(text),
+    );
+  } catch (error) {
+    throw httpError(400, `Failed to parse body: ${(error as Error).message}`);
+  }
+  if (!Array.isArray(items))
+    throw httpError(400, "Failed to parse body: expected a list of operations");
+  if (items.length > MAX_TXN_OPERATIONS)
+    throw httpError(
+      413,
+      `Transaction contains too many operations (${items.length} > ${MAX_TXN_OPERATIONS})`,
+    );
+  return items.map((item, at) => parseOperation(item, `[${at}]`));
+}
+
+function parseOperation(item: unknown, path: string): KvOperation {
+  const outer = new BodyFields(item, path);
+  const given = outer.take("KV");
+  outer.rejectUnread();
+  const fields = new BodyFields(given, `${path}.KV`);
+  const text = fields.string("Verb");
+  const verb = [...READ_VERBS, ...WRITE_VERBS].find((one) => one === text);
+  if (verb === undefined) throw fields.invalid("Verb", "a KV operation, such as set or get");
+  const name = fields.string("Key");
+  if (name === "" && !verb.endsWith("-tree")) throw httpError(400, "Missing key name");
+  const value = fields.string("Value");
+  if (!/^[A-Za-z\d+/]*={0,2}$/.test(value) || value.length % 4 !== 0)
+    throw fields.invalid("Value", "in base64");
+  const uint64 = (field: string): bigint => {
+    const number = fields.take(field) ?? 0n;
+    if (typeof number === "bigint" && number < 2n ** 64n) return number;
+    throw fields.invalid(field, "an unsigned 64-bit integer");
+  };
+  const operation = {
+    verb,
+    key: storedKey(Buffer.from(name)),
+    value: Buffer.from(value, "base64"),
+    flags: uint64("Flags"),
+    index: Number(uint64("Index")),
+    session: fields.string("Session"),
+  };
+  fields.rejectUnread();
+  return operation;
+}

@@ -1,0 +1,84 @@
+import type { KeyUpdate } from "@kvorum/catalog";
+import { MultiMap } from "../../member/multi-map.ts";
+import { SESSIONS_PREFIX } from "./keys.ts";
+import { decodeSession, type StoredSession } from "./session.ts";
+
+/** The sessions of the cluster, in memory. A `CatalogFollower` calls the loading methods. */
+export class SessionTable {
+  readonly needsReload = false;
+  /** The revision of the last change. It is 0 until the table is loaded. */
+  revision = 0;
+  readonly #sessions = new Map<string, StoredSession>();
+  readonly #byNode = new MultiMap<StoredSession>();
+  readonly #byOwner = new MultiMap<StoredSession>();
+  readonly #listeners = new Set<(ids: readonly string[] | null) => void>();
+
+  get size(): number {
+    return this.#sessions.size;
+  }
+
+  get(id: string): StoredSession | undefined {
+    return this.#sessions.get(id);
+  }
+
+  all(): Iterable<StoredSession> {
+    return this.#sessions.values();
+  }
+
+  ofNode(node: string): ReadonlySet<StoredSession> {
+    return this.#byNode.get(node);
+  }
+
+  ofOwner(user: string): ReadonlySet<StoredSession> {
+    return this.#byOwner.get(user);
+  }
+
+  /**
+   * Calls `listener` with the IDs of the sessions that were created or removed. It gets null after
+   * a load, which may have missed sessions that no longer exist. Returns a function that
+   * unsubscribes.
+   */
+  subscribe(listener: (ids: readonly string[] | null) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  revisionOfKey(key: string): number {
+    return this.#sessions.get(key.slice(SESSIONS_PREFIX.length))?.revision ?? 0;
+  }
+
+  startLoad(): void {}
+
+  apply(updates: Iterable<KeyUpdate>, revision: number): void {
+    const ids: string[] = [];
+    for (const { key, entry } of updates) {
+      const id = key.slice(SESSIONS_PREFIX.length);
+      const session = entry && decodeSession(entry.valueBytes);
+      this.#set(id, session && { ...session, id, revision: entry.revision, lease: entry.lease });
+      ids.push(id);
+    }
+    if (this.revision > 0 && ids.length > 0) this.#notify(ids, revision);
+  }
+
+  finishLoad(found: ReadonlySet<string>, revision: number): void {
+    for (const id of this.#sessions.keys())
+      if (!found.has(SESSIONS_PREFIX + id)) this.#set(id, null);
+    this.#notify(null, revision);
+  }
+
+  #notify(ids: readonly string[] | null, revision: number): void {
+    this.revision = Math.max(this.revision, revision);
+    for (const listener of [...this.#listeners]) listener(ids);
+  }
+
+  #set(id: string, session: StoredSession | null): void {
+    const index = (one: StoredSession, isPresent: boolean): void => {
+      this.#byNode.update(one.node, one, isPresent);
+      this.#byOwner.update(one.owner, one, isPresent);
+    };
+    const previous = this.#sessions.get(id);
+    if (previous !== undefined) index(previous, false);
+    if (session === null) this.#sessions.delete(id);
+    else index(this.#sessions.set(id, session).get(id)!, true);
+  }
+}
