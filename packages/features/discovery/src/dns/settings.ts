@@ -9,7 +9,7 @@ import { MAX_UDP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
 
 const DEFAULT_DOMAIN = "kvorum.internal";
 /** Loopback, and the private ranges of RFC 1918 and RFC 4193. */
-const DEFAULT_NETWORKS = [
+export const DEFAULT_NETWORKS = [
   "127.0.0.0/8",
   "10.0.0.0/8",
   "172.16.0.0/12",
@@ -108,7 +108,7 @@ function parseZones(flag: string, texts: readonly string[]): string[] {
   return [...new Set(names)];
 }
 
-function parseNetwork(text: string): Network {
+export function parseNetwork(text: string): Network {
   const [, address = "", length] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(text.trim()) ?? [];
   const maxLength = isIP(address) === 6 ? 128 : 32;
   const prefixLength = length === undefined ? maxLength : Number(length);

@@ -10,6 +10,11 @@ export const agentCommand: Command = {
   flags: [
     text("config", "YAML or JSON file with the node, its checks, its services and the imports"),
     list("import", "copy the services of another cluster, as NAME=URL[,URL...]; in failover order"),
+    list("consul-config", "Consul's JSON files, or directories of them, with services and checks"),
+    list("consul-servers", "forward Consul's HTTP API to these --listen-consul-urls of members"),
+    text("consul-listen", "the address for --consul-servers", "127.0.0.1:8500"),
+    list("dns-servers", "forward DNS queries to these members, as IP:PORT"),
+    text("dns-listen", "the UDP and TCP address for --dns-servers", "127.0.0.1:8600"),
     prefixFlag,
   ],
   load: async () => (await import("./run.ts")).run,

@@ -15,14 +15,16 @@ import {
   type InstanceName,
   invalid,
   isObject,
+  isProbedCheck,
   MAX_CHECKS,
   type NetworkCheck,
   parseCheck,
   parseDefinition,
+  redact,
 } from "@kvorum/catalog";
 import type * as yaml from "yaml";
 
-const MAX_SERVICES = 100;
+export const MAX_SERVICES = 100;
 const MAX_IMPORTS = 32;
 const MAX_LIST_ITEMS = 256;
 const DEFAULT_IMPORT_TTL_MS = 600_000;
@@ -46,7 +48,7 @@ export type LocalCheck = NetworkCheck | CommandCheck | UsageCheck;
 export interface ServiceConfig extends InstanceName {
   /**
    * The part of the configuration that is stored in the cluster. It contains no commands, paths or
-   * request headers.
+   * credentials.
    */
   readonly definition: Definition;
   /** The checks that are probed, by ID. */
@@ -96,6 +98,9 @@ export function parseConfig(text: string, host: HostDefaults): AgentConfig {
   return { node: hasNode ? readNode(fields, host) : null, imports };
 }
 
+/** The node of an agent whose file does not describe one. @throws CatalogError */
+export const defaultNode = (host: HostDefaults): NodeConfig => readNode(new Fields({}, ""), host);
+
 function parseYaml(text: string): unknown {
   const { parse } = createRequire(import.meta.url)("yaml") as typeof yaml;
   try {
@@ -129,7 +134,7 @@ function readNode(fields: Fields, host: HostDefaults): NodeConfig {
     metadata,
     checks: checks.map(({ item, path }) => {
       const { local } = readCheck(item, path, context);
-      if (local === null) throw invalid(`${path}: only a service can have a TTL check`);
+      if (local === null) throw invalid(`${path}: only a service can have a TTL or static check`);
       return local;
     }),
     services,
@@ -182,8 +187,8 @@ function readCheck(item: unknown, path: string, context: { address: string; ids:
   }
   const check = parseCheck(rest, path, { ...context, isStrict: true });
   return {
-    stored: check.type === "http" ? { ...check, headers: {} } : check,
-    local: check.type === "ttl" ? null : ({ ...check, ...settings } as LocalCheck),
+    stored: redact(check),
+    local: isProbedCheck(check) ? ({ ...check, ...settings } as LocalCheck) : null,
   };
 }
 

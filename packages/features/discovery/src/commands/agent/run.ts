@@ -1,34 +1,33 @@
 import { setMaxListeners } from "node:events";
-import { readFileSync } from "node:fs";
-import { hostname, networkInterfaces } from "node:os";
 import { decodeTextFile } from "@kvorum/base";
-import { CatalogError } from "@kvorum/catalog";
-import type { ReadTls } from "@kvorum/client";
+import { pause, type ReadTls, systemTimers } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
 import { keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { defineCatalogRun } from "../catalog-session.ts";
-import { type AgentConfig, type ImportConfig, parseConfig, parseImportFlag } from "./config.ts";
+import { type ImportConfig, parseImportFlag } from "./config.ts";
+import { readConfig, readFile } from "./files.ts";
 import { runImport } from "./importer.ts";
 import { NodeAgent } from "./node-agent.ts";
+import { startProxies } from "./proxies.ts";
 import { abortWith } from "./retry.ts";
 
 export const run = defineCatalogRun(
   async (session) => {
     const { flags, terminal } = session;
-    const file = flags.string("config");
-    const config = file === "" ? { node: null, imports: [] } : readConfig(file);
+    const log = (line: string) =>
+      session.note(`${new Date(terminal.wallMs()).toISOString()} ${line}`);
+    const config = readConfig(session, log);
     const imports = [...config.imports, ...parseImportFlag(flags.list("import"))];
-    if (config.node === null && imports.length === 0)
-      throw badArguments("there is nothing to do; set --config or --import");
+    if (config.node === null && imports.length + flags.list("dns-servers").length === 0)
+      throw badArguments("there is nothing to do; set --config or --import, or see --help");
     if (new Set(imports.map(({ datacenter }) => datacenter)).size < imports.length)
       throw badArguments("a data center is imported twice");
 
     const local = await session.lazyEtcd();
     const remotes = await Promise.all(imports.map((one) => connectRemote(session, one)));
-    const log = (line: string) =>
-      session.note(`${new Date(terminal.wallMs()).toISOString()} ${line}`);
+    const closeProxies = await startProxies(session, config.node, log);
     const stop = new AbortController();
     setMaxListeners(0, stop.signal);
     abortWith(stop, session.signal);
@@ -39,37 +38,16 @@ export const run = defineCatalogRun(
       tasks.push(
         new NodeAgent(local, config.node, flags.string("catalog-prefix"), log).run(stop.signal),
       );
+    tasks.push(pause(Number.POSITIVE_INFINITY, stop.signal, systemTimers));
     try {
       await Promise.all(tasks);
     } finally {
       stop.abort();
-      await Promise.allSettled(tasks);
+      await Promise.allSettled([...tasks, closeProxies()]);
     }
   },
   { handlesInterrupt: true },
 );
-
-function readFile<Result>(path: string, parse: (bytes: Buffer) => Result): Result {
-  try {
-    return parse(readFileSync(path));
-  } catch (error) {
-    const { code, name, message } = error as NodeJS.ErrnoException;
-    if (code === undefined && name !== "ValueError" && !(error instanceof CatalogError))
-      throw error;
-    const problem = code === "ENOENT" ? "no such file" : message;
-    throw new CommandError(ExitCode.Error, `${path}: ${problem}`, error);
-  }
-}
-
-function readConfig(path: string): AgentConfig {
-  const addresses = Object.values(networkInterfaces())
-    .flatMap((list) => list ?? [])
-    .filter(({ family, internal }) => family === "IPv4" && !internal)
-    .map(({ address }) => address);
-  return readFile(path, (bytes) =>
-    parseConfig(decodeTextFile(bytes), { name: hostname(), addresses }),
-  );
-}
 
 /**
  * Connects to a remote cluster, by default with the local cluster's certificates. The local

@@ -1,0 +1,182 @@
+/** Reads the services and checks in the JSON configuration files of a Consul agent. */
+
+import {
+  CatalogError,
+  type CheckInput,
+  Fields,
+  invalid,
+  isObject,
+  isProbedCheck,
+  MAX_CHECKS,
+  parseDefinition,
+  parseCheck as parseStoredCheck,
+  redact,
+} from "@kvorum/catalog";
+import { Problem } from "@kvorum/feature-kit";
+import { BodyFields } from "../../consul/model/body-fields.ts";
+import {
+  parseCheck,
+  parseStandaloneCheck,
+  readCommon,
+  readSchedule,
+} from "../../consul/model/check-registration.ts";
+import { catalogIdOf, extraOf } from "../../consul/model/consul-instance.ts";
+import { parseService, type ServiceRegistration } from "../../consul/model/registration.ts";
+import {
+  type HostDefaults,
+  type LocalCheck,
+  MAX_SERVICES,
+  type NodeConfig,
+  type ServiceConfig,
+} from "./config.ts";
+
+const SCRIPT_TIMEOUT_MS = 30_000;
+
+export interface ConsulFile {
+  readonly path: string;
+  readonly nodeName: string;
+  readonly address: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly services: readonly unknown[];
+  readonly checks: readonly unknown[];
+  /** The names of the other settings, such as `retry_join`. */
+  readonly ignored: readonly string[];
+}
+
+interface FileCheck {
+  readonly input: CheckInput | { readonly type: "command"; readonly id: string };
+  readonly command: readonly string[];
+}
+
+/** @throws CatalogError */
+export function parseConsulFile(path: string, text: string): ConsulFile {
+  let content: unknown;
+  try {
+    content = JSON.parse(text);
+  } catch (error) {
+    throw invalid(`the file is not valid JSON: ${(error as Error).message}`);
+  }
+  if (!isObject(content)) throw invalid("the file must have fields such as service or services");
+  const { service, services, check, checks, node_name, node_meta, advertise_addr, ...rest } =
+    content;
+  const fields = new Fields({ node_name, node_meta, advertise_addr }, "");
+  const address = fields.text("advertise_addr", "");
+  return {
+    path,
+    nodeName: fields.text("node_name", ""),
+    // An address template, such as {{ GetPrivateIP }}, is not evaluated.
+    address: address.includes("{{") ? "" : address,
+    metadata: fields.textMap("node_meta"),
+    services: [service ?? [], services ?? []].flat(),
+    checks: [check ?? [], checks ?? []].flat(),
+    ignored: [...Object.keys(rest), ...(address.includes("{{") ? ["advertise_addr"] : [])],
+  };
+}
+
+/** As in Consul, a later file overrides an earlier one. */
+export function withConsulDefaults(host: HostDefaults, files: readonly ConsulFile[]): HostDefaults {
+  const address = files.findLast((file) => file.address !== "")?.address;
+  return {
+    name: files.findLast((file) => file.nodeName !== "")?.nodeName ?? host.name,
+    addresses: address === undefined ? host.addresses : [address],
+  };
+}
+
+/** Adds the files' services, checks and metadata to a node. @throws CatalogError */
+export function withConsulServices(node: NodeConfig, files: readonly ConsulFile[]): NodeConfig {
+  const services = new Map<string, ServiceRegistration<FileCheck> & { readonly path: string }>();
+  for (const { path, services: bodies } of files) {
+    for (const body of bodies) {
+      const service = inFile(path, () => parseService(body, node.address, readCheck));
+      const other = services.get(service.id)?.path;
+      if (other !== undefined)
+        throw invalid(`${path}: the service ID ${service.id} is also in ${other}`);
+      services.set(service.id, { ...service, path });
+    }
+  }
+  const hostChecks = [...node.checks];
+  for (const { path, checks: bodies } of files) {
+    for (const body of bodies) {
+      inFile(path, () => {
+        const { check, serviceId } = parseStandaloneCheck(withName(body), readCheck);
+        const owner = services.get(serviceId);
+        if (owner !== undefined)
+          services.set(serviceId, { ...owner, checks: [...owner.checks, check] });
+        else if (serviceId === "") hostChecks.push(hostCheckOf(check, node, hostChecks));
+        else throw invalid(`the check ${check.input.id} names the unknown service ${serviceId}`);
+      });
+    }
+  }
+  if (node.services.length + services.size > MAX_SERVICES)
+    throw invalid(`an agent can have at most ${MAX_SERVICES} services`);
+  return {
+    ...node,
+    metadata: Object.assign({}, ...files.map((file) => file.metadata), node.metadata),
+    checks: hostChecks,
+    services: [
+      ...node.services,
+      ...Array.from(services.values(), (one) => inFile(one.path, () => serviceOf(one, node.name))),
+    ],
+  };
+}
+
+/** In a file, a check needs only an ID. */
+function withName(body: unknown): unknown {
+  if (!isObject(body)) return body;
+  const fields = new BodyFields(body);
+  return { ...body, name: fields.string("Name") || fields.string("ID") };
+}
+
+function readCheck(fields: BodyFields, id: string, name: string): FileCheck {
+  const command = fields.strings("Args");
+  if (command.length === 0) return { input: parseCheck(fields, id, name), command };
+  const common = readCommon(fields, id, name);
+  const schedule = readSchedule(fields, SCRIPT_TIMEOUT_MS);
+  if (schedule === null) throw invalid(`the check ${id} needs an interval`);
+  fields.rejectUnread();
+  return { input: { ...common, ...schedule, type: "command" }, command };
+}
+
+function hostCheckOf(
+  { input, command }: FileCheck,
+  node: NodeConfig,
+  others: readonly LocalCheck[],
+) {
+  if (others.length === MAX_CHECKS) throw invalid(`a node can have at most ${MAX_CHECKS} checks`);
+  const context = {
+    address: node.address,
+    ids: new Set(others.map(({ id }) => id)),
+    isStrict: true,
+  };
+  const check = parseStoredCheck(input, "check", context);
+  if (!isProbedCheck(check))
+    throw invalid(
+      `the TTL check ${check.id} needs a service_id; or register it through the HTTP API`,
+    );
+  return { ...check, command } as LocalCheck;
+}
+
+function serviceOf(registration: ServiceRegistration<FileCheck>, node: string): ServiceConfig {
+  const { id, service, details, checks } = registration;
+  const input = { ...registration.definition, node, extra: extraOf(details) };
+  const full = parseDefinition({ ...input, checks: checks.map((check) => check.input) }, true);
+  const probed = full.checks.flatMap((check, at) =>
+    isProbedCheck(check) ? [{ ...check, command: checks[at]!.command } as LocalCheck] : [],
+  );
+  return {
+    service,
+    id: catalogIdOf(id, node),
+    definition: { ...full, checks: full.checks.map(redact) },
+    checks: new Map(probed.map((check) => [check.id, check])),
+  };
+}
+
+/** The parsers are those of the HTTP API, so their errors are converted. */
+function inFile<Result>(path: string, parse: () => Result): Result {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof Problem || error instanceof CatalogError)) throw error;
+    throw invalid(`${path}: ${error.message.replace("Request decode failed: ", "")}`);
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Serves Consul's HTTP API on this host by forwarding each request to a member. The request keeps
+ * its own token and never gets the agent's credentials.
+ */
+
+import { once } from "node:events";
+import {
+  createServer,
+  Agent as HttpAgent,
+  request as httpRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type ServerResponse,
+} from "node:http";
+import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import { isIP } from "node:net";
+import { pipeline } from "node:stream/promises";
+import type { HostPort } from "@kvorum/catalog";
+import {
+  NODE_ADDRESS_HEADER,
+  NODE_HEADER,
+  UNAVAILABLE_HEADER,
+} from "../../consul/http/agent-headers.ts";
+import { MAX_WAIT_MS, WAIT_JITTER } from "../../consul/limits.ts";
+import type { Listener } from "../../dns/transport/listener.ts";
+import type { Log } from "./retry.ts";
+
+const CONNECT_TIMEOUT_MS = 2000;
+/** Longer than a member's request timeout, because the member's error is more specific. */
+const RESPONSE_TIMEOUT_MS = 15_000;
+/** A body is buffered, so that it can be sent to another member. Members apply their own limit. */
+const MAX_BODY_BYTES = 16 << 20;
+const MAX_BUFFERED_BYTES = 128 << 20;
+const NO_LEADER = "No cluster leader";
+const HOP_BY_HOP =
+  /^(?:connection|keep-alive|transfer-encoding|upgrade|te|trailer|expect|proxy-.*)$/;
+
+export interface ConsulProxyOptions {
+  readonly address: HostPort;
+  readonly servers: readonly URL[];
+  readonly node: { readonly name: string; readonly address: string };
+  /** The CAs for `https` servers. Default: those of Node.js. */
+  readonly ca: Buffer | undefined;
+  readonly log: Log;
+}
+
+/** An attempt that failed. `isUnsent` means that the member cannot have run the request. */
+interface Failure {
+  readonly message: string;
+  readonly isUnsent: boolean;
+}
+
+/** @throws the system error, such as EADDRINUSE. */
+export async function listenConsulProxy(options: ConsulProxyOptions): Promise<Listener> {
+  const proxy = new ConsulProxy(options);
+  const server = createServer((request, response) => {
+    // This fails only if the client or the member disconnects in the middle of a body.
+    proxy.serve(request, response).catch(() => response.destroy());
+  });
+  await once(server.listen(options.address), "listening");
+  server.on("error", (error) => options.log(`Consul API: ${error.message}`));
+  return {
+    port: (server.address() as { port: number }).port,
+    async close() {
+      const closed = once(server.close(), "close");
+      server.closeAllConnections();
+      proxy.close();
+      await closed;
+    },
+  };
+}
+
+class ConsulProxy {
+  readonly #options: ConsulProxyOptions;
+  readonly #agents = {
+    "http:": new HttpAgent({ keepAlive: true }),
+    "https:": new HttpsAgent({ keepAlive: true }),
+  };
+  /** The index of the member that requests go to until it fails. */
+  #current = 0;
+  #bufferedBytes = 0;
+  #lastLogged = "";
+
+  constructor(options: ConsulProxyOptions) {
+    this.#options = options;
+  }
+
+  close(): void {
+    for (const agent of Object.values(this.#agents)) agent.destroy();
+  }
+
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    try {
+      for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        this.#bufferedBytes += chunk.length;
+        if (bytes > MAX_BODY_BYTES) return fail(response, 413, "Request body too large");
+        if (this.#bufferedBytes > MAX_BUFFERED_BYTES)
+          return fail(response, 429, "Too many uploads are in progress");
+      }
+      await this.#forward(request, Buffer.concat(chunks), response);
+    } finally {
+      this.#bufferedBytes -= bytes;
+    }
+  }
+
+  /** A write is sent to another member only if the first one cannot have run it. */
+  async #forward(request: IncomingMessage, body: Buffer, response: ServerResponse): Promise<void> {
+    const { servers, log } = this.#options;
+    const gone = new AbortController();
+    response.once("close", () => response.writableFinished || gone.abort());
+    const first = this.#current;
+    let message = "";
+    for (let step = 0; step < servers.length; step++) {
+      const index = (first + step) % servers.length;
+      const outcome = await this.#send(servers[index]!, request, body, gone.signal);
+      if (!("isUnsent" in outcome)) {
+        this.#lastLogged = step === 0 ? "" : this.#lastLogged;
+        response.writeHead(outcome.statusCode!, endToEnd(outcome.headers));
+        return await pipeline(outcome, response);
+      }
+      // A client that gives up on a plain request suggests that the member hangs.
+      if (gone.signal.aborted && isBlocking(request)) return;
+      if (this.#current === index) this.#current = (index + 1) % servers.length;
+      if (gone.signal.aborted) return;
+      message =
+        outcome.message === NO_LEADER ? NO_LEADER : `${servers[index]!.origin}: ${outcome.message}`;
+      if (!outcome.isUnsent && request.method !== "GET") break;
+    }
+    if (message !== this.#lastLogged) log(`Consul API: ${message}`);
+    this.#lastLogged = message;
+    fail(response, 500, message === NO_LEADER ? message : `No known Consul servers: ${message}`);
+  }
+
+  #send(server: URL, { method, url, headers }: IncomingMessage, body: Buffer, signal: AbortSignal) {
+    const { node, ca } = this.#options;
+    const isTls = server.protocol === "https:";
+    const host = server.hostname.replace(/^\[|]$/g, "");
+    const outgoing = (isTls ? httpsRequest : httpRequest)({
+      host,
+      port: server.port,
+      method,
+      path: url,
+      // The client's Host header is kept for the member's protection against DNS rebinding.
+      headers: {
+        ...endToEnd(headers),
+        "content-length": body.length,
+        [NODE_HEADER]: encodeURIComponent(node.name),
+        [NODE_ADDRESS_HEADER]: node.address,
+      },
+      // A write gets a new connection, because a failure on a reused one leaves its outcome unknown.
+      agent: method === "GET" ? this.#agents[isTls ? "https:" : "http:"] : false,
+      servername: isIP(host) === 0 ? host : "",
+      ca,
+      signal,
+    });
+    const waitMs = isBlocking({ url }) ? MAX_WAIT_MS * (1 + WAIT_JITTER) : 0;
+    return new Promise<IncomingMessage | Failure>((resolve) => {
+      let isUnsent = true;
+      const timeOutAfter = (ms: number) =>
+        setTimeout(() => outgoing.destroy(new Error("timed out")), ms);
+      let timer = timeOutAfter(CONNECT_TIMEOUT_MS);
+      const onConnected = (): void => {
+        isUnsent = false;
+        clearTimeout(timer);
+        timer = timeOutAfter(waitMs + RESPONSE_TIMEOUT_MS);
+        outgoing.end(body);
+      };
+      outgoing.on("socket", (socket) => {
+        socket.setKeepAlive(true, RESPONSE_TIMEOUT_MS);
+        if (outgoing.reusedSocket) onConnected();
+        else socket.once(isTls ? "secureConnect" : "connect", onConnected);
+      });
+      outgoing.on("close", () => clearTimeout(timer));
+      outgoing.on("error", ({ message }) => resolve({ message, isUnsent }));
+      outgoing.on("response", (incoming) => {
+        clearTimeout(timer);
+        const failure = failureOf(method!, incoming);
+        if (failure !== null) incoming.resume();
+        resolve(failure ?? incoming);
+      });
+    });
+  }
+}
+
+/** Recognizes the responses of a member that has lost its leader or is shutting down. */
+function failureOf(method: string, { statusCode, headers }: IncomingMessage): Failure | null {
+  const reason = headers[UNAVAILABLE_HEADER];
+  if (reason === "NoLeader") return { message: NO_LEADER, isUnsent: true };
+  const isRetried = reason !== undefined && method === "GET";
+  return isRetried ? { message: `status ${statusCode}`, isUnsent: false } : null;
+}
+
+const isBlocking = ({ url = "" }: { readonly url?: string | undefined }): boolean =>
+  /[?&]index=/.test(url);
+
+function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => !HOP_BY_HOP.test(name)));
+}
+
+function fail(response: ServerResponse, status: number, message: string): void {
+  response.writeHead(status, { "content-type": "text/plain; charset=utf-8", connection: "close" });
+  response.end(message);
+}
