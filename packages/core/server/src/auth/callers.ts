@@ -88,7 +88,7 @@ export class Callers {
     const auth = this.#auth;
     if (!auth.isEnabled) return null;
     const assigned = this.#assigned.get(call.peer);
-    if (assigned === "system") return auth.rootCaller;
+    if (assigned === "system" || assigned?.isPreauthorized === true) return auth.rootCaller;
     if (assigned !== undefined) return this.#byName(assigned.user);
     const token = tokenOf(call);
     if (token !== undefined) {

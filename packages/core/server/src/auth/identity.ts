@@ -25,6 +25,11 @@ export type Identity =
       readonly user: string;
       /** How the extension authenticated the user. Default: "basic". */
       readonly auth?: "basic" | "certificate" | "token";
+      /**
+       * The extension has checked the user's permissions itself, so the call may access any key.
+       * Logs and rate limits still attribute it to the user.
+       */
+      readonly isPreauthorized?: boolean;
     };
 
 /** The verified sender of a request, for logs. */

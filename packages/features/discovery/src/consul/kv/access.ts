@@ -51,3 +51,14 @@ export class KvAccess {
     );
   }
 }
+
+/**
+ * Returns calls that skip etcd's permission checks, but that the audit log and the rate limits
+ * still attribute to the caller. Check the request with `KvAccess` first.
+ */
+export function preauthorized(calls: Calls): Calls {
+  const { identity } = calls.caller;
+  return typeof identity === "object"
+    ? calls.detached({ ...identity, isPreauthorized: true })
+    : calls;
+}

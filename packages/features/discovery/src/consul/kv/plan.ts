@@ -79,8 +79,6 @@ export class KvPlan {
   readonly failures: KvFailure[] = [];
   readonly compare: Compare[] = [];
   readonly writes: Init<pb.RequestOp>[] = [];
-  /** Whether the transaction involves the keys of sessions, which only members may access. */
-  usesSessions = false;
   readonly #snapshot: Snapshot;
   readonly #access: KvAccess;
   readonly #guards = new Map<string, Compare>();
@@ -169,7 +167,6 @@ export class KvPlan {
 
   #lock({ key, value, flags, session: id }: KvOperation, entry: KvEntry | null): KvEntry | Failure {
     const name = JSON.stringify(nameOf(key));
-    this.usesSessions = true;
     if (this.#read(lockDelayKey(key)) !== null)
       return failed(`failed to lock key ${name} due to lock delay`);
     if (id === "") return { message: "missing session", isInvalid: true };
@@ -197,7 +194,6 @@ export class KvPlan {
   }
 
   #setLock(session: string, key: Buffer, value: Buffer | null): void {
-    this.usesSessions = true;
     this.#lockChanges.set(idOf(lockKey(session, key)), value);
   }
 

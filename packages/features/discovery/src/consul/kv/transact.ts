@@ -1,9 +1,9 @@
 import { kv } from "@kvorum/client";
-import { isProblem, linearize, ofKey, ofPrefix, ofRequest, Problem } from "@kvorum/feature-kit";
+import { isProblem, linearize, ofKey, ofPrefix, Problem } from "@kvorum/feature-kit";
 import { httpError } from "../errors.ts";
 import type { ConsulRequest } from "../http/route.ts";
 import { MAX_KV_ATTEMPTS } from "../limits.ts";
-import { KvAccess } from "./access.ts";
+import { KvAccess, preauthorized } from "./access.ts";
 import type { KvEntry } from "./entry.ts";
 import { type KvFailure, type KvOperation, KvPlan, PENDING, WRITE_VERBS } from "./plan.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -41,9 +41,12 @@ export async function transact(
       if (isCurrent) return plan;
       await linearize(calls);
     } else {
-      const revision = await commit(request, access, plan, operations);
-      if (revision !== null)
-        return { results: plan.results.map(atRevision(revision)), failures: [] };
+      // The caller may not access the keys of sessions, and a condition needs read permission even
+      // on a key that the caller only writes.
+      const { compare, writes: success } = plan;
+      const { succeeded, header } = await preauthorized(calls).call(kv.txn, { compare, success });
+      if (succeeded)
+        return { results: plan.results.map(atRevision(header!.revision)), failures: [] };
     }
     // The local store has applied the failed transaction, and so everything before it.
     isCurrent = true;
@@ -57,31 +60,6 @@ function authorize(access: KvAccess, operation: KvOperation): void {
   const keys = verb === "delete-tree" ? ofPrefix(key) : ofKey(key);
   if (verb !== "get-tree" && !access.permits(isWrite(operation) ? "write" : "read", keys))
     throw new Problem("PermissionDenied");
-}
-
-/**
- * Returns the revision, or null after a conflict. The member commits under its own identity if the
- * transaction involves keys that the caller may not access: those of sessions, or those that the
- * caller may only write, because a condition needs read permission.
- */
-async function commit(
-  { calls, audited }: ConsulRequest,
-  access: KvAccess,
-  { compare, writes, usesSessions }: KvPlan,
-  operations: readonly KvOperation[],
-): Promise<number | null> {
-  const isPermitted = compare.every(({ key, rangeEnd = new Uint8Array(0) }) =>
-    access.permits("read", ofRequest({ key: key!, rangeEnd })),
-  );
-  const isOnBehalf = usesSessions || !isPermitted;
-  const sender = isOnBehalf ? calls.detached("system") : calls;
-  let send = () => sender.call(kv.txn, { compare, success: writes });
-  for (const { key } of isOnBehalf ? operations.filter(isWrite) : []) {
-    const inner = send;
-    send = () => audited("write", key, inner);
-  }
-  const { succeeded, header } = await send();
-  return succeeded ? header!.revision : null;
 }
 
 function atRevision(revision: number) {

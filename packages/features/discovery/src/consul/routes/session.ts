@@ -11,7 +11,7 @@ import { catchUp } from "../../member/api/visible-catalog.ts";
 import { httpError } from "../errors.ts";
 import { type BlockingQueries, untilNotified } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
-import { KvAccess } from "../kv/access.ts";
+import { KvAccess, preauthorized } from "../kv/access.ts";
 import { Snapshot } from "../kv/snapshot.ts";
 import { MAX_AGENT_BODY_BYTES, MAX_SESSIONS, SESSION_TTL_FACTOR } from "../limits.ts";
 import { listJson } from "../model/json.ts";
@@ -90,12 +90,10 @@ export class SessionRoutes {
       throw httpError(429, "Too many sessions; destroy unused ones, or give them a TTL");
     const ID = randomUUID();
     const key = sessionKey(ID);
-    const system = calls.detached("system");
-    await request.audited("write", key, async () => {
-      const TTL = Math.ceil((parsed.ttlMs * SESSION_TTL_FACTOR) / 1000);
-      const lease = TTL === 0 ? 0n : (await system.call(leases.grant, { TTL })).ID;
-      await system.call(kv.put, { key, value: Buffer.from(JSON.stringify(session)), lease });
-    });
+    const sender = preauthorized(calls);
+    const TTL = Math.ceil((parsed.ttlMs * SESSION_TTL_FACTOR) / 1000);
+    const lease = TTL === 0 ? 0n : (await sender.call(leases.grant, { TTL })).ID;
+    await sender.call(kv.put, { key, value: Buffer.from(JSON.stringify(session)), lease });
     return jsonReply({ ID });
   }
 
@@ -144,6 +142,7 @@ export class SessionRoutes {
   async #find(request: ConsulRequest): Promise<StoredSession | null> {
     const id = targetOf(request, "session");
     const access = await KvAccess.of(request.calls);
+    if (!access.mayHaveSessions) throw new Problem("PermissionDenied");
     await linearize(request.calls);
     const stored = new Snapshot(request.calls).read(sessionKey(id));
     const session = stored && decodeSession(stored.value);
