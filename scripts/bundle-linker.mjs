@@ -35,13 +35,15 @@ export function linkChunk(name, code) {
     bodyStart = IMPORT.lastIndex;
   }
   const exports = EXPORT.exec(code);
-  const properties =
+  // The chunk of an imported CommonJS module has only a default export. As in Node.js, the
+  // properties of that export are also named exports.
+  const namespace =
     exports?.[2] === undefined
-      ? namePairs(exports?.[1]).map(([local, exported]) => property(exported, local))
-      : [`default:${exports[2]}`];
+      ? `{${namePairs(exports?.[1]).map(([local, exported]) => property(exported, local))}}`
+      : `((module)=>({...module,default:module}))(${exports[2]})`;
   // `$later` has the same length as `import`.
   const body = code.slice(bodyStart, exports?.index).replace(DYNAMIC_IMPORT, "$later");
-  return { prologue, body, bodyStart, epilogue: `\nreturn{${properties}}},\n` };
+  return { prologue, body, bodyStart, epilogue: `\nreturn ${namespace}},\n` };
 }
 
 /** Returns code that runs the chunk `main` of the table `chunks`. Other chunks are in `optional`. */
