@@ -28,10 +28,12 @@ test("a half-closed client gets the response to a write, but long-lived response
   };
   const written = send("PUT /v2/keys/a?value=1");
   while (waiting.length === 0) await once(server, "request");
-  // These two requests are cancelled when their clients half-close. The client of the write request
+  // These requests are cancelled when their clients half-close. The client of the write request
   // half-closed before them.
   await send("GET /v2/keys/a?wait=true");
   await send("POST http://a/v3/watch");
+  await send("GET /api/v1/watch?key=a");
+  await send("POST /api/v1/locks/a?wait=1m");
   waiting[0]!.end("done");
   assert.match(await written, /^HTTP\/1\.1 200 OK\r\n.*done/s);
 });

@@ -9,8 +9,11 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import { allowHttpHalfOpen } from "@kvorum/base/node-internals";
 
-const waitingRequest =
-  /\/v2\/.*[?&]wait=|\/v3\/(watch|lock\/lock|lease\/keepalive|election\/(campaign|observe))\b/;
+const waitingRequests = [
+  /\/(v2|api\/v1)\/.*[?&]wait=/,
+  /\/v3\/(watch|lock\/lock|lease\/keepalive|election\/(campaign|observe))\b/,
+  /\/api\/v1\/watch\b/,
+];
 
 export function respondAfterHalfClose(server: Server): void {
   allowHttpHalfOpen(server);
@@ -18,7 +21,7 @@ export function respondAfterHalfClose(server: Server): void {
     socket.allowHalfOpen = true;
   });
   server.on("request", ({ url = "", socket }, response) => {
-    if (!waitingRequest.test(url)) return;
+    if (!waitingRequests.some((pattern) => pattern.test(url))) return;
     const leave = (): void => void socket.destroy();
     if (socket.readableEnded) leave();
     else socket.once("end", leave);
