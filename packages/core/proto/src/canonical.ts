@@ -7,10 +7,10 @@
  *
  * | Input | etcd 3.4 to 3.6 | etcd 3.7 |
  * |---|---|---|
- * | A field number above 2^29 - 1 | Truncates it | Panics |
+ * | A field number above 2^29 - 1 | Skips or truncates it | Panics |
  * | A known field with another wire type | Panics | Skips it |
  * | A message in a oneof that occurs twice | Uses the last one | Merges them |
- * | An empty `range_end` that is present | Selects all following keys | The same |
+ * | An empty `range_end` that is present | Selects all following keys | Selects one key |
  *
  * A request is passed on unchanged if it has only known fields, each at most once unless it is
  * repeated, and no empty strings. That check is one pass over the tags. Other requests are
