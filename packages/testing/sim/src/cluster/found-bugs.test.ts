@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdserverpb } from "@kvorum/proto";
+import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
 import { calmDisk } from "../environment/disk.ts";
@@ -652,14 +652,15 @@ for (const end of ["dies", "vanishes"] as const) {
         );
         await scheduler.run(scheduler.nowMs + 20);
       };
-      // If the follower died, a failed write reveals the closed connection. Otherwise, wait until
+      // If the leader died, a failed write reveals the closed connection. Otherwise, wait until
       // the follower has missed some heartbeats.
       if (end === "dies") await write();
       else await scheduler.run(scheduler.nowMs + 400);
       for (let i = 0; i < 5; i++) await write();
       assert.deepEqual(outcomes, [], "there is no leader yet");
       await scheduler.run(scheduler.nowMs + 3000);
-      assert.deepEqual(outcomes, Array(5).fill("responded"));
+      const lost = end === "dies" ? [new RequestError("TimeoutDueToLeaderFail").message] : [];
+      assert.deepEqual(outcomes, [...lost, ...Array(5).fill("responded")]);
       assert.deepEqual(cluster.violations, []);
     } finally {
       undo();
