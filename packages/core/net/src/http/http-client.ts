@@ -41,6 +41,8 @@ export interface HttpRequest {
    * - If false, the request never uses the pool.
    */
   readonly isIdempotent?: boolean;
+  /** Called before the request is written. Until then, a failure means that it was not sent. */
+  readonly onSending?: () => void;
   /** Timeout for establishing the connection, including the TLS handshake. */
   readonly connectTimeoutMs?: number;
   /** Timeout for writing the request, measured from when the connection is established. */
@@ -160,6 +162,7 @@ export class HttpClient {
       };
       // Nothing may be written before the server is verified.
       const write = (): void => {
+        request.onSending?.();
         phaseTimer?.cancel();
         phaseTimer = expire(outgoing, request.writeTimeoutMs, "the request to be written");
         outgoing.end(body ?? undefined, () => phaseTimer?.cancel());

@@ -6,16 +6,13 @@
 import { once } from "node:events";
 import {
   createServer,
-  Agent as HttpAgent,
-  request as httpRequest,
   type IncomingHttpHeaders,
   type IncomingMessage,
   type ServerResponse,
 } from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
-import { isIP } from "node:net";
 import { pipeline } from "node:stream/promises";
 import type { HostPort } from "@kvorum/catalog";
+import { HttpClient } from "@kvorum/net";
 import {
   NODE_ADDRESS_HEADER,
   NODE_HEADER,
@@ -72,10 +69,7 @@ export async function listenConsulProxy(options: ConsulProxyOptions): Promise<Li
 
 class ConsulProxy {
   readonly #options: ConsulProxyOptions;
-  readonly #agents = {
-    "http:": new HttpAgent({ keepAlive: true }),
-    "https:": new HttpsAgent({ keepAlive: true }),
-  };
+  readonly #client: HttpClient;
   /** The index of the member that requests go to until it fails. */
   #current = 0;
   #bufferedBytes = 0;
@@ -83,10 +77,12 @@ class ConsulProxy {
 
   constructor(options: ConsulProxyOptions) {
     this.#options = options;
+    const tls = options.ca === undefined ? {} : { ca: options.ca };
+    this.#client = new HttpClient({ tls: () => tls, pool: {} });
   }
 
   close(): void {
-    for (const agent of Object.values(this.#agents)) agent.destroy();
+    this.#client.close();
   }
 
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -135,54 +131,41 @@ class ConsulProxy {
     fail(response, 500, message === NO_LEADER ? message : `No known Consul servers: ${message}`);
   }
 
-  #send(server: URL, { method, url, headers }: IncomingMessage, body: Buffer, signal: AbortSignal) {
-    const { node, ca } = this.#options;
-    const isTls = server.protocol === "https:";
-    const host = server.hostname.replace(/^\[|]$/g, "");
-    const outgoing = (isTls ? httpsRequest : httpRequest)({
-      host,
-      port: server.port,
-      method,
-      path: url,
-      // The client's Host header is kept for the member's protection against DNS rebinding.
-      headers: {
-        ...endToEnd(headers),
-        "content-length": body.length,
-        [NODE_HEADER]: encodeURIComponent(node.name),
-        [NODE_ADDRESS_HEADER]: node.address,
-      },
-      // A write gets a new connection, because a failure on a reused one leaves its outcome unknown.
-      agent: method === "GET" ? this.#agents[isTls ? "https:" : "http:"] : false,
-      servername: isIP(host) === 0 ? host : "",
-      ca,
-      signal,
-    });
+  async #send(
+    server: URL,
+    { method = "GET", url = "/", headers }: IncomingMessage,
+    body: Buffer,
+    signal: AbortSignal,
+  ): Promise<IncomingMessage | Failure> {
+    const { node } = this.#options;
     const waitMs = isBlocking({ url }) ? MAX_WAIT_MS * (1 + WAIT_JITTER) : 0;
-    return new Promise<IncomingMessage | Failure>((resolve) => {
-      let isUnsent = true;
-      const timeOutAfter = (ms: number) =>
-        setTimeout(() => outgoing.destroy(new Error("timed out")), ms);
-      let timer = timeOutAfter(CONNECT_TIMEOUT_MS);
-      const onConnected = (): void => {
-        isUnsent = false;
-        clearTimeout(timer);
-        timer = timeOutAfter(waitMs + RESPONSE_TIMEOUT_MS);
-        outgoing.end(body);
-      };
-      outgoing.on("socket", (socket) => {
-        socket.setKeepAlive(true, RESPONSE_TIMEOUT_MS);
-        if (outgoing.reusedSocket) onConnected();
-        else socket.once(isTls ? "secureConnect" : "connect", onConnected);
+    let isUnsent = true;
+    try {
+      const incoming = await this.#client.open(server.origin, {
+        method,
+        path: url,
+        // The client's Host header is kept for the member's protection against DNS rebinding.
+        headers: {
+          ...endToEnd(headers),
+          [NODE_HEADER]: encodeURIComponent(node.name),
+          [NODE_ADDRESS_HEADER]: node.address,
+        },
+        body,
+        // A write gets a new connection, because a failure on a reused one leaves its outcome unknown.
+        isIdempotent: method === "GET",
+        signal,
+        connectTimeoutMs: CONNECT_TIMEOUT_MS,
+        headersTimeoutMs: waitMs + RESPONSE_TIMEOUT_MS,
+        onSending: () => {
+          isUnsent = false;
+        },
       });
-      outgoing.on("close", () => clearTimeout(timer));
-      outgoing.on("error", ({ message }) => resolve({ message, isUnsent }));
-      outgoing.on("response", (incoming) => {
-        clearTimeout(timer);
-        const failure = failureOf(method!, incoming);
-        if (failure !== null) incoming.resume();
-        resolve(failure ?? incoming);
-      });
-    });
+      const failure = failureOf(method, incoming);
+      if (failure !== null) incoming.resume();
+      return failure ?? incoming;
+    } catch (error) {
+      return { message: (error as Error).message, isUnsent };
+    }
   }
 }
 
