@@ -26,6 +26,11 @@ const INTERNALS_FILE = "core/base/src/node-internals.ts";
 const NODE_INTERNAL =
   /\._[a-z]\w*|\b_(?:handle|parent|listen2)\b|getOwnPropertySymbols|httpAllowHalfOpen|\.destroySoon =|process\.binding|\b(?:latin1|hex|utf8|ascii)(?:Slice|Write)\(/;
 
+/** The code that may use TLS directly. Everything else uses `connectTls` or `HttpClient`. */
+const TLS_MODULE = /^core\/(net\/src\/tls\/|server\/src\/(tls\/|config\/cipher-suites))/;
+const TLS_EXCEPTION = "features/backup/src/destination/s3-client.ts";
+const TLS_IMPORT = /(?<!import type [^;]*)"node:(?:tls|https|http2)"|(?<![.#\w])fetch\(/;
+
 const BANNED_IN_PURE = [
   [/\bDate\b(?!\w)/, "Date"],
   [/\bperformance\./, "performance"],
@@ -109,6 +114,9 @@ function* productFindings({ path, text, isPure, isBrowser }) {
   if (isBrowser && /"node:|\bBuffer\b|\bprocess\./.test(text)) yield "browser code uses Node.js";
   for (const [pattern, what] of isPure ? BANNED_IN_PURE : []) {
     if (pattern.test(text)) yield `a pure file uses ${what}`;
+  }
+  if (!isBrowser && !TLS_MODULE.test(path) && path !== TLS_EXCEPTION && TLS_IMPORT.test(text)) {
+    yield "connect with connectTls or HttpClient of @kvorum/net, which apply Go's certificate rules";
   }
   const [internal] = NODE_INTERNAL.exec(text.replaceAll("._tcp", "")) ?? [];
   if (internal !== undefined && path !== INTERNALS_FILE) {
