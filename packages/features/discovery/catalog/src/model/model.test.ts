@@ -4,6 +4,7 @@ import { formatAddress } from "./address.ts";
 import { decodeDefinition, listingOf, parseDefinition } from "./definition.ts";
 import { MAX_TEXT_LENGTH, MAX_VALUE_BYTES } from "./limits.ts";
 import { decodeListing, encodeListing } from "./listing.ts";
+import { decodeSecrets } from "./secrets.ts";
 
 test("listings of other frameworks are read", () => {
   const cases = [
@@ -70,4 +71,18 @@ test("a stored definition is unreadable if its listing would be", () => {
   assert.equal(decodeDefinition(encode("")).tags.length, 128);
   const largest = encode("t".repeat(MAX_VALUE_BYTES - encode("").length));
   assert.throws(() => decodeDefinition(largest), /the listing would be larger/);
+});
+
+test("stored values of definition version 2 stay readable", () => {
+  const http =
+    '"id":"h","name":"","notes":"","initialState":"critical","type":"http","method":"POST","intervalMs":5000,"timeoutMs":2000,"failuresBeforeCritical":2,"successesBeforePassing":2';
+  const { checks, needsAgent } = decodeDefinition(
+    `{"version":2,"address":"a:1","needsAgent":true,"checks":[{${http},"url":"http://a:1/","headers":{},"hasSecrets":true},{"id":"s","type":"static","initialState":"warning","reason":"r"}]}`,
+  );
+  assert.deepEqual([needsAgent, checks.map(({ type }) => type)], [true, ["http", "static"]]);
+  assert.match(JSON.stringify(checks), /"method":"POST".*"hasSecrets":true.*"reason":"r"/);
+  const secrets = decodeSecrets(
+    `{"checks":[{${http},"url":"http://a:1/?k","headers":{"A":"b"},"body":"c"}]}`,
+  );
+  assert.match(JSON.stringify(secrets), /\?k".*"headers":{"A":"b"}.*"body":"c"/);
 });

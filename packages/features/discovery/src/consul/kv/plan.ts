@@ -95,6 +95,13 @@ export class KvPlan {
 
   /** Runs with `runSliced`. As in Consul, a failed operation does not stop the evaluation. */
   *evaluate(operations: readonly KvOperation[]): Generator<void, void, void> {
+    // Consul checks the lock delays first, and reports nothing else if one applies.
+    for (const [at, { verb, key }] of operations.entries()) {
+      if (verb !== "lock" || this.#read(lockDelayKey(key)) === null) continue;
+      const message = `failed to lock key ${JSON.stringify(nameOf(key))} due to lock delay`;
+      this.failures.push({ operation: at, ...failed(message) });
+    }
+    if (this.failures.length > 0) return;
     for (const [at, operation] of operations.entries()) {
       const outcome =
         operation.verb === "get-tree"
@@ -167,8 +174,6 @@ export class KvPlan {
 
   #lock({ key, value, flags, session: id }: KvOperation, entry: KvEntry | null): KvEntry | Failure {
     const name = JSON.stringify(nameOf(key));
-    if (this.#read(lockDelayKey(key)) !== null)
-      return failed(`failed to lock key ${name} due to lock delay`);
     if (id === "") return { message: "missing session", isInvalid: true };
     const stored = this.#read(sessionKey(id));
     const session = stored && decodeSession(stored.value);

@@ -8,6 +8,7 @@ import {
   isAgentRecord,
   NO_NODE,
   type NodeFacts,
+  nodeKey,
 } from "@kvorum/catalog";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
 import { detailsOf, isConsulInstance, serviceIdOf } from "./consul-instance.ts";
@@ -140,7 +141,7 @@ export class Presenter {
     if (node?.external === undefined) {
       const hasFailed =
         instance?.definition?.needsAgent === true &&
-        this.#catalog.canReadNode(name) &&
+        this.#catalog.canRead(nodeKey(name)) &&
         !isAgentRecord(node);
       checks.unshift({
         CheckID: "serfHealth",
@@ -194,10 +195,9 @@ export class Presenter {
   }
 
   #facts(name: string, instance: Instance | undefined): NodeFacts {
-    const { view } = this.#catalog;
-    if (!this.#catalog.canReadNode(name)) return NO_NODE;
-    if (this.#datacenter === view.layout.datacenter) return view.nodeFacts(name);
-    return instance?.keys.importedNode ?? NO_NODE;
+    const catalog = this.#catalog;
+    if (this.#datacenter === catalog.view.layout.datacenter) return catalog.nodeFacts(name);
+    return catalog.nodeFacts(name, instance?.keys.importedNode ?? NO_NODE);
   }
 }
 

@@ -1,12 +1,12 @@
 /** The reads of `/v1/agent/`, which show the client's node. */
 
-import { type HealthState, type Instance, worstState } from "@kvorum/catalog";
+import { type HealthState, type Instance, isAgentRecord, worstState } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
 import { compileFilter, type Filter } from "../filter/filter.ts";
 import { checkShape, type Shape, serviceShape } from "../filter/selectors.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
 import type { AgentIndex } from "../model/agent-index.ts";
-import { objectJson } from "../model/json.ts";
+import { listJson, objectJson } from "../model/json.ts";
 import { nodeIdOf, nodeNameOf, Presenter } from "../model/presenter.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
 
@@ -25,7 +25,7 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
     presenter
       .nodeChecks(node, undefined)
       .filter(({ CheckID, Type }) => Type !== "" || (CheckID !== "serfHealth" && hasAgent(node)));
-  const hasAgent = (node: string): boolean => reader.view.node(node)?.hasAgent === true;
+  const hasAgent = (node: string): boolean => isAgentRecord(reader.view.nodeFacts(node).node);
 
   const list = (
     path: string,
@@ -63,30 +63,24 @@ export function agentReadRoutes(reader: CatalogReader, index: AgentIndex): Route
         by === "id"
           ? index.withServiceId(node, target)
           : index.instances(node).filter(({ service }) => service === target);
-      const reports = instances
-        .filter((instance) => presenter.isVisible(instance))
-        .map((instance) => {
-          const ofNode = nodeChecksOf(presenter, nodeNameOf(instance));
-          const Checks = [...presenter.serviceChecks(instance), ...ofNode];
-          const state = worstState(Checks.map(({ Status }) => ({ state: Status })));
-          const isInMaintenance = Checks.some(({ Type }) => Type === "maintenance");
-          const AggregatedStatus = isInMaintenance ? "maintenance" : state;
-          return {
-            state,
-            json: { AggregatedStatus, Service: serviceOf(presenter, instance), Checks },
-          };
-        });
+      const reports: { readonly state: HealthState; readonly status: string }[] = [];
+      const job = listJson(instances, (instance) => {
+        if (!presenter.isVisible(instance) || (by === "id" && reports.length > 0)) return [];
+        const ofNode = nodeChecksOf(presenter, nodeNameOf(instance));
+        const Checks = [...presenter.serviceChecks(instance), ...ofNode];
+        const state = worstState(Checks.map(({ Status }) => ({ state: Status })));
+        const status = Checks.some(({ Type }) => Type === "maintenance") ? "maintenance" : state;
+        reports.push({ state, status });
+        return [{ AggregatedStatus: status, Service: serviceOf(presenter, instance), Checks }];
+      });
+      const json = await request.budget.withPageSlot(() => request.calls.host.runSliced(job));
       if (reports.length === 0)
         throw httpError(404, `Unknown service ${by} ${JSON.stringify(target)}`);
       const state = worstState(reports);
       const status = HEALTH_STATUSES[state];
       if (query.get("format") === "text")
-        return {
-          status,
-          body: Buffer.from(by === "id" ? reports[0]!.json.AggregatedStatus : state),
-        };
-      const json = reports.map((report) => report.json);
-      return { ...jsonReply(by === "id" ? json[0] : json), status };
+        return { status, body: Buffer.from(by === "id" ? reports[0]!.status : state) };
+      return { status, body: by === "id" ? json.slice(1, -1) : json };
     },
   });
 

@@ -88,7 +88,7 @@ export class AgentWriter {
     const { writer } = this.#editor;
     const { node } = this.#request;
     return this.#editor.retry(async (catalog) => {
-      const drain = catalog.canReadNode(node) ? catalog.view.nodeFacts(node).nodeDrain : null;
+      const drain = catalog.nodeFacts(node).nodeDrain;
       if (reason === null) await writer.resumeNode(node);
       else await writer.drainNode(node, drain?.reason ?? reason);
       await this.#editor.reconcileNode(node);

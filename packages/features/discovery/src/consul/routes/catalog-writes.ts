@@ -108,7 +108,7 @@ function recordToWrite(
 ): NodeRecord | null {
   const stored =
     catalog.view.revisionOfKey(nodeKey(node)) === 0 ? null : catalog.view.nodeFacts(node).node;
-  if (!catalog.canReadNode(node)) throw new Problem("PermissionDenied");
+  if (!catalog.canRead(nodeKey(node))) throw new Problem("PermissionDenied");
   if (stored !== null && (skipsNodeUpdate || isAgentRecord(stored))) return null;
   if (record.address === "") throw httpError(400, "Must provide address for a new node");
   return isDeepStrictEqual({ ...stored, checks: [] }, record) ? null : record;

@@ -25,7 +25,7 @@ import {
   type StoredSession,
   sessionJson,
 } from "../sessions/session.ts";
-import { checkProblem } from "../sessions/session-checks.ts";
+import { NodeChecks } from "../sessions/session-checks.ts";
 import { SessionReaper } from "../sessions/session-reaper.ts";
 import { SessionTable } from "../sessions/session-table.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
@@ -105,15 +105,14 @@ export class SessionRoutes {
     const record = catalog.view.nodeFacts(node).node;
     const instances = catalog.view.node(node)?.instances ?? [];
     const isKnown =
-      (record !== null && catalog.canReadNode(node)) ||
-      instances.some((one) => catalog.instance(one));
+      catalog.nodeFacts(node).node !== null || instances.some((one) => catalog.instance(one));
     if (!isLocal && !isKnown) throw httpError(500, "Missing node registration");
     const usesSerf = checkIdsOf(given).includes(SERF_CHECK);
     if (usesSerf && !isLocal && record?.external !== undefined)
       throw httpError(500, `Missing check '${SERF_CHECK}' registration`);
     const needsAgent = usesSerf && (isAgentRecord(record) || (isLocal && request.isFromAgent));
     const session = { ...given, needsAgent };
-    const problem = checkProblem(catalog, session);
+    const problem = new NodeChecks(catalog, node).problemOf(session);
     if (problem !== null) throw httpError(500, problem);
     return session;
   }

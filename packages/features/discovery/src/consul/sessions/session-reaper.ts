@@ -21,7 +21,7 @@ import {
   SERF_CHECK,
   type StoredSession,
 } from "./session.ts";
-import { checkProblem } from "./session-checks.ts";
+import { NodeChecks } from "./session-checks.ts";
 import type { SessionTable } from "./session-table.ts";
 
 /** How many sessions are cleaned up concurrently. */
@@ -51,9 +51,11 @@ export class SessionReaper {
     });
     catalog.view.subscribe(({ instances, nodes }) => {
       const changed = instances.flatMap(({ previous }) => previous?.node ?? []);
-      for (const node of new Set([...nodes, ...changed]))
+      for (const node of new Set([...nodes, ...changed])) {
+        const checks = this.#checksOf(node);
         for (const session of table.ofNode(node))
-          if (this.#watched.has(session)) this.#check(session);
+          if (this.#watched.has(session)) this.#check(session, checks);
+      }
     });
     host.stopping.addEventListener("abort", () => this.#wake());
   }
@@ -96,13 +98,17 @@ export class SessionReaper {
       void this.#catalog.reaches(session.revision, this.#host.stopping).then((isCurrent) => {
         if (!isCurrent) return;
         this.#watched.add(session);
-        this.#check(session);
+        this.#check(session, this.#checksOf(session.node));
       });
     }
   }
 
-  #check(session: StoredSession): void {
-    const reason = checkProblem(VisibleCatalog.complete(this.#catalog.view), session);
+  #checksOf(node: string): NodeChecks {
+    return new NodeChecks(VisibleCatalog.complete(this.#catalog.view), node);
+  }
+
+  #check(session: StoredSession, checks: NodeChecks): void {
+    const reason = checks.problemOf(session);
     if (reason === null) return;
     this.#watched.delete(session);
     this.#host.log.info("invalidating a Consul session", { session: session.id, reason });

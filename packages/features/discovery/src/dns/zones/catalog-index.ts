@@ -53,7 +53,8 @@ export class CatalogIndex {
     const [agent] = datacenter === this.view.layout.datacenter ? this.#agentsByName.get(name) : [];
     if (agent !== undefined) return this.view.nodeFacts(agent).node;
     const instance = oldest(this.#byNode.get(`${datacenter}/${name}`));
-    return instance === undefined ? null : { address: instance.host, metadata: {} };
+    if (instance === undefined) return null;
+    return instance.keys.importedNode?.node ?? { address: instance.host, metadata: {} };
   }
 
   hasNodeBelow(datacenter: string, name: string): boolean {

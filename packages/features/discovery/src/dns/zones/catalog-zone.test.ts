@@ -246,3 +246,19 @@ test("a later instance cannot redirect the name of a node that has no agent", ()
   dns.view.apply([{ key: "services/db/1", entry }], 9);
   assert.deepEqual(dns.lookUp("n1.node.consul"), ["A 10.0.0.1"]);
 });
+
+test("an imported node has its own address and metadata, and an unlisted copy is not served", () => {
+  const dns = new DnsFixture();
+  for (const key of ["dc2", "dc2/live"]) dns.set(`kvorum/catalog/imports/${key}`, {});
+  const node = { address: "10.2.0.1", metadata: { rack: "r1" } };
+  dns.set("kvorum/catalog/remote/dc2/web/1", {
+    address: "10.2.0.7:80",
+    node: "n1",
+    state: { node },
+  });
+  const definition = { address: "10.2.0.8:80", checks: [{ type: "tcp" }] };
+  dns.set("kvorum/catalog/remote/dc2/web/2", { state: { definition } });
+  assert.deepEqual(dns.lookUp("web.service.dc2.consul"), ["A 10.2.0.7"]);
+  assert.deepEqual(dns.lookUp("n1.node.dc2.consul"), ["A 10.2.0.1"]);
+  assert.deepEqual(dns.lookUp("n1.node.dc2.consul TXT"), ["TXT rack=r1"]);
+});

@@ -10,9 +10,11 @@ import {
   importKey,
   listingOnly,
   NODE_CHECKS,
+  type NodeFacts,
   nodeDrainKey,
   nodeKey,
   withoutNodeDetails,
+  worstState,
 } from "@kvorum/catalog";
 import type { Calls } from "@kvorum/feature-kit";
 import {
@@ -116,7 +118,7 @@ export class VisibleCatalog {
     const { definition, listing, foreignListing } = instance.keys;
     if (definition !== null && this.canRead(definition.key)) {
       // The owner chooses the node, so naming one must not reveal anything about it.
-      const isNodeVisible = instance.node === "" || this.canReadNode(instance.node);
+      const isNodeVisible = instance.node === "" || this.#canReadNode(instance.node);
       return isNodeVisible
         ? instance
         : withoutNodeDetails(instance, this.view.nodeFactsOf(instance));
@@ -126,19 +128,31 @@ export class VisibleCatalog {
   }
 
   /** Whether the caller may read a node's record, its checks and its drain. */
-  canReadNode(name: string): boolean {
+  #canReadNode(name: string): boolean {
     const checks = definitionKey({ service: NODE_CHECKS, id: name });
     return [nodeKey(name), nodeDrainKey(name), checks].every(this.canRead);
+  }
+
+  /** Returns the parts of a node's state that the caller may read. */
+  nodeFacts(name: string, { node, nodeDrain } = this.view.nodeFacts(name)): NodeFacts {
+    const canReadChecks = this.canRead(definitionKey({ service: NODE_CHECKS, id: name }));
+    // Only registered checks have a type. The others are part of the agent's record.
+    const checks = node?.checks.filter(({ type }) => canReadChecks || type === undefined) ?? [];
+    return {
+      node: node !== null && this.canRead(nodeKey(name)) ? { ...node, checks } : null,
+      nodeDrain: nodeDrain !== null && this.canRead(nodeDrainKey(name)) ? nodeDrain : null,
+    };
   }
 
   /** Omits the nodes that only hidden instances name, and everything derived from such instances. */
   nodes(): CatalogNode[] {
     return this.view.nodes().flatMap((node) => {
-      if (!this.canReadNode(node.name)) return [];
-      const record = this.view.nodeFacts(node.name).node;
+      if (!this.canRead(nodeKey(node.name))) return [];
+      const { node: record, nodeDrain: drain } = this.nodeFacts(node.name);
       const instances = node.instances.flatMap((instance) => this.instance(instance) ?? []);
-      if (record === null && node.drain === null && instances.length === 0) return [];
-      return [{ ...node, instances, address: record?.address ?? instances[0]?.host ?? "" }];
+      if (record === null && drain === null && instances.length === 0) return [];
+      const { address = instances[0]?.host ?? "", checks = [] } = record ?? {};
+      return [{ ...node, address, checks, state: worstState(checks), drain, instances }];
     });
   }
 }
