@@ -55,10 +55,7 @@ export class LocalChannel implements Channel {
   }
 
   stream(path: string, { metadata, timeoutMs }: CallOptions): ChannelStream {
-    const call = this.#host.openCall(path, {
-      ...this.#caller,
-      metadata: [...metadata, ...(this.#caller.metadata ?? [])],
-    });
+    const call = this.#open(path, metadata);
     let cancellation: CallFailure | null = null;
     const release = (): void => {
       timer?.cancel();
@@ -83,7 +80,7 @@ export class LocalChannel implements Channel {
           yield* call.responses();
           if (cancellation !== null) throw cancellation;
         } catch (error) {
-          throw error instanceof LocalCallError ? failure(error.status, error.message) : error;
+          throw asCallFailure(error);
         } finally {
           release();
           call.cancel("canceled");
@@ -94,11 +91,26 @@ export class LocalChannel implements Channel {
     return stream;
   }
 
+  #open(path: string, metadata: CallMetadata): ReturnType<ExtensionHost["openCall"]> {
+    try {
+      return this.#host.openCall(path, {
+        ...this.#caller,
+        metadata: [...metadata, ...(this.#caller.metadata ?? [])],
+      });
+    } catch (error) {
+      throw asCallFailure(error);
+    }
+  }
+
   close(): void {
     this.isOpen = false;
     for (const stream of this.#streams) stream.cancel();
     this.#resolveClosed();
   }
+}
+
+function asCallFailure(error: unknown): unknown {
+  return error instanceof LocalCallError ? failure(error.status, error.message) : error;
 }
 
 function failure(status: number, message: string): CallFailure {
