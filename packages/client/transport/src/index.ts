@@ -47,6 +47,7 @@ export { auth, cluster, kv, lease, type Method, maintenance, watchMethod } from 
 export { pause } from "./pause.ts";
 export { asClientErrors, ClientRecipeCalls, type RecipeCallsOptions } from "./recipe-calls.ts";
 export { type ReadTls, renewingConnector } from "./renewing-connector.ts";
+export { type Retried, retryWrite } from "./retry-write.ts";
 export { shareIdentity } from "./shared-identity.ts";
 export { allowManyListeners } from "./shared-signal.ts";
 export {

@@ -5,10 +5,11 @@
 
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { type Init, type etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import type { Client } from "./client.ts";
+import type { CallOptions, Client } from "./client.ts";
 import { ClientError, canceledError } from "./errors.ts";
 import { WITHDRAW_TIMEOUT_MS } from "./limits.ts";
 import { kv } from "./methods.ts";
+import { retryWrite } from "./retry-write.ts";
 import { WatchConnection } from "./watch.ts";
 
 export interface RecipeCallsOptions {
@@ -19,6 +20,10 @@ export interface RecipeCallsOptions {
   readonly requireLeader?: boolean;
   /** Whether watches resume on the next member that has a leader, waiting indefinitely. */
   readonly waitsForLeader?: boolean;
+  /** Whether transactions are retried after a member fails. All those of the recipes are idempotent. */
+  readonly retriesWrites?: boolean;
+  /** As in WatchConnectionOptions. */
+  readonly detectsRollback?: boolean;
 }
 
 export class ClientRecipeCalls implements RecipeCalls {
@@ -41,7 +46,7 @@ export class ClientRecipeCalls implements RecipeCalls {
   }
 
   txn(request: Init<pb.TxnRequest>): Promise<pb.TxnResponse> {
-    return this.#client.unary(kv.txn, request, this.#call);
+    return this.#txn(request, this.#call);
   }
 
   deleteRange(request: Init<pb.DeleteRangeRequest>): Promise<pb.DeleteRangeResponse> {
@@ -50,12 +55,14 @@ export class ClientRecipeCalls implements RecipeCalls {
 
   async *watch(request: WatchStart): AsyncGenerator<pb.WatchResponse, void, void> {
     const { signal, waitsForLeader = false, requireLeader = waitsForLeader } = this.#options;
-    const connection = new WatchConnection(this.#client, { requireLeader, waitsForLeader });
+    const { detectsRollback = false } = this.#options;
+    const options = { requireLeader, waitsForLeader, detectsRollback };
+    const connection = new WatchConnection(this.#client, options);
     const onAbort = () => connection.close();
     signal?.addEventListener("abort", onAbort, { once: true });
     try {
       if (signal?.aborted) throw canceledError(true);
-      yield* connection.watch(request);
+      yield* connection.watch(request, request.startRevision - 1);
       if (signal?.aborted) throw canceledError(true);
     } finally {
       signal?.removeEventListener("abort", onAbort);
@@ -65,10 +72,16 @@ export class ClientRecipeCalls implements RecipeCalls {
 
   async withdraw(request: Init<pb.TxnRequest>): Promise<void> {
     try {
-      await this.#client.unary(kv.txn, request, { timeoutMs: WITHDRAW_TIMEOUT_MS });
+      await this.#txn(request, { timeoutMs: WITHDRAW_TIMEOUT_MS });
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
     }
+  }
+
+  async #txn(request: Init<pb.TxnRequest>, options: CallOptions): Promise<pb.TxnResponse> {
+    const send = (call: CallOptions) => this.#client.unary(kv.txn, request, call);
+    if (this.#options.retriesWrites !== true) return await send(options);
+    return (await retryWrite(this.#client, options, send)).result;
   }
 }
 

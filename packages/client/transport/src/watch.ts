@@ -16,7 +16,7 @@
  * delivered only to watches that requested them.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, EMPTY_BYTES } from "@kvorum/base";
 import { errorTable, type etcdserverpb, GrpcStatus, type Init } from "@kvorum/proto";
 import type { Client } from "./client.ts";
 import { ClientError, errorFromStatus } from "./errors.ts";
@@ -26,7 +26,7 @@ import {
   STREAM_RETRY_PAUSE_MS,
   VERSION_TIMEOUT_MS,
 } from "./limits.ts";
-import { maintenance, watchMethod } from "./methods.ts";
+import { kv, maintenance, watchMethod } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { reportsProgressInOrder } from "./progress-order.ts";
 import type { MemberStream } from "./typed-stream.ts";
@@ -59,6 +59,11 @@ export interface WatchConnectionOptions {
    * the ID -1.
    */
   readonly checksProgress?: boolean;
+  /**
+   * Whether a watch stops if the store's revision has gone back, as after a restore. Its last
+   * response then has a `cancelReason`, and the store's next revision as `compactRevision`.
+   */
+  readonly detectsRollback?: boolean;
 }
 
 export class WatchConnection {
@@ -86,10 +91,13 @@ export class WatchConnection {
   /**
    * Starts a watch. The request is sent immediately if a stream is open, otherwise on the next
    * stream.
+   *
+   * @param reachedRevision - a revision that the store is known to have reached; see `detectsRollback`.
    */
-  watch(request: WatchRequest): Watch {
+  watch(request: WatchRequest, reachedRevision = 0): Watch {
     assert(!this.#isClosed, "watch on a closed connection");
     const state = new WatchState(request, () => this.#cancel(state));
+    state.reachedRevision = reachedRevision;
     this.#watches.add(state);
     if (this.#stream !== null) this.#create(this.#stream, state);
     if (!this.#isRunning) {
@@ -216,6 +224,7 @@ export class WatchConnection {
       }
       state.id = response.watchId;
       this.#byId.set(response.watchId, state);
+      if (this.#options.detectsRollback) await this.#checkRollback(state, response);
       if (state.isDone) this.#cancel(state);
       else state.created(response, this.#options.yieldsCreation === true);
       return;
@@ -236,6 +245,20 @@ export class WatchConnection {
     }
     if (response.events.length > 0) await state.deliver(response);
     else await state.notified(response);
+  }
+
+  /** Stops a new watch if the store is at an earlier revision than before. */
+  async #checkRollback(state: WatchState, created: WatchResponse): Promise<void> {
+    const reached = state.reachedRevision;
+    if ((created.header?.revision ?? 0) >= reached) return;
+    // The member may only lag behind the others, which a linearizable read rules out.
+    const read = { key: state.request.key ?? EMPTY_BYTES, countOnly: true };
+    const call = { timeoutMs: null, signal: this.#stop.signal };
+    const revision = (await this.#client.unary(kv.range, read, call)).header?.revision ?? 0;
+    if (revision >= reached) return;
+    const cancelReason = `the store's revision went back from ${reached} to ${revision}`;
+    const compactRevision = revision + 1;
+    state.last({ ...created, created: false, canceled: true, cancelReason, compactRevision });
   }
 
   #finish(state: WatchState, response: WatchResponse): void {
@@ -282,6 +305,8 @@ class WatchState implements Watch {
    * receives only events that occur after it is created.
    */
   nextRevision: number;
+  /** The highest revision that the store is known to have reached. */
+  reachedRevision = 0;
   isDone = false;
   /** The number of consecutive auth rejections. */
   rejectionsCount = 0;
@@ -302,6 +327,7 @@ class WatchState implements Watch {
 
   created(response: WatchResponse, isYielded: boolean): void {
     this.rejectionsCount = 0;
+    this.reachedRevision = Math.max(this.reachedRevision, response.header?.revision ?? 0);
     if (this.nextRevision === 0) this.nextRevision = (response.header?.revision ?? 0) + 1;
     if (isYielded) this.#push(response);
   }
@@ -336,6 +362,7 @@ class WatchState implements Watch {
   }
 
   #hasSeen(revision: number): void {
+    if (revision > this.reachedRevision) this.reachedRevision = revision;
     if (revision + 1 > this.nextRevision) this.nextRevision = revision + 1;
   }
 
