@@ -144,7 +144,10 @@ export class Accounts {
     options: CallOptions = {},
   ): Promise<void> {
     checkArgument("auth.grantPermission()", "access", access, must.oneOf(...ACCESSES));
-    const perm = { permType: permissionTypes[access], ...this.#keys.selection(selection) };
+    const perm = {
+      permType: permissionTypes[access],
+      ...this.#keys.strictSelection("auth.grantPermission()", selection),
+    };
     const request = { name: role, perm };
     await this.#call(
       "grantPermission",

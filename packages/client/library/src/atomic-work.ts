@@ -8,7 +8,7 @@ import { bytesToLatin1 } from "@kvorum/base";
 import { checkOptions } from "@kvorum/base/options";
 import { ClientError } from "@kvorum/client";
 import type { Entry } from "./entry.ts";
-import { type Key, type KeyRange, wholeKeyBytes } from "./keys.ts";
+import { type Key, type KeyRange, singleKeyRange, wholeKeyBytes } from "./keys.ts";
 import { MAX_UPDATE_ATTEMPTS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { atomicPutSchema } from "./schemas.ts";
@@ -16,6 +16,7 @@ import type { Condition, LeaseReference, Operation, TransactionSpec } from "./tr
 
 /** The part of Store that an AtomicView uses. */
 interface Keys<Value> {
+  copy(value: Value): Value;
   entry(key: Key, options: CallOptions & { revision: number }): Promise<Entry<Value> | null>;
   list(
     range: KeyRange,
@@ -37,6 +38,8 @@ export class AtomicView<Value> {
   readonly #reads = new Map<string, Promise<Entry<Value> | null>>();
   readonly #conditions: Condition<Value>[] = [];
   readonly #writes = new Map<string, Operation<Value>>();
+  /** The error of a put() that the callback may not have awaited. */
+  #invalidPut: { readonly error: unknown } | null = null;
   /** The revision of the first read, which all later reads use. */
   #revision: Promise<number> | null = null;
   #isFinished = false;
@@ -50,7 +53,7 @@ export class AtomicView<Value> {
   /** Returns the value of a key, or null if it does not exist. Sees this view's own writes. */
   async get(key: Key): Promise<Value | null> {
     const written = this.#writes.get(nameOf(key));
-    if (written !== undefined) return "put" in written ? written.value : null;
+    if (written !== undefined) return "put" in written ? this.#store.copy(written.value) : null;
     return (await this.#entry(key))?.value ?? null;
   }
 
@@ -60,7 +63,14 @@ export class AtomicView<Value> {
     return new Promise((resolve) => {
       checkOptions("put()", options, atomicPutSchema);
       const { lease } = options;
-      this.#write(key, lease == null ? { put: key, value } : { put: key, value, lease });
+      try {
+        // Copy the value, because the callback may go on to modify it.
+        const put = { put: key, value: this.#store.copy(value) };
+        this.#write(key, lease == null ? put : { ...put, lease });
+      } catch (error) {
+        if (this.#isFinished) throw error;
+        this.#invalidPut ??= { error };
+      }
       resolve();
     });
   }
@@ -77,6 +87,7 @@ export class AtomicView<Value> {
    */
   async commit(): Promise<boolean> {
     this.#isFinished = true;
+    if (this.#invalidPut !== null) throw this.#invalidPut.error;
     if (this.#writes.size === 0) return true;
     const operations: Operation<Value>[] = [];
     for (const [name, operation] of this.#writes) {
@@ -117,7 +128,7 @@ export class AtomicView<Value> {
     if (this.#revision !== null) {
       return this.#store.entry(key, { ...this.#options, revision: await this.#revision });
     }
-    const first = this.#store.list({ from: key, to: successor(key) }, this.#options);
+    const first = this.#store.list(singleKeyRange(key), this.#options);
     this.#revision = first.then(({ revision }) => revision);
     this.#revision.catch(() => {
       // Ignore the rejection here, because the first read reports the error. If no other read
@@ -129,14 +140,6 @@ export class AtomicView<Value> {
 
 function nameOf(key: Key): string {
   return bytesToLatin1(wholeKeyBytes(key));
-}
-
-/** Returns the smallest key that is greater than `key`. */
-function successor(key: Key): Uint8Array {
-  const bytes = wholeKeyBytes(key);
-  const next = new Uint8Array(bytes.length + 1);
-  next.set(bytes);
-  return next;
 }
 
 /** Runs `work` until it commits without a conflict. */

@@ -1,5 +1,6 @@
 /** Codecs convert between application values and stored bytes. */
 
+import { isDeepStrictEqual } from "node:util";
 import { utf8ToBytes } from "@kvorum/base";
 import { checkArgument, must } from "@kvorum/base/options";
 import { shareIdentity } from "@kvorum/client";
@@ -138,7 +139,11 @@ export function guardedCodec<Value>(codec: Codec<Value>): Codec<Value> {
         return bytes as Uint8Array;
       throw wrongType("the codec's encode() to return a Uint8Array", bytes);
     },
-    decode: (bytes) => codec.decode(bytes),
+    decode(bytes) {
+      const value = codec.decode(bytes);
+      if (value !== undefined || bytes.length === 0) return value;
+      throw new ValueError("the codec's decode() returned undefined");
+    },
   };
 }
 
@@ -146,4 +151,16 @@ export function guardedCodec<Value>(codec: Codec<Value>): Codec<Value> {
 export function wrongType(wanted: string, value: unknown): TypeError {
   const kind = value === null ? "null" : typeof value;
   return new TypeError(`expected ${wanted}, got ${kind === "object" ? "another object" : kind}`);
+}
+
+/**
+ * Returns whether a value that was decoded from `bytes` has been modified since. Returns false if
+ * the codec's results cannot be compared, for example because they contain closures.
+ *
+ * @internal
+ */
+export function wasModified<Value>(codec: Codec<Value>, value: Value, bytes: Uint8Array): boolean {
+  if (typeof value !== "object") return false;
+  const original = codec.decode(bytes);
+  return !isDeepStrictEqual(value, original) && isDeepStrictEqual(original, codec.decode(bytes));
 }

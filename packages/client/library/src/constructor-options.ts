@@ -52,6 +52,7 @@ const schema: Schema = {
     namespace: aliased(textOrBytes, "prefix", "keyPrefix"),
     timeoutMs: tuning(must.number, "timeout", "requestTimeout"),
     connectTimeoutMs: tuning(must.number, "dialTimeout", "dialTimeoutMs"),
+    autoSyncIntervalMs: tuning(must.positive, "autoSync", "autoSyncInterval"),
     keepAliveMs: tuning(must.number),
     keepAliveTimeoutMs: tuning(must.positive),
     maxRequestBytes: tuning(must.positiveCount, "maxCallSendMsgSize", "maxRequestSize"),

@@ -9,6 +9,7 @@ import {
   type TlsOptions,
 } from "@kvorum/client";
 import { normalizeTlsCredentials } from "@kvorum/net";
+import { syncEndpoints } from "./endpoint-sync.ts";
 import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
@@ -35,9 +36,10 @@ export function createClient(options: EtcdOptions): Client {
     callTimeoutMs: options.timeoutMs === undefined ? DEFAULT_CALL_TIMEOUT_MS : options.timeoutMs,
     ...(options.onFailedAttempt === undefined ? {} : { onFailedAttempt: options.onFailedAttempt }),
   };
-  return options.onCall === undefined
-    ? new Client(all)
-    : new InstrumentedClient(all, options.onCall);
+  const { onCall, autoSyncIntervalMs } = options;
+  const client = onCall == null ? new Client(all) : new InstrumentedClient(all, onCall);
+  if (autoSyncIntervalMs != null) void syncEndpoints(client, autoSyncIntervalMs);
+  return client;
 }
 
 /**

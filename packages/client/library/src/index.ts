@@ -34,7 +34,13 @@ export type { Holding, HoldOptions, LockHandle } from "./recipes/holding.ts";
 export { type LiveChange, LiveMap, type LiveOptions } from "./recipes/live-map.ts";
 export { LiveValue } from "./recipes/live-value.ts";
 export { Mutex } from "./recipes/mutex.ts";
-export { type DeadLetter, type NackOptions, Queue, type QueueItem } from "./recipes/queue.ts";
+export {
+  type DeadLetter,
+  type NackOptions,
+  type PushOptions,
+  Queue,
+  type QueueItem,
+} from "./recipes/queue.ts";
 export type { QueueOptions } from "./recipes/queue-retries.ts";
 export { ReadWriteLock } from "./recipes/read-write-lock.ts";
 export { Schedule } from "./recipes/schedule.ts";

@@ -25,7 +25,8 @@ export class InstrumentedClient extends Client {
       error = failure;
       throw failure;
     } finally {
-      ended?.({ error });
+      // A hook such as `() => count++` returns a value by accident.
+      if (typeof ended === "function") ended({ error });
     }
   }
 }

@@ -79,6 +79,18 @@ export class KeySpace {
   }
 
   /**
+   * Like selection(), for a call that deletes or grants access. Also throws a TypeError for a bound
+   * that is present but undefined, which would widen the range.
+   *
+   * @internal
+   */
+  strictSelection(call: string, selection: Key | KeyRange): ReturnType<KeySpace["selection"]> {
+    const result = this.selection(selection);
+    if (result.rangeEnd !== undefined) checkBounds(call, selection as KeyRange);
+    return result;
+  }
+
+  /**
    * The inverse of selection(): returns the part of an absolute key or range that is within the namespace,
    * or null if there is none.
    */
@@ -150,6 +162,16 @@ export function wholeKeyBytes(key: Key): Uint8Array {
   return bytes;
 }
 
+/**
+ * Returns the range that contains only `key`.
+ *
+ * @internal
+ */
+export function singleKeyRange(key: Key): KeyRange {
+  // No other key sorts between `key` and `key` followed by a zero byte.
+  return { from: key, to: concatBytes([wholeKeyBytes(key), OPEN]) };
+}
+
 const rangeProperties: ReadonlySet<string> = new Set(["prefix", "from", "to"]);
 
 function checkRange(range: KeyRange): void {
@@ -170,6 +192,16 @@ function checkRange(range: KeyRange): void {
   const prototype: unknown = Object.getPrototypeOf(range);
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   if (names.length === 0 && !isPlain) throw wrongType(wanted, range);
+}
+
+/** @internal */
+export function checkBounds(call: string, range: KeyRange): void {
+  if ("prefix" in range) return;
+  for (const bound of ["from", "to"] as const) {
+    if (bound in range && range[bound] === undefined) {
+      throw new TypeError(`${call}: "${bound}" is undefined; omit it for an unbounded range`);
+    }
+  }
 }
 
 /** Returns whether etcd reads this range end as "unbounded" or as "a single key". */

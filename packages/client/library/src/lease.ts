@@ -17,9 +17,10 @@ import {
   ClientError,
   lease as leases,
   pause,
+  retryWrite,
   shareIdentity,
 } from "@kvorum/client";
-import { GrpcStatus } from "@kvorum/proto";
+import { grantLease } from "./grant-lease.ts";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { pollingAbortController } from "./polling-abort-controller.ts";
@@ -27,7 +28,8 @@ import { callSchema } from "./schemas.ts";
 
 /**
  * The abort reason of a lease's or lock's `signal` when the lease is lost. The lease's keys have
- * been deleted or soon will be. If renewals failed, `cause` is the last error.
+ * been deleted or soon will be. If renewals failed, `cause` is the last error. A lock also reports
+ * this error when its key is deleted.
  */
 export class LeaseLostError extends Error {
   static {
@@ -36,8 +38,8 @@ export class LeaseLostError extends Error {
 
   override readonly name = "LeaseLostError";
 
-  constructor(id: bigint, cause?: unknown) {
-    super(`lease ${id.toString(16)} was lost`, cause === undefined ? undefined : { cause });
+  constructor(id: bigint, cause?: unknown, message = `lease ${id.toString(16)} was lost`) {
+    super(message, cause === undefined ? undefined : { cause });
   }
 }
 
@@ -90,8 +92,7 @@ export class Lease {
     options: CallOptions,
   ): Promise<Lease> {
     const sentMs = ports.clock.monotonicMs();
-    const granted = await client.unary(leases.grant, { TTL: Math.ceil(ttlSeconds) }, options);
-    return new Lease(client, ports, { id: granted.ID, ttlSeconds: granted.TTL, sentMs });
+    return new Lease(client, ports, { ...(await grantLease(client, ttlSeconds, options)), sentMs });
   }
 
   /**
@@ -123,18 +124,7 @@ export class Lease {
     checkOptions("release()", options, callSchema);
     if (this.#isRevoked || this.#end.signal.reason instanceof LeaseLostError) return;
     this.#finish(new Error("the lease was released"));
-    const { clock } = this.#ports;
-    const { timeoutMs = this.#client.callTimeoutMs } = options;
-    const startMs = clock.monotonicMs();
-    try {
-      await this.#revoke(options);
-    } catch (error) {
-      // The member failed before it responded. Revoking is idempotent, so retry once.
-      if (!(error instanceof ClientError) || error.status !== GrpcStatus.Unavailable) throw error;
-      const leftMs =
-        timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - clock.monotonicMs());
-      await this.#revoke({ ...options, timeoutMs: leftMs });
-    }
+    await retryWrite(this.#client, options, (call) => this.#revoke(call));
     this.#isRevoked = true;
   }
 

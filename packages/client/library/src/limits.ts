@@ -37,6 +37,12 @@ export const RENEWAL_RETRY_MS = 250;
  */
 export const CLEANUP_GRACE_MS = 500;
 
+/**
+ * How long a lock is held before its holder starts to watch its key, and the delay before a failed
+ * watch is retried. Most locks are released sooner, and need no watch.
+ */
+export const HOLDER_WATCH_DELAY_MS = 500;
+
 /** The timeout for deleting a waiter's key. If that fails, the key expires with its lease. */
 export const CLEANUP_TIMEOUT_MS = 5_000;
 

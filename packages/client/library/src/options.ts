@@ -10,6 +10,11 @@ export interface EtcdOptions {
    * the members that respond. Default `localhost:2379`.
    */
   readonly endpoints?: string | readonly string[];
+  /**
+   * Reads the member list at this interval in milliseconds, and also uses the client URLs that the voting members
+   * advertise. `endpoints` stay in use. Default: the member list is not read.
+   */
+  readonly autoSyncIntervalMs?: number;
   /** The user to authenticate as. Requires `password`. */
   readonly user?: string;
   /** The password of `user`. */
@@ -106,7 +111,7 @@ export interface WaitOptions {
  */
 export function callOptions({ signal, timeoutMs }: CallOptions): CallOptions {
   return {
-    ...(signal === undefined ? {} : { signal }),
+    ...(signal == null ? {} : { signal }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
   };
 }

@@ -171,7 +171,12 @@ export const deleteAllSchema: Schema = {
     rangeAsOption,
     previousMistake,
     conditionalDelete,
-    [["limit", "dryRun", ...filterNames], "deleteAll() always deletes the whole range"],
+    [["from", "key", "keys"], "pass the range first"],
+    [["namespace"], "call namespace() first"],
+    [
+      ["limit", "dryRun", "except", "exclude", "filter", "only", ...filterNames],
+      "deleteAll() always deletes the whole range",
+    ],
   ],
 };
 

@@ -11,14 +11,24 @@ import {
   lease as leases,
   type Method,
   type RecipeCallsOptions,
+  type Retried,
+  retryWrite,
 } from "@kvorum/client";
 import type { Init, mvccpb } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { type AtomicView, doAtomically } from "./atomic-work.ts";
-import { bytesCodec, type Codec, guardedCodec, jsonCodec, textCodec } from "./codecs.ts";
+import {
+  bytesCodec,
+  type Codec,
+  guardedCodec,
+  jsonCodec,
+  textCodec,
+  wasModified,
+} from "./codecs.ts";
 import { Entry } from "./entry.ts";
+import { grantLease } from "./grant-lease.ts";
 import { jsonSafe } from "./json-safe.ts";
-import type { Key, KeyRange, KeySpace } from "./keys.ts";
+import { checkBounds, type Key, type KeyRange, type KeySpace } from "./keys.ts";
 import { Lease } from "./lease.ts";
 import { type LeaseInfo, type LeaseInfoOptions, readLeaseInfo } from "./lease-info.ts";
 import { DEFAULT_PAGE_KEYS, LEASE_LOOKUPS, MAX_UPDATE_ATTEMPTS } from "./limits.ts";
@@ -98,6 +108,8 @@ export interface Written {
 export interface Shared {
   readonly client: Client;
   readonly ports: { readonly clock: Clock; readonly timers: Timers };
+  /** See `Store.retrying()`. */
+  readonly retriesWrites?: boolean;
 }
 
 /**
@@ -228,8 +240,9 @@ export class Store<Value = string> {
   /** Deletes all keys in a range, and returns how many there were. */
   async deleteAll(range: KeyRange, options: CallOptions = {}): Promise<number> {
     checkOptions("deleteAll()", options, schemas.deleteAllSchema);
-    const response = await this.#call(kv.deleteRange, this.#keys.range(range), options);
-    return response.deleted;
+    const request = this.#keys.range(range);
+    checkBounds("deleteAll()", range);
+    return (await this.#call(kv.deleteRange, request, options)).deleted;
   }
 
   // Conditional writes -----------------------------------------------------------------------
@@ -259,7 +272,7 @@ export class Store<Value = string> {
    * between, `change` is called again with the new value. The key keeps its lease.
    *
    * @param change - receives null if the key does not exist, and may be async. Return null to delete the
-   *   key, or undefined to leave it unchanged.
+   *   key, or undefined to leave it unchanged. A callback that modifies its argument must return it.
    * @returns the value of the key after the update.
    */
   async update(
@@ -273,11 +286,16 @@ export class Store<Value = string> {
     const call = callOptions(options);
     let entry = await this.#read(key, call);
     for (let attempt = 0; attempt < MAX_UPDATE_ATTEMPTS; attempt++) {
+      // Buffer's own slice() does not copy.
+      const stored = entry && Uint8Array.prototype.slice.call(entry.valueBytes);
       const current = entry === null ? null : entry.value;
       const next = await change(current);
+      if (next === undefined && stored !== null && wasModified(this.#codec, current!, stored)) {
+        throw new TypeError("update(): the callback modified its argument but did not return it");
+      }
       if (next === undefined || (next === null && entry === null)) return current;
       const lease = entry?.lease == null ? {} : { lease: entry.lease };
-      const outcome = await this.transaction(
+      const { result: outcome, ambiguous } = await this.transact(
         {
           if: [{ key, revision: entry?.revision ?? 0 }],
           do: [next === null ? { delete: key } : { put: key, value: next, ...lease }],
@@ -286,6 +304,8 @@ export class Store<Value = string> {
         call,
       );
       if (outcome.succeeded) return next;
+      // The conflicting write may be this call's own earlier attempt.
+      if (ambiguous !== null) throw ambiguous;
       entry = outcome.results[0];
     }
     throw new Error(`update(): failed after ${MAX_UPDATE_ATTEMPTS} conflicts with other writers`);
@@ -326,8 +346,7 @@ export class Store<Value = string> {
     options: CallOptions = {},
   ): Promise<OutcomeOf<Spec, Value>> {
     checkOptions("transaction()", options, schemas.compoundSchema);
-    const response = await this.#call(kv.txn, this.#transactions.encode(spec), options);
-    return this.#transactions.decode(spec, response) as OutcomeOf<Spec, Value>;
+    return (await this.transact(spec, options)).result;
   }
 
   // Watches and leases -----------------------------------------------------------------------
@@ -341,21 +360,7 @@ export class Store<Value = string> {
    */
   watch(selection: Key | KeyRange, options: WatchOptions = {}): Watch<Value> {
     checkOptions("watch()", options, schemas.watchSchema);
-    const { only } = options;
-    return new Watch({
-      client: this.#shared.client,
-      request: {
-        ...this.#keys.selection(selection),
-        startRevision: options.from ?? 0,
-        prevKv: options.previous ?? false,
-        progressNotify: true,
-        filters:
-          only == null ? [] : [only === "put" ? pb.FilterType.NODELETE : pb.FilterType.NOPUT],
-      },
-      signal: options.signal,
-      keys: this.#keys,
-      codec: this.#codec,
-    });
+    return this.#watch(selection, options, 0);
   }
 
   /**
@@ -426,11 +431,68 @@ export class Store<Value = string> {
     return this.#shared.client.closing;
   }
 
+  /**
+   * Returns a view that retries writes after a member fails. Use it only for writes that are safe to
+   * apply twice.
+   *
+   * @internal
+   */
+  retrying(): Store<Value> {
+    return new Store({ ...this.#shared, retriesWrites: true }, this.#keys, this.#codec);
+  }
+
+  /**
+   * Like transaction(), but also reports whether an earlier attempt may have been applied.
+   *
+   * @internal
+   */
+  async transact<const Spec extends TransactionSpec<Value>>(
+    spec: Spec,
+    options: CallOptions,
+  ): Promise<Retried<OutcomeOf<Spec, Value>>> {
+    const request = this.#transactions.encode(spec);
+    const { result, ambiguous } = await this.#write(kv.txn, request, options);
+    return { result: this.#transactions.decode(spec, result) as OutcomeOf<Spec, Value>, ambiguous };
+  }
+
+  /**
+   * Watches for the changes after a read at `revision`. If the watch fails with an error that
+   * needsReload() accepts, the caller must read again.
+   *
+   * @internal
+   */
+  follow(
+    selection: Key | KeyRange,
+    revision: number,
+    options: Pick<WatchOptions, "signal" | "only">,
+  ): Watch<Value> {
+    return this.#watch(selection, { ...options, from: revision + 1 }, revision);
+  }
+
   /** @internal */
   recipeCalls(options: Omit<RecipeCallsOptions, "requireLeader">): ClientRecipeCalls {
     // With `waitsForLeader`, a watch switches to another member if its member loses contact with
     // the leader.
-    return new ClientRecipeCalls(this.#shared.client, { ...options, waitsForLeader: true });
+    const resilience = { waitsForLeader: true, retriesWrites: true, detectsRollback: true };
+    return new ClientRecipeCalls(this.#shared.client, { ...options, ...resilience });
+  }
+
+  /**
+   * Returns the encoded value as a copy, which later changes to `value` do not affect.
+   *
+   * @internal
+   */
+  encode(value: Value): Uint8Array {
+    return new Uint8Array(this.#codec.encode(value));
+  }
+
+  /**
+   * Returns the value as a read would return it after it was stored.
+   *
+   * @internal
+   */
+  copy(value: Value): Value {
+    return this.#codec.decode(this.encode(value));
   }
 
   /**
@@ -453,7 +515,7 @@ export class Store<Value = string> {
    * @internal
    */
   async expiringLease(ttlSeconds: number, options: CallOptions): Promise<bigint> {
-    return (await this.#call(leases.grant, { TTL: Math.ceil(ttlSeconds) }, options)).ID;
+    return (await grantLease(this.#shared.client, ttlSeconds, options)).id;
   }
 
   /**
@@ -473,6 +535,25 @@ export class Store<Value = string> {
   }
 
   // ------------------------------------------------------------------------------------------
+
+  #watch(selection: Key | KeyRange, options: WatchOptions, readRevision: number): Watch<Value> {
+    const { only } = options;
+    return new Watch({
+      client: this.#shared.client,
+      request: {
+        ...this.#keys.selection(selection),
+        startRevision: options.from ?? 0,
+        prevKv: options.previous ?? false,
+        progressNotify: true,
+        filters:
+          only == null ? [] : [only === "put" ? pb.FilterType.NODELETE : pb.FilterType.NOPUT],
+      },
+      signal: options.signal ?? undefined,
+      keys: this.#keys,
+      codec: this.#codec,
+      readRevision,
+    });
+  }
 
   async #read(key: Key, options: ReadOptions): Promise<Entry<Value> | null> {
     const found = (await this.#range({ key: this.#keys.key(key) }, options)).kvs[0];
@@ -550,7 +631,20 @@ export class Store<Value = string> {
     request: Init<Request>,
     options: CallOptions,
   ): Promise<Response> {
-    return this.#shared.client.unary(method, request, options);
+    const { client, retriesWrites } = this.#shared;
+    if (!retriesWrites || method.kind === "read") return client.unary(method, request, options);
+    return this.#write(method, request, options).then(({ result }) => result);
+  }
+
+  async #write<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    options: CallOptions,
+  ): Promise<Retried<Response>> {
+    const { client, retriesWrites } = this.#shared;
+    const send = (call: CallOptions): Promise<Response> => client.unary(method, request, call);
+    if (retriesWrites) return await retryWrite(client, options, send);
+    return { result: await send(options), ambiguous: null };
   }
 }
 

@@ -38,7 +38,12 @@ const specSchema: Schema = {
     do: aliased(must.array, "then", "success", "ops", "operations", "actions"),
     else: aliased(must.array, "failure", "otherwise"),
   },
-  mistakes: [[["get", "getAll", "put", "delete"], 'operations go in an array named "do"']],
+  mistakes: [
+    [["get", "getAll", "put", "delete"], 'operations go in an array named "do"'],
+    [["key", "exists", "revision", "version"], 'conditions go in an array named "if"'],
+    [["lease", "ttlSeconds", "previous"], "set it on each operation"],
+    [["signal", "timeoutMs"], "pass it in the second argument"],
+  ],
 };
 
 export function checkSpec(spec: object): void {
@@ -122,7 +127,7 @@ export function checkCondition(condition: object): readonly Test[] {
 }
 
 const commonMistakes: readonly Mistake[] = [
-  [rangeNames, 'pass a range to getAll or delete, as in { delete: { prefix: "p/" } }'],
+  [[...rangeNames, "from"], 'pass a range to getAll or delete, as in { delete: { prefix: "p/" } }'],
   [
     ["if", "exists", "version", "nx", "ifNotExists"],
     'put conditions in the "if" of the transaction',

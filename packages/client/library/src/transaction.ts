@@ -287,7 +287,7 @@ export class TransactionCoder<Value> {
     }
     if ("delete" in operation) {
       const { previous = false } = operation;
-      const keys = this.#keys.selection(operation.delete);
+      const keys = this.#keys.strictSelection("transaction()", operation.delete);
       return { requestDeleteRange: { ...keys, prevKv: previous } };
     }
     return { requestTxn: this.encode(operation.transaction) };

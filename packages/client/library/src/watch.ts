@@ -126,7 +126,8 @@ export interface RevisionChanges<Value = string> {
 }
 
 /**
- * Thrown by a watch when the revisions that it needs have been compacted. To recover, read the keys
+ * Thrown by a watch when the revisions that it needs have been compacted, or when the store's
+ * revision has gone back, as after a restore from a snapshot. To recover, read the keys
  * again and start a new watch from the revision of that read. A `LiveMap` does this automatically.
  */
 export class CompactedError extends Error {
@@ -138,8 +139,8 @@ export class CompactedError extends Error {
   /** The oldest revision that can still be watched. */
   readonly compactRevision: number;
 
-  constructor(compactRevision: number) {
-    super(`the watched history was compacted up to revision ${compactRevision}`);
+  constructor(compactRevision: number, message?: string) {
+    super(message ?? `the watched history was compacted up to revision ${compactRevision}`);
     this.compactRevision = compactRevision;
   }
 }
@@ -157,6 +158,27 @@ export class UnsureProgressError extends Error {
   }
 
   override readonly name = "UnsureProgressError";
+}
+
+/**
+ * Thrown by a watch from `Store.follow()` after a reconnect. The store may have been replaced during
+ * the outage, so what the caller has read may no longer be part of its history.
+ *
+ * @internal
+ */
+export class ReconnectedError extends Error {
+  override readonly name = "ReconnectedError";
+}
+
+/**
+ * Returns whether a watch failed in a way that reading the keys again resolves.
+ *
+ * @internal
+ */
+export function needsReload(error: unknown): boolean {
+  return [CompactedError, UnsureProgressError, ReconnectedError].some(
+    (type) => error instanceof type,
+  );
 }
 
 /** Thrown by a watch that the server has rejected or canceled, for example for lack of permission. */
@@ -179,6 +201,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
   readonly #signal: AbortSignal | undefined;
   readonly #keys: KeySpace;
   readonly #codec: Codec<Value>;
+  /** The revision of the read that this watch follows, or 0. */
+  readonly #readRevision: number;
   #connection: WatchConnection | null = null;
 
   /** @internal */
@@ -188,7 +212,9 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
     signal: AbortSignal | undefined;
     keys: KeySpace;
     codec: Codec<Value>;
+    readRevision: number;
   }) {
+    this.#readRevision = options.readRevision;
     this.#client = options.client;
     this.#request = options.request;
     this.#signal = options.signal;
@@ -217,18 +243,23 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
       requireLeader: true,
       waitsForLeader: true,
       checksProgress: true,
+      detectsRollback: true,
+      yieldsCreation: this.#readRevision > 0,
     });
     this.#connection = connection;
-    const watch = connection.watch(this.#request);
+    const watch = connection.watch(this.#request, this.#readRevision);
     const stop = (): void => watch.cancel();
     if (signal !== undefined) allowManyListeners(signal);
     signal?.addEventListener("abort", stop, { once: true });
     try {
+      let creationsCount = 0;
       for await (const response of watch) {
-        if (response.compactRevision > 0) throw new CompactedError(response.compactRevision);
-        if (response.canceled)
-          throw new WatchRefusedError(response.cancelReason || "watch canceled");
-        yield* this.#byRevision(response);
+        const reason = response.cancelReason || undefined;
+        if (response.compactRevision > 0)
+          throw new CompactedError(response.compactRevision, reason);
+        if (response.canceled) throw new WatchRefusedError(reason ?? "watch canceled");
+        if (!response.created) yield* this.#byRevision(response);
+        else if (++creationsCount > 1) throw new ReconnectedError();
       }
       if (this.#client.closing.aborted && !signal?.aborted) throw clientClosed();
     } finally {

@@ -27,6 +27,8 @@ function scenario(
   });
 }
 const typeError = (message: RegExp) => ({ name: "TypeError", message });
+/** Gets a mistake past the compiler, as a JavaScript caller would. */
+const bad = (options: unknown) => options as never;
 const json = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 scenario("misspelled transactions neither compile nor run", async (etcd) => {
@@ -47,7 +49,6 @@ scenario("misspelled transactions neither compile nor run", async (etcd) => {
 scenario(
   "unknown options that would change a call's behavior are rejected; others warn once",
   async (etcd, server) => {
-    const bad = (options: unknown) => options as never;
     for (const [call, message] of [
       [() => etcd.put("k", "v", bad({ ttl: 1 })), /"ttlSeconds"/],
       [() => etcd.put("k", "v", bad(60)), /must be an object/],
@@ -325,4 +326,87 @@ scenario("reset() clears v2 keys, including hidden ones", async (_, server) => {
     assert.equal((await fetch(`${url}?value=1`, { method: "PUT" })).status, 201);
   await server.reset();
   for (const url of urls) assert.equal((await fetch(url)).status, 404);
+});
+
+scenario("an undefined bound never widens a delete or a permission", async (etcd) => {
+  await etcd.put("a", "1");
+  await etcd.auth.addRole("app");
+  for (const range of [{ from: undefined }, { to: undefined }, { from: "a", to: undefined }].map(
+    bad,
+  )) {
+    const isUndefined = typeError(/is undefined/);
+    await assert.rejects(etcd.deleteAll(range), isUndefined);
+    await assert.rejects(etcd.transaction({ else: [{ delete: range }] }), isUndefined);
+    await assert.rejects(etcd.auth.grantPermission("app", "write", range), isUndefined);
+    assert.equal(await etcd.count(range), 1);
+  }
+  await assert.rejects(etcd.deleteAll(bad({ prefix: undefined })), TypeError);
+  await assert.rejects(etcd.deleteAll({}, bad({ namespace: "x/" })), typeError(/namespace\(\)/));
+  await assert.rejects(etcd.deleteAll({}, bad({ from: "x" })), typeError(/range first/));
+  await assert.rejects(etcd.transaction(bad({ do: [{ delete: {}, from: "x" }] })), TypeError);
+  assert.equal(await etcd.get("a"), "1");
+});
+
+scenario(
+  "a callback that modifies its argument or returns nothing loses no write",
+  async (etcd) => {
+    const objects = etcd.json<{ n: number }>();
+    await objects.put("k", { n: 1 });
+    const notReturned = typeError(/did not return it/);
+    await assert.rejects(
+      objects.update("k", (value) => void value!.n++),
+      notReturned,
+    );
+    await assert.rejects(
+      etcd.bytes().update("k", (bytes) => void bytes!.fill(0)),
+      notReturned,
+    );
+    assert.deepEqual(await objects.update("k", () => undefined), { n: 1 });
+    assert.equal((await etcd.bytes().update("k", () => undefined))?.length, 7);
+
+    const reused = { n: 0 };
+    await objects.atomically((view) => {
+      for (reused.n of [1, 2]) void view.put(`item${reused.n}`, reused);
+    });
+    assert.deepEqual(await objects.get("item1"), { n: 1 });
+    await assert.rejects(
+      objects.atomically((view) => void view.put("k", { n: Number.NaN })),
+      TypeError,
+    );
+    const queue = new Queue(objects, "jobs");
+    const pushed = queue.push(reused);
+    reused.n = 3;
+    await pushed;
+    assert.deepEqual((await objects.getAll({ prefix: "jobs/" }))[0]?.value, { n: 2 });
+
+    const forgetful = etcd.values({ encode: () => new Uint8Array(), decode: () => {} });
+    await assert.rejects(forgetful.get("k"), { name: "ValueError" });
+  },
+);
+
+scenario("an option in a neighboring object is reported", async (etcd, server) => {
+  const registry = new ServiceRegistry(etcd);
+  for (const misplaced of [{ ttlSeconds: 5 }, { checks: [] }]) {
+    await assert.rejects(registry.register("api", { address: "a:1", ...misplaced }), TypeError);
+  }
+  assert.throws(
+    () => Reflect.construct(ServiceRegistry, [etcd, "p/", { ttlSeconds: 5 }]),
+    TypeError,
+  );
+  assert.throws(() => new Queue(etcd, "jobs", bad({ priority: 1 })), typeError(/push\(\)/));
+  const writes = [{ put: "k", value: "v" }];
+  await assert.rejects(
+    etcd.transaction(bad({ do: writes, lease: 1n })),
+    typeError(/each operation/),
+  );
+  await assert.rejects(etcd.transaction(bad({ do: writes, key: "k", exists: false })), TypeError);
+  assert.equal(await etcd.count({}), 0);
+
+  const absent = { signal: null, ttlSeconds: null, timeoutMs: undefined };
+  const { key } = await registry.register("api", { address: "a:1" }, bad({ ...absent, id: null }));
+  assert.match(key, /^api\/[0-9a-f-]{36}$/);
+  await (await new Mutex(etcd, "lock").acquire(bad({ ...absent, lease: null }))).release();
+  let callsCount = 0;
+  await server.client(bad({ onCall: () => ++callsCount })).put("k", "v");
+  assert.equal(callsCount, 1);
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { Election, Etcd, type Leadership, LeaseLostError } from "@kvorum/library";
 import { startEtcd } from "./index.ts";
 
@@ -51,4 +52,17 @@ test("a client re-authenticates after a server restart invalidates its token", a
   await server.members[0]!.start();
   await Promise.all(Array.from({ length: 10 }, (_, at) => etcd.put(`k${at}`, "2")));
   assert.equal(await etcd.count({ prefix: "k" }), 11);
+});
+
+test("with autoSyncIntervalMs, a client outlives its only configured endpoint", async () => {
+  await using server = await startEtcd({ members: 3 });
+  using etcd = new Etcd({
+    endpoints: server.endpoints[0]!,
+    autoSyncIntervalMs: 50,
+    timeoutMs: 60_000,
+  });
+  while (etcd.client.endpoints.length < 3) await setTimeout(10);
+  await etcd.put("k", "v");
+  await server.members[0]!.stop();
+  assert.equal(await etcd.get("k"), "v");
 });

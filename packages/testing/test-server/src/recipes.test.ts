@@ -267,3 +267,21 @@ test("Schedule: exactly one of several processes runs each occurrence", async ()
   assert.ok(runs.length >= 5);
   assert.equal(new Set(runs).size, runs.length);
 });
+
+test("a delayed queue item waits without blocking others, and giveBack() never delays", async () => {
+  await using server = await startEtcd();
+  const queue = new Queue(server.client(), "jobs");
+  await queue.push("later", { delaySeconds: 3_600 });
+  await queue.push("now");
+  const items = queue.take({ ttlSeconds: 100_000 });
+  for (let attempt = 1; attempt <= 12; attempt++) {
+    const item = (await items.next()).value!;
+    assert.deepEqual([item.value, item.attempts], ["now", attempt]);
+    await (attempt < 12 ? item.giveBack() : item.ack());
+  }
+  assert.equal(await queue.size(), 1);
+  await server.advance(3_601_000);
+  const item = (await items.next()).value!;
+  assert.deepEqual([item.value, item.attempts], ["later", 1]);
+  await items.return();
+});

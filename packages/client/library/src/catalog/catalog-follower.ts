@@ -9,7 +9,7 @@ import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
 import { isTransient } from "../transient-errors.ts";
-import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
+import { type Change, needsReload, type Watch } from "../watch.ts";
 import { catalogPrefixes, type LoadableView, loadCatalog } from "./read-catalog.ts";
 
 export interface FollowOptions {
@@ -68,7 +68,7 @@ export class CatalogFollower<
         await this.#loadAndWatch(signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (error instanceof CompactedError || error instanceof UnsureProgressError) continue;
+        if (needsReload(error)) continue;
         const isCompactedRead = (error as { code?: unknown }).code === "Compacted";
         if (!isTransient(error) && !isCompactedRead) throw error;
         await pause(RENEWAL_RETRY_MS, signal, this.#store.ports.timers);
@@ -123,7 +123,7 @@ export class CatalogFollower<
     allowManyListeners(outer);
     outer.addEventListener("abort", () => stop.abort(), { signal: stop.signal });
     this.#feeds = prefixes.map((prefix) => ({
-      watch: this.#store.watch({ prefix }, { from: loaded + 1, signal: stop.signal }),
+      watch: this.#store.follow({ prefix }, loaded, { signal: stop.signal }),
       revision: loaded,
     }));
     try {

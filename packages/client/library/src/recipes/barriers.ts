@@ -67,7 +67,7 @@ export class Rendezvous {
   constructor(store: Store<unknown>, name: Key, options: { readonly count: number }) {
     checkRecipe("Rendezvous", store, name, options, rendezvousSchema);
     checkArgument("new Rendezvous()", "count", options.count, must.positiveCount);
-    this.#store = store.text().namespace(name).namespace("/");
+    this.#store = store.retrying().text().namespace(name).namespace("/");
     this.#count = options.count;
   }
 
@@ -158,6 +158,6 @@ async function until(
     options.signal?.throwIfAborted();
     const state = await store.list({}, { ...options, keysOnly: true });
     if (await holds(state)) return;
-    await nextChange(store, { from: state.revision + 1, ...options });
+    await nextChange(store.follow({}, state.revision, options));
   }
 }

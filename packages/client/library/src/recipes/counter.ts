@@ -12,9 +12,9 @@ const counterSchema: Schema = {
 };
 
 /**
- * A number that many processes can add to. No addition is lost or applied twice. However, if
- * `add()` rejects with the outcome `"may have happened"` and you retry it, the amount may be added
- * twice.
+ * A number that many processes can add to. No addition is lost or applied twice. If a member fails
+ * during `add()` and the counter has changed, the client cannot tell who changed it, so the call
+ * rejects with the outcome `"may have happened"`. Retrying it may add the amount twice.
  */
 export class Counter {
   readonly #store: Store<number>;
@@ -24,7 +24,7 @@ export class Counter {
   constructor(store: Store<unknown>, name: Key);
   constructor(store: Store<unknown>, name: Key, options?: unknown) {
     checkRecipe("Counter", store, name, options, counterSchema);
-    this.#store = store.values(checkedJsonCodec<number>("a number", Number.isFinite));
+    this.#store = store.retrying().values(checkedJsonCodec<number>("a number", Number.isFinite));
     this.#key = name;
   }
 

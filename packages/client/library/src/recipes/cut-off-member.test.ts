@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
+import { HOLDER_WATCH_DELAY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Election } from "./election.ts";
@@ -27,7 +28,7 @@ for (const [name, take] of Object.entries(recipes)) {
     };
     const second = take(store);
     await settled();
-    await etcd.time.advanceSettled(1_000);
+    await etcd.time.advanceSettled(HOLDER_WATCH_DELAY_MS - 1);
     assert.equal(requested, 4);
     await first.release();
     await (await second).release();

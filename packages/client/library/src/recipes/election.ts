@@ -53,7 +53,8 @@ export class Election {
       const candidate = { name: this.#name, leaseId: lease.id };
       const won = await asClientErrors(campaign(calls, candidate, textCodec.encode(value)));
       held.leave = (call) => asClientErrors(resign(this.#store.recipeCalls(call), won.leader));
-      return new Leadership(this.#store, won, {
+      return new Leadership(won, {
+        store: this.#store,
         key: this.#store.keySpace.anchor(won.leader.key),
         token: won.leader.rev,
         lease,
@@ -113,17 +114,13 @@ export class Election {
  * `signal` is aborted.
  */
 export class Leadership extends LockHandle {
-  readonly #store: Store<string>;
+  readonly #store: Store<unknown>;
   readonly #won: WonElection;
 
   /** @internal */
-  constructor(
-    store: Store<string>,
-    won: WonElection,
-    options: ConstructorParameters<typeof LockHandle>[0],
-  ) {
+  constructor(won: WonElection, options: ConstructorParameters<typeof LockHandle>[0]) {
     super(options);
-    this.#store = store;
+    this.#store = options.store;
     this.#won = won;
   }
 

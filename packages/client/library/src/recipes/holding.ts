@@ -4,13 +4,14 @@ import { checkOptions } from "@kvorum/base/options";
 import { clientClosed } from "../client-closed.ts";
 import { printableKey } from "../entry.ts";
 import type { Key } from "../keys.ts";
-import type { Lease } from "../lease.ts";
+import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS, DEFAULT_TTL_SECONDS } from "../limits.ts";
 import { type CallOptions, callOptions, type WaitOptions } from "../options.ts";
 import { pollingAbortController } from "../polling-abort-controller.ts";
 import { callSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { joinSignals } from "./joined-signal.ts";
+import { keyDeletion } from "./key-deletion.ts";
 import { holdSchema } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
 import { withinTime } from "./within-time.ts";
@@ -34,7 +35,8 @@ export interface HoldOptions extends WaitOptions {
 export type Holding = LockHandle;
 
 /**
- * A held lock, semaphore permit, barrier or leadership. It is lost if its lease expires.
+ * A held lock, semaphore permit, barrier or leadership. It is lost if its lease expires or its
+ * key is deleted.
  *
  * A paused or disconnected process may learn of the loss late, so fence what the lock protects: add
  * `condition` to etcd transactions, and pass `token` to other systems.
@@ -57,8 +59,9 @@ export class LockHandle {
   readonly #onLeaseEnd: () => void;
   #state: "held" | "releasing" | "released" = "held";
 
-  /** @internal `key` comes from KeySpace.anchor(). */
+  /** @internal `key` comes from the anchor() of the store's KeySpace. */
   constructor(options: {
+    store: Store<unknown>;
     key: Uint8Array;
     token: number;
     lease: Lease;
@@ -75,6 +78,16 @@ export class LockHandle {
     };
     if (signal.aborted) this.#onLeaseEnd();
     else signal.addEventListener("abort", this.#onLeaseEnd, { once: true });
+    void this.#watchKey(options.store);
+  }
+
+  async #watchKey(store: Store<unknown>): Promise<void> {
+    if (!(await keyDeletion(store, this, this.signal)) || !this.isHeld) return;
+    const message = `the key ${JSON.stringify(printableKey(this.key))} was deleted`;
+    this.#end.abort(new LeaseLostError(this.#lease.id, undefined, message));
+    await this.release().catch(() => {
+      // The key is gone, and a lease that was granted for it is no longer renewed.
+    });
   }
 
   /** Aborted when the lock is released, or with a `LeaseLostError` when it is lost. */
@@ -139,9 +152,11 @@ export interface HoldingLease {
 
 async function holdingLease(
   store: Store<unknown>,
-  { signal, lease: own, ttlSeconds = DEFAULT_TTL_SECONDS }: HoldOptions,
+  { signal, lease: own, ttlSeconds }: HoldOptions,
 ): Promise<HoldingLease> {
-  const lease = own ?? (await store.lease(ttlSeconds, signal === undefined ? {} : { signal }));
+  const lease =
+    own ??
+    (await store.lease(ttlSeconds ?? DEFAULT_TTL_SECONDS, signal === undefined ? {} : { signal }));
   const held: HoldingLease = {
     lease,
     ...joinSignals(lease.signal, ...(signal === undefined ? [] : [signal])),
@@ -168,7 +183,7 @@ export async function withHoldingLease<Result>(
 ): Promise<Result> {
   checkOptions(call, options, holdSchema);
   const { signal: _, ...rest } = options;
-  return await withinTime(options, store.ports.timers, (limit) =>
+  return await withinTime(callOptions(options), store.ports.timers, (limit) =>
     holdUntilAborted(store, { ...rest, ...limit }, work),
   );
 }

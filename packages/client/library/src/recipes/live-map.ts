@@ -1,3 +1,4 @@
+import { equalBytes } from "@kvorum/base";
 import {
   aliased,
   checkArgument,
@@ -6,7 +7,7 @@ import {
   type Schema,
   warnOnce,
 } from "@kvorum/base/options";
-import { allowManyListeners, pause } from "@kvorum/client";
+import { allowManyListeners, ClientError, pause } from "@kvorum/client";
 import type { ValueError } from "../codecs.ts";
 import { type Entry, unreadableValue } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";
@@ -15,7 +16,7 @@ import { type CallOptions, callOptions } from "../options.ts";
 import { callRules, filterNames, rangeNames, signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { isTransient } from "../transient-errors.ts";
-import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
+import { type Change, needsReload, ReconnectedError, type Watch } from "../watch.ts";
 import { ChangeBuffer } from "./change-buffer.ts";
 
 /** One change of a `LiveMap`. */
@@ -58,7 +59,7 @@ const changesSchema: Schema = {
 
 /**
  * A local copy of a key range that a watch keeps up to date, so reading it needs no request. The changes of one
- * transaction appear together. If the history is compacted during an outage, the range is read again and the
+ * transaction appear together. If the store is compacted or restored during an outage, the range is read again and the
  * differences are reported as changes.
  *
  * A key whose new value cannot be decoded keeps its last good entry; see `errors`. Keys that are not valid
@@ -76,8 +77,8 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   readonly #readers = new Set<ChangeBuffer<LiveChange<Value>>>();
   readonly #entries = new Map<string, Entry<Value>>();
   readonly #errors = new Map<string, ValueError>();
-  /** The revision of each unreadable value, so that reading the range again does not report it twice. */
-  readonly #unreadableRevisions = new Map<string, number>();
+  /** The entries whose values are unreadable, so that reading the range again does not report them twice. */
+  readonly #unreadable = new Map<string, Entry<Value>>();
   readonly #ended: Promise<void>;
   #revision = 0;
   #failure: unknown = null;
@@ -135,7 +136,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     return this.#entries.values();
   }
 
-  /** The revision up to which the map is known to include every change. */
+  /** The revision up to which the map is known to include every change. A restore can lower it. */
   get revision(): number {
     return this.#revision;
   }
@@ -243,13 +244,20 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
 
   async #follow(): Promise<void> {
     const { signal } = this.#stop;
+    let interruption: unknown = null;
     while (!signal.aborted) {
       try {
-        await this.#watchFromRevision(signal);
+        if (interruption !== null) await this.#reload(interruption, signal);
+        interruption = null;
+        this.#watch = this.#store.follow(this.#range, this.#revision, { signal });
+        for await (const { changes, revision } of this.#watch.revisions()) {
+          this.#apply(changes.flatMap(toUpdate), Math.max(this.#revision, revision));
+        }
       } catch (error) {
         if (signal.aborted) break;
+        interruption ??= error;
         if (isTransient(error)) await pause(RENEWAL_RETRY_MS, signal, this.#store.ports.timers);
-        else {
+        else if (!needsReload(error)) {
           this.#failure = error;
           this.close();
         }
@@ -259,25 +267,25 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   }
 
   /**
-   * Watches the range from the map's revision. Falls back to reading the range again if the history
-   * was compacted, or if the member runs an old version whose progress notifications are
-   * unreliable.
+   * Reads the range again. After a reconnect it is read at the map's own revision if possible. That
+   * reveals a store with a different history, and lets the watch report each later change.
    */
-  async #watchFromRevision(signal: AbortSignal): Promise<void> {
-    try {
-      this.#watch = this.#store.watch(this.#range, { from: this.#revision + 1, signal });
-      for await (const { changes, revision } of this.#watch.revisions()) {
-        this.#apply(changes.flatMap(toUpdate), revision);
+  async #reload(interruption: unknown, signal: AbortSignal): Promise<void> {
+    const call = { signal, timeoutMs: null };
+    if (interruption instanceof ReconnectedError || isTransient(interruption)) {
+      const revision = this.#revision;
+      try {
+        return this.#replace(
+          await this.#store.getAll(this.#range, { ...call, revision }),
+          revision,
+        );
+      } catch (error) {
+        const code = error instanceof ClientError ? error.code : null;
+        if (code !== "Compacted" && code !== "FutureRev") throw error;
       }
-    } catch (error) {
-      const needsRead = error instanceof CompactedError || error instanceof UnsureProgressError;
-      if (signal.aborted || !needsRead) throw error;
-      const { entries, revision } = await this.#store.list(this.#range, {
-        signal,
-        timeoutMs: null,
-      });
-      this.#replace(entries, revision);
     }
+    const { entries, revision } = await this.#store.list(this.#range, call);
+    this.#replace(entries, revision);
   }
 
   /** Applies the differences between the map and a full read of the range. */
@@ -291,8 +299,11 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
       if (!found.has(key)) updates.push({ key, entry: null });
     }
     for (const [key, entry] of found) {
-      const known = this.#unreadableRevisions.get(key) ?? this.#entries.get(key)?.revision;
-      if (known !== entry.revision) updates.push({ key, entry });
+      // A restored store reuses revisions for other writes, so compare the values too.
+      const known = this.#unreadable.get(key) ?? this.#entries.get(key);
+      if (known?.revision !== entry.revision || !equalBytes(known.valueBytes, entry.valueBytes)) {
+        updates.push({ key, entry });
+      }
     }
     this.#apply(updates, revision);
   }
@@ -303,19 +314,19 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
       const error = entry === null ? null : decodingError(entry);
       if (error !== null) {
         this.#errors.set(key, error);
-        this.#unreadableRevisions.set(key, entry!.revision);
+        this.#unreadable.set(key, entry!);
         errors.push(error);
         continue;
       }
       this.#errors.delete(key);
-      this.#unreadableRevisions.delete(key);
+      this.#unreadable.delete(key);
       const previous = this.#entries.get(key) ?? null;
       if (entry !== null) this.#entries.set(key, entry);
       else if (!this.#entries.delete(key)) continue;
       for (const reader of this.#readers) reader.add({ key, entry, previous });
     }
-    this.#revision = Math.max(this.#revision, revision);
-    this.#settle(this.#revision);
+    this.#revision = revision;
+    this.#settle(revision);
     // Report errors last, so that the callback never sees a partially applied transaction.
     for (const error of errors) this.#report(error);
   }

@@ -1,6 +1,7 @@
 import { checkArgument, must } from "@kvorum/base/options";
 import type { ValueError } from "../codecs.ts";
 import type { Entry } from "../entry.ts";
+import { singleKeyRange } from "../keys.ts";
 import type { Store } from "../store.ts";
 import { type LiveChange, LiveMap, type LiveOptions } from "./live-map.ts";
 
@@ -38,10 +39,7 @@ export class LiveValue<Value = string> {
     options: LiveOptions = {},
   ): Promise<LiveValue<Value>> {
     checkArgument("LiveValue.open()", "key", key, must.string);
-    // Rejects an empty key, which would select a range.
-    store.keySpace.key(key);
-    // No other key sorts between `key` and `key` followed by a zero byte.
-    return new LiveValue(await LiveMap.open(store, { from: key, to: `${key}\0` }, options), key);
+    return new LiveValue(await LiveMap.open(store, singleKeyRange(key), options), key);
   }
 
   /** The last good value, or null if the key does not exist or has had no readable value. */

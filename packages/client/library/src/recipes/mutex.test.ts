@@ -68,7 +68,9 @@ test("Mutex: the next caller with the same lease recovers from a failed release"
   etcd.onCall = () => {
     throw rejection("NoLeader");
   };
-  await assert.rejects(first.release());
+  const failed = assert.rejects(first.release(), { code: "NoLeader" });
+  await etcd.time.advanceSettled(3_000);
+  await failed;
   etcd.onCall = () => {};
   const second = await mutex.acquire({ lease });
   assert.ok(second.token > first.token);

@@ -33,7 +33,7 @@ export class Mutex {
   constructor(store: Store<unknown>, name: Key);
   constructor(store: Store<unknown>, name: Key, options?: unknown) {
     checkRecipe("Mutex", store, name, options);
-    this.#store = store;
+    this.#store = store.retrying();
     this.#name = store.keySpace.key(name);
   }
 
@@ -95,6 +95,7 @@ export class Mutex {
     const leaving = { if: [{ key, createRevision: token }], do: [{ delete: key }] };
     held.leave = (options) => this.#store.transaction(leaving, options);
     return new LockHandle({
+      store: this.#store,
       key,
       token,
       lease: held.lease,

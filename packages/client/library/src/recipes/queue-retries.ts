@@ -43,7 +43,7 @@ export const queueSchema: Schema = {
     retryDelaySeconds: aliased(must.nonNegative, "backoff", "delay", "retryDelay", "retryDelayMs"),
     maxRetryDelaySeconds: aliased(must.nonNegative, "maxDelay", "maxRetryDelay", "maxRetryDelayMs"),
   },
-  mistakes: [misplacedHoldOptions],
+  mistakes: [misplacedHoldOptions, [["priority", "delaySeconds"], "pass it to push()"]],
 };
 
 /** @internal */

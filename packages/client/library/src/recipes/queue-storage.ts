@@ -3,7 +3,7 @@
  *
  * - `items/<id>`: the encoded value. IDs sort by priority, then by push order.
  * - `claims/<id>`: exists while the item is unavailable. It is attached either to a worker's lease
- *   or to an unrenewed lease that expires at the end of a retry delay. Delays therefore use the
+ *   or to an unrenewed lease that expires at the end of a delay. Delays therefore use the
  *   server's clock.
  * - `attempts/<id>`: an AttemptRecord, created by the first claim.
  * - `dead/<id>` and `dead-attempts/<id>`: the value and record of a dead letter.
@@ -68,7 +68,16 @@ export class QueueStorage {
 
   /** @param keys - the namespace `<name>/`. */
   constructor(keys: Store<unknown>) {
-    this.#keys = keys.bytes();
+    this.#keys = keys.bytes().retrying();
+  }
+
+  /** Stores a new item, which becomes available after `delaySeconds`. */
+  async add(id: string, value: Uint8Array, delaySeconds: number, call: CallOptions): Promise<void> {
+    const key = `items/${id}`;
+    const operations: Operation<Uint8Array>[] = [{ put: key, value }];
+    if (delaySeconds > 0) operations.push(await this.#delay(id, delaySeconds, call));
+    // The ID is random, so the condition fails only if an earlier attempt was applied.
+    await this.#run([{ key, exists: false }], operations, call);
   }
 
   async candidate(id: string, call: CallOptions): Promise<Candidate> {
@@ -91,22 +100,27 @@ export class QueueStorage {
     call: CallOptions,
   ): Promise<Claim<Value> | null> {
     const next = { ...record, attempts: record.attempts + 1, isScheduled: false };
-    const outcome = await this.#keys.transaction(
-      {
-        if: guard,
-        do: [
-          { put: `claims/${id}`, value: NO_VALUE, lease },
-          { put: `attempts/${id}`, value: encodeRecord(next) },
-          { get: `claims/${id}` },
-          { get: `items/${id}` },
-        ],
-      },
+    const reads = [{ get: `claims/${id}` }, { get: `items/${id}` }] as const;
+    const writes = [
+      { put: `claims/${id}`, value: NO_VALUE, lease },
+      { put: `attempts/${id}`, value: encodeRecord(next) },
+    ] as const;
+    const { result, ambiguous } = await this.#keys.transact(
+      { if: guard, do: [...writes, ...reads], else: reads },
       call,
     );
-    if (!outcome.succeeded) return null;
-    const [, , claim, item] = outcome.results;
-    const entry = values.recode(item!);
-    return { id, record: next, entry, token: claim!.revision, mayBeAcked: false };
+    if (!result.succeeded && ambiguous === null) return null;
+    const [claim, item] = result.succeeded
+      ? [result.results[2], result.results[3]]
+      : result.results;
+    if (claim?.lease !== lease.id || item === null) return null;
+    return {
+      id,
+      record: next,
+      entry: values.recode(item),
+      token: claim.revision,
+      mayBeAcked: false,
+    };
   }
 
   /**
@@ -121,7 +135,7 @@ export class QueueStorage {
   async ack(claim: Claim<unknown>, call: CallOptions): Promise<boolean> {
     const { id } = claim;
     try {
-      const { succeeded, results } = await this.#keys.transaction(
+      const { result, ambiguous } = await this.#keys.transact(
         {
           if: this.held(claim),
           do: [{ delete: `claims/${id}` }, { delete: `items/${id}` }, { delete: `attempts/${id}` }],
@@ -129,19 +143,17 @@ export class QueueStorage {
         },
         call,
       );
-      if (succeeded) return true;
+      if (result.succeeded) return true;
+      claim.mayBeAcked ||= ambiguous !== null;
       // The item may have been deleted by another worker, or by an earlier ack whose response was
       // lost.
-      return claim.mayBeAcked && results[0] === null && (await this.#wasAckedBy(claim, call));
+      return (
+        claim.mayBeAcked && result.results[0] === null && (await this.#wasAckedBy(claim, call))
+      );
     } catch (error) {
       claim.mayBeAcked ||= error instanceof ClientError && error.outcome !== "did not happen";
       throw error;
     }
-  }
-
-  /** Makes a claimed item available again immediately, without recording a failure. */
-  async release(claim: Claim<unknown>, call: CallOptions): Promise<void> {
-    await this.#run(this.held(claim), [{ delete: `claims/${claim.id}` }], call);
   }
 
   /** Makes an item available again after a delay. Returns false if `guard` fails. */
@@ -150,11 +162,8 @@ export class QueueStorage {
     delaySeconds: number,
     call: CallOptions,
   ): Promise<boolean> {
-    const key = `claims/${id}`;
-    const delay: Operation<Uint8Array> =
-      delaySeconds === 0
-        ? { delete: key }
-        : { put: key, value: NO_VALUE, lease: await this.#keys.expiringLease(delaySeconds, call) };
+    const delay =
+      delaySeconds === 0 ? { delete: `claims/${id}` } : await this.#delay(id, delaySeconds, call);
     const value = encodeRecord({ ...record, isScheduled: true });
     return await this.#run(guard, [delay, { put: `attempts/${id}`, value }], call);
   }
@@ -168,7 +177,9 @@ export class QueueStorage {
       { put: `dead-attempts/${id}`, value: encodeRecord(record) },
       ...["items", "claims", "attempts"].map((kind) => ({ delete: `${kind}/${id}` })),
     ];
-    return await this.#run(guard, operations, call);
+    const spec = { if: guard, do: operations, else: [{ get: `dead/${id}` }] } as const;
+    const { result, ambiguous } = await this.#keys.transact(spec, call);
+    return result.succeeded || (ambiguous !== null && result.results[0] !== null);
   }
 
   /**
@@ -196,12 +207,25 @@ export class QueueStorage {
     await this.#run([{ key: { prefix: "items/" }, exists: false }], [{ delete: records }], call);
   }
 
+  async #delay(id: string, seconds: number, call: CallOptions): Promise<Operation<Uint8Array>> {
+    const lease = await this.#keys.expiringLease(seconds, call);
+    return { put: `claims/${id}`, value: NO_VALUE, lease };
+  }
+
+  /**
+   * Returns whether the operations were applied. They all invalidate their own conditions, so a
+   * failed condition after a lost response counts as success.
+   */
   async #run(
     conditions: readonly Condition<Uint8Array>[],
     operations: readonly Operation<Uint8Array>[],
     call: CallOptions,
   ): Promise<boolean> {
-    return (await this.#keys.transaction({ if: conditions, do: operations }, call)).succeeded;
+    const { result, ambiguous } = await this.#keys.transact(
+      { if: conditions, do: operations },
+      call,
+    );
+    return result.succeeded || ambiguous !== null;
   }
 
   /**

@@ -10,6 +10,10 @@ const unavailable = (): never => {
   throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
 };
 
+const timeOut = (): never => {
+  throw new CallFailure({ status: 4, message: "request timed out", isSent: true });
+};
+
 /** Starts a worker that finishes every item that it takes and records the values in `done`. */
 function work(store: Store): { done: string[]; end: Promise<void>; stop: AbortController } {
   const done: string[] = [];
@@ -74,7 +78,9 @@ test("Queue: take() fails if the server is unavailable from the start", async ()
   const etcd = new SmallEtcd();
   etcd.onCall = unavailable;
   const worker = work(etcd.connect().store);
-  await assert.rejects(worker.end, /unavailable/);
+  const failed = assert.rejects(worker.end, /unavailable/);
+  await etcd.time.advanceSettled(3_000);
+  await failed;
 });
 
 test("Queue: finish() can be retried if its response is lost", async () => {
@@ -83,9 +89,7 @@ test("Queue: finish() can be retried if its response is lost", async () => {
   const queue = new Queue(store, "q");
   await queue.push("a");
   for await (const item of queue.take()) {
-    etcd.onResponse = () => {
-      throw new CallFailure({ status: 14, message: "closing", isSent: true });
-    };
+    etcd.onResponse = timeOut;
     await assert.rejects(item.finish());
     etcd.onResponse = () => {};
     assert.deepEqual([await item.finish(), await queue.size()], [true, 0]);
@@ -98,7 +102,7 @@ test("Queue: finish() returns false if another worker finished the item", async 
   const { store } = etcd.connect();
   await new Queue(store, "q").push("a");
   for await (const item of new Queue(store, "q").take()) {
-    etcd.onCall = unavailable;
+    etcd.onCall = timeOut;
     await assert.rejects(item.finish());
     etcd.onCall = () => {};
     for (const id of etcd.leases.keys()) etcd.endLease(id);

@@ -40,10 +40,10 @@ const pushSchema: Schema = {
       expected: `an integer from 0 to ${MAX_PRIORITY}`,
       accepts: (value) => must.count.accepts(value) && Number(value) <= MAX_PRIORITY,
     },
+    delaySeconds: aliased(must.nonNegative, "delay", "delayMs", "runAt"),
   },
   mistakes: [
     [retryNames, "set the retry policy in new Queue()"],
-    [["delay", "delayMs", "delaySeconds", "runAt"], "an item is available as soon as it is pushed"],
     [["id", "jobId"], "add() returns the ID that the queue assigns"],
     [["lease", "ttlSeconds", ...ttlNames], "items do not expire"],
   ],
@@ -52,6 +52,7 @@ const takeSchema: Schema = {
   options: { signal: signalRule, ttlSeconds: ttlRule },
   mistakes: [
     [retryNames, "set the retry policy in new Queue()"],
+    [["priority", "delaySeconds"], "pass it to push()"],
     [["limit", "count"], "break out of the loop to stop"],
   ],
 };
@@ -64,6 +65,17 @@ const nackSchema: Schema = {
   },
 };
 const deadLettersSchema: Schema = { options: { ...callRules, limit: must.count } };
+
+/** Options for `Queue.push()` and `Queue.add()`. */
+export interface PushOptions extends CallOptions {
+  /** 0 (the default) to 99,999. Lower numbers are delivered first. */
+  readonly priority?: number;
+  /**
+   * Delivers the item no earlier than this many seconds from now. The delay is rounded up to whole
+   * seconds and to the server's minimum lease TTL (2 by default). A leader change can extend it.
+   */
+  readonly delaySeconds?: number;
+}
 
 /** Options for `QueueItem.nack()`. */
 export interface NackOptions extends CallOptions {
@@ -108,20 +120,13 @@ export class Queue<Value = string> {
     this.#policy = new RetryPolicy(options);
   }
 
-  /**
-   * Adds an item, and resolves once it is durable. Use `add()` if you need its ID.
-   *
-   * @param options.priority - 0 (the default) to 99,999. Lower numbers are delivered first.
-   */
-  async push(
-    value: Value,
-    options: CallOptions & { readonly priority?: number } = {},
-  ): Promise<void> {
+  /** Adds an item, and resolves once it is durable. Use `add()` if you need its ID. */
+  async push(value: Value, options: PushOptions = {}): Promise<void> {
     await this.#add("Queue.push()", value, options);
   }
 
   /** Like `push()`, but returns the item's ID. */
-  add(value: Value, options: CallOptions & { readonly priority?: number } = {}): Promise<string> {
+  add(value: Value, options: PushOptions = {}): Promise<string> {
     return this.#add("Queue.add()", value, options);
   }
 
@@ -208,24 +213,22 @@ export class Queue<Value = string> {
     return await this.#storage.removeDeadLetter(id, requeue, callOptions(options));
   }
 
-  async #add(
-    name: string,
-    value: Value,
-    options: CallOptions & { readonly priority?: number },
-  ): Promise<string> {
+  async #add(name: string, value: Value, options: PushOptions): Promise<string> {
     checkOptions(name, options, pushSchema);
     const call = callOptions(options);
+    // Encode before the first await, because the caller may go on to modify the value.
+    const bytes = this.#items.encode(value);
+    const priority = String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0");
+    const delaySeconds = options.delaySeconds ?? 0;
     // The current revision is higher than the revision in the ID of any item that was already
     // pushed, so the new ID sorts after those items at the same priority.
     const { revision } = await this.#items.list({ prefix: "-" }, { ...call, limit: 1 });
     const id = [
-      String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0"),
+      priority,
       String(revision).padStart(REVISION_DIGITS, "0"),
       crypto.randomUUID(),
     ].join("-");
-    if ((await this.#items.create(id, value, call)) === null) {
-      throw new Error("an item with the same random ID exists");
-    }
+    await this.#storage.add(id, bytes, delaySeconds, call);
     return id;
   }
 
@@ -307,7 +310,7 @@ export class Queue<Value = string> {
   ): Promise<void> {
     const ended = joinSignals(lease.signal, ...(signal === undefined ? [] : [signal]));
     try {
-      await nextChange(this.#keys, { from: revision + 1, signal: ended.signal }, (change) =>
+      await nextChange(this.#keys.follow({}, revision, { signal: ended.signal }), (change) =>
         change.type === "put"
           ? keyText(change.entry.keyBytes)?.startsWith("items/") === true
           : keyText(change.keyBytes)?.startsWith("claims/") === true,
@@ -416,12 +419,17 @@ export class QueueItem<Value> extends Job<Value> {
   }
 
   /**
-   * Returns the item to the queue. The first three deliveries are not delayed.
+   * Returns the item to the queue without a delay.
    *
    * @deprecated Use `nack()`, or `nack({ delaySeconds: 0 })` for an immediate retry.
    */
   async giveBack(options: CallOptions = {}): Promise<void> {
     checkOptions("giveBack()", options, callSchema);
-    await this.#storage.release(this.#claim, callOptions(options));
+    const claim = this.#claim;
+    await this.#storage.scheduleRetry(
+      { ...claim, guard: this.#storage.held(claim) },
+      0,
+      callOptions(options),
+    );
   }
 }

@@ -41,8 +41,8 @@ const recipes: Readonly<Record<string, (store: Store, options: HoldOptions) => P
     },
   };
 
-const unreachable = (): never => {
-  throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
+const timeOut = (): never => {
+  throw new CallFailure({ status: 4, message: "request timed out", isSent: true });
 };
 
 for (const [name, hold] of Object.entries(recipes)) {
@@ -50,7 +50,7 @@ for (const [name, hold] of Object.entries(recipes)) {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     const release = await hold(store, {});
-    etcd.onCall = unreachable;
+    etcd.onCall = timeOut;
     await assert.rejects(release());
     await assert.rejects(release());
     etcd.onCall = () => {};
@@ -61,7 +61,7 @@ for (const [name, hold] of Object.entries(recipes)) {
   test(`${name}: after a failed release, the lease is left to expire`, async () => {
     const etcd = new SmallEtcd();
     const release = await hold(etcd.connect().store, { ttlSeconds: 9 });
-    etcd.onCall = unreachable;
+    etcd.onCall = timeOut;
     await assert.rejects(release());
     etcd.onCall = () => {};
     etcd.calls.length = 0;
@@ -74,7 +74,7 @@ for (const [name, hold] of Object.entries(recipes)) {
     const { store } = etcd.connect();
     const lease = await store.lease(9);
     const release = await hold(store, { lease });
-    etcd.onCall = unreachable;
+    etcd.onCall = timeOut;
     await assert.rejects(release());
     etcd.onCall = () => {};
     await release();
@@ -138,7 +138,7 @@ test("Semaphore: the waiter key is deleted if its put fails after being applied"
   const { store } = etcd.connect();
   const lease = await store.lease(9);
   etcd.onResponse = (method) => {
-    if (method === "Put") unreachable();
+    if (method === "Txn") timeOut();
   };
   await assert.rejects(new Semaphore(store, "x", { permits: 1 }).acquire({ lease }));
   assert.deepEqual(etcd.keys, []);
@@ -148,7 +148,7 @@ test("Semaphore: the waiter key is deleted if its put fails after being applied"
 test("Mutex: run() reports the callback's error even if the release also fails", async () => {
   const etcd = new SmallEtcd();
   const run = new Mutex(etcd.connect().store, "x").run(() => {
-    etcd.onCall = unreachable;
+    etcd.onCall = timeOut;
     return Promise.reject(new Error("the work"));
   });
   await assert.rejects(run, /the work/);

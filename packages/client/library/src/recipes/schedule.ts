@@ -34,7 +34,7 @@ export class Schedule {
   constructor(store: Store<unknown>, name: Key, options: { readonly everyMs: number }) {
     checkRecipe("Schedule", store, name, options, scheduleSchema);
     checkArgument("new Schedule()", "everyMs", options.everyMs, must.positive);
-    this.#store = store.values(checkedJsonCodec<number>("a number", Number.isFinite));
+    this.#store = store.retrying().values(checkedJsonCodec<number>("a number", Number.isFinite));
     this.#key = name;
     this.#everyMs = options.everyMs;
   }
@@ -47,6 +47,7 @@ export class Schedule {
     work: (due: Date) => void | Promise<void>,
     options: { readonly signal: AbortSignal },
   ): Promise<void> {
+    checkArgument("Schedule.run()", "work", work, must.function);
     checkOptions("Schedule.run()", options, runSchema);
     const { signal } = options;
     const { clock, timers } = this.#store.ports;

@@ -69,10 +69,11 @@ export class ServiceRegistry {
    *
    * @param prefix - default `services/`.
    */
-  constructor(store: Store<unknown>, prefix = "services/") {
-    checkRecipe("ServiceRegistry", store, prefix, undefined);
-    this.#store = store.namespace(prefix).values(instanceCodec);
-    this.#writer = new CatalogWriter(store, prefix);
+  constructor(store: Store<unknown>, prefix?: string);
+  constructor(store: Store<unknown>, prefix = "services/", options?: unknown) {
+    checkRecipe("ServiceRegistry", store, prefix, options);
+    this.#store = store.retrying().namespace(prefix).values(instanceCodec);
+    this.#writer = new CatalogWriter(store.retrying(), prefix);
   }
 
   /**
@@ -96,14 +97,16 @@ export class ServiceRegistry {
     } = {},
   ): Promise<Registration> {
     checkOptions("register()", options, registerSchema);
-    const { ttlSeconds = DEFAULT_TTL_SECONDS, id = crypto.randomUUID(), checks, node } = options;
+    checkMisplacedOptions(instance, options);
+    const { checks, node } = options;
+    const id = options.id ?? crypto.randomUUID();
     const key = prefixOf("register()", service) + id;
     const catalog = { writer: this.#writer, name: { service, id }, checks, node };
     const registration = new Registration(
       this.#store,
       key,
-      instance,
-      ttlSeconds,
+      this.#store.copy(instance),
+      options.ttlSeconds ?? DEFAULT_TTL_SECONDS,
       (checks ?? node) == null ? null : catalog,
     );
     await registration.renew(callOptions(options));
@@ -127,6 +130,17 @@ export class ServiceRegistry {
    */
   async follow(service: string, options: LiveOptions = {}): Promise<LiveMap<ServiceInstance>> {
     return await LiveMap.open(this.#store, { prefix: prefixOf("follow()", service) }, options);
+  }
+}
+
+/** Reports options of register() that were passed as properties of the instance instead. */
+function checkMisplacedOptions(instance: unknown, options: object): void {
+  for (const name of ["ttlSeconds", "checks", "id", "node"]) {
+    if (Object(instance)[name] == null || Reflect.get(options, name) != null) continue;
+    const problem = `register(): "${name}" has no effect in the instance; pass it in the options`;
+    // An instance may hold any data, and these two names are plausible as such.
+    if (name === "id" || name === "node") warnOnce(problem);
+    else throw new TypeError(problem);
   }
 }
 
@@ -226,9 +240,9 @@ export class Registration {
   async update(instance: ServiceInstance, options: CallOptions = {}): Promise<void> {
     checkOptions("Registration.update()", options, callSchema);
     // An invalid instance must fail here, not in a later automatic renewal.
-    instanceCodec.encode(instance);
-    if (this.#catalog !== null) definitionOf(instance, this.#catalog);
-    this.#instance = instance;
+    const copy = this.#store.copy(instance);
+    if (this.#catalog !== null) definitionOf(copy, this.#catalog);
+    this.#instance = copy;
     const lease = this.#lease;
     if (lease?.isAlive) await this.#write(lease, callOptions(options));
   }

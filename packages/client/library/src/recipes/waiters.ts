@@ -23,14 +23,20 @@ export function enqueue(
 ): Promise<LockHandle> {
   return withHoldingLease(call, store, options, async (held) => {
     const { lease, signal } = held;
-    const waiters = store.namespace(name).namespace("/");
+    const waiters = store.retrying().namespace(name).namespace("/");
     // The random suffix lets one lease hold several permits.
     const key = `${lease.id.toString(16)}-${crypto.randomUUID()}`;
     held.leave = (cleanup) => waiters.delete(key, cleanup);
-    const { revision } = await waiters.put(key, kind, { lease, signal });
+    const { results } = await waiters.transaction(
+      { do: [{ put: key, value: kind, lease }, { get: key }] },
+      { signal },
+    );
+    // If the put was retried, the first attempt may have created the key.
+    const revision = results[1]!.createRevision;
     await waitForPredecessors(waiters, { key, revision }, mayProceed, signal);
     const whole = store.keySpace.anchor(waiters.keySpace.key(key));
     return new LockHandle({
+      store,
       key: whole,
       token: revision,
       lease,
@@ -58,7 +64,7 @@ async function waitForPredecessors(
     const entries = keys.filter(isWaiter);
     if (entries.at(-1)?.key !== waiter.key) throw new Error("the waiter's key was deleted");
     if (mayProceed(entries.slice(0, -1))) return;
-    await nextChange(waiters, { from: revision + 1, only: "delete", signal });
+    await nextChange(waiters.follow({}, revision, { only: "delete", signal }));
     signal.throwIfAborted();
   }
 }

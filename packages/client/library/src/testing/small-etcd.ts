@@ -161,8 +161,8 @@ export class SmallEtcd {
         return pb.encodeTxnResponse({ succeeded, responses, header: header() });
       }
       case "LeaseGrant": {
-        const { TTL } = pb.decodeLeaseGrantRequest(bytes);
-        const ID = BigInt(0x100 + this.calls.length);
+        const { ID, TTL } = pb.decodeLeaseGrantRequest(bytes);
+        if (this.leases.has(ID)) throw rejection("LeaseExist");
         this.leases.set(ID, TTL);
         return pb.encodeLeaseGrantResponse({ ID, TTL });
       }
@@ -171,6 +171,10 @@ export class SmallEtcd {
         if (!this.leases.has(ID)) throw rejection("LeaseNotFound");
         this.endLease(ID);
         return pb.encodeLeaseRevokeResponse({});
+      }
+      case "LeaseTimeToLive": {
+        const { ID } = pb.decodeLeaseTimeToLiveRequest(bytes);
+        return pb.encodeLeaseTimeToLiveResponse({ ID, grantedTTL: this.leases.get(ID) ?? 0 });
       }
       case "Status":
         return pb.encodeStatusResponse({ version: this.version });
