@@ -149,3 +149,9 @@ export const SPARE_DISK_BYTES = 16 << 20;
  */
 export const FREED_ASIDE_FROM_BYTES = 8 << 20;
 export const FREED_ASIDE_MARGIN_BYTES = 4 * WAL_SEGMENT_BYTES;
+
+/**
+ * The free space that WAL segments which are kept only for a reader never use. It covers the
+ * member's writes until the next purge.
+ */
+export const RETENTION_RESERVE_BYTES = 256 << 20;

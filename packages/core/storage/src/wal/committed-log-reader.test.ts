@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
+import { RETENTION_RESERVE_BYTES } from "../limits.ts";
 import { MemoryFileSystem } from "../memory-file-system.ts";
 import { CommittedLogReader, MissingEntryError } from "./committed-log-reader.ts";
 import { purgeSegments } from "./purge-segments.ts";
@@ -84,4 +85,26 @@ test("purgeSegments keeps a reader's segments only up to the retention's size li
   assert.equal(readerFrom(50).read(FAR, 1e6).length, 151);
   assert.ok(purge(16_000).length > 0);
   assert.throws(() => readerFrom(50).read(FAR, 1e6), /does not contain entry 50/);
+});
+
+test("purgeSegments removes a reader's segments before the disk is full", () => {
+  const { append, fileSystem, readerFrom, wal } = createLog();
+  for (let last = 10; last <= 200; last += 10) append(last - 9, last, 1, last);
+  wal.release(200);
+  const purge = (freeBytes: number) => {
+    Object.assign(fileSystem, { freeBytes: () => freeBytes });
+    purgeSegments({
+      fileSystem,
+      directory,
+      keep: 1,
+      retentions: [{ firstIndex: 1, maxBytes: 1e9 }],
+    });
+    return listSegments(fileSystem, directory).length;
+  };
+  const count = purge(2 * RETENTION_RESERVE_BYTES);
+  assert.equal(readerFrom(1).read(FAR, 1e6).length, 200);
+  const halved = purge(RETENTION_RESERVE_BYTES);
+  assert.ok(halved > 2 && halved < count);
+  // The WAL still holds the lock of the segment before the current one.
+  assert.equal(purge(RETENTION_RESERVE_BYTES / 2), 2);
 });
