@@ -238,7 +238,7 @@ export class ExtensionRuntime {
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
       reportFailure: (source, error) => supervisor.report(source, error),
-      onStop: (cleanup) => supervisor.onStop(cleanup),
+      onStop: (cleanup, timeoutMs) => supervisor.onStop(cleanup, timeoutMs),
       provide: (key, value) => {
         assert(this.#attached === null, `extension ${name} provided ${key.name} after startup`);
         this.#provided.set(key, [...provided(key), value]);

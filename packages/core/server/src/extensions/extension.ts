@@ -132,8 +132,11 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   runSliced<Result>(job: Iterator<unknown, Result>): Promise<Result>;
   /** Logs and counts an exception that the extension caught in one of its own callbacks. */
   reportFailure(source: string, error: unknown): void;
-  /** Registers cleanup that runs after the last client request and before the member stops. */
-  onStop(cleanup: () => void | Promise<void>): void;
+  /**
+   * Registers cleanup that runs after the last client request and before the member stops. Shutdown
+   * waits for it for at most `timeoutMs`, by default 3 s.
+   */
+  onStop(cleanup: () => void | Promise<void>, timeoutMs?: number): void;
   /** Offers a value to the other extensions of this member. Call it from `start`. */
   provide<Value>(key: SharedKey<Value>, value: Value): void;
   /**

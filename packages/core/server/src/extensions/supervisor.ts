@@ -27,7 +27,7 @@ export class Supervisor {
   readonly timers: Timers;
   readonly #options: SupervisorOptions;
   readonly #tasks = new Set<Promise<void>>();
-  readonly #cleanups: (() => void | Promise<void>)[] = [];
+  readonly #cleanups: { cleanup: () => void | Promise<void>; timeoutMs: number }[] = [];
   #lastLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SupervisorOptions) {
@@ -80,18 +80,18 @@ export class Supervisor {
     });
   }
 
-  onStop(cleanup: () => void | Promise<void>): void {
-    this.#cleanups.push(cleanup);
+  onStop(cleanup: () => void | Promise<void>, timeoutMs = STOP_TIMEOUT_MS): void {
+    this.#cleanups.push({ cleanup, timeoutMs });
   }
 
   /** Waits for the tasks, then runs the cleanups in reverse order. Call it after `stopping` is aborted. */
   async stop(): Promise<void> {
-    await this.#withinTimeout("tasks", Promise.all(this.#tasks));
-    for (const cleanup of this.#cleanups.splice(0).reverse()) {
+    await this.#withinTimeout("tasks", Promise.all(this.#tasks), STOP_TIMEOUT_MS);
+    for (const { cleanup, timeoutMs } of this.#cleanups.splice(0).reverse()) {
       const done = Promise.resolve()
         .then(cleanup)
         .catch((error: unknown) => this.report("cleanup", error));
-      await this.#withinTimeout("cleanup", done);
+      await this.#withinTimeout("cleanup", done, timeoutMs);
     }
   }
 
@@ -127,11 +127,15 @@ export class Supervisor {
     });
   }
 
-  async #withinTimeout(waitingFor: string, work: Promise<unknown>): Promise<void> {
+  async #withinTimeout(
+    waitingFor: string,
+    work: Promise<unknown>,
+    timeoutMs: number,
+  ): Promise<void> {
     const { log, timers } = this.#options;
     let timer: TimerHandle | undefined;
     const timeout = new Promise<void>((resolve) => {
-      timer = timers.after(STOP_TIMEOUT_MS, () => {
+      timer = timers.after(timeoutMs, () => {
         log.warn("extension did not stop in time", { "waiting-for": waitingFor });
         resolve();
       });
