@@ -30,10 +30,28 @@ export const S3_REQUEST_TIMEOUT_MS = 600_000;
 /** Attempts per request. The delay between them doubles from S3_RETRY_MS, with jitter. */
 export const S3_ATTEMPTS = 4;
 export const S3_RETRY_MS = 200;
-/** The credentials command is killed after this long. */
+/** How often an upload is started if it conflicts with other writes. */
+export const S3_UPLOAD_ATTEMPTS = 3;
+/** The credentials command, or a request for credentials, fails after this long. */
 export const CREDENTIALS_TIMEOUT_MS = 30_000;
+/** A metadata service is local. If it does not respond within this time, it is absent. */
+export const METADATA_TIMEOUT_MS = 5000;
+/** The maximum size of a credentials service's response. */
+export const CREDENTIALS_BYTES = 64 << 10;
 
 /** The longest delay before a failed full snapshot, verification or cleanup is retried. */
 export const MAX_RETRY_MS = 600_000;
-/** How often a writer checks that its chain has not been deleted. */
-export const CHAIN_CHECK_MS = 60_000;
+/** An idle writer archives a heartbeat after this many segment intervals. */
+export const HEARTBEAT_INTERVALS = 6;
+/** A writer compares its chain with the archive's listing after this many segment intervals. */
+export const LISTING_CHECK_INTERVALS = 30;
+/** A writer abandons its chain after this many consecutive checks have found it damaged. */
+export const DAMAGE_CHECKS = 3;
+/** Clocks that differ by no more than this are treated as equal. */
+export const CLOCK_TOLERANCE_MS = 1000;
+/**
+ * How long an upload waits for another member to finish the same snapshot, in addition to twice the
+ * duration of its own attempt.
+ */
+export const RIVAL_UPLOAD_WAIT_MS = 15_000;
+export const RIVAL_UPLOAD_POLL_MS = 1000;

@@ -6,6 +6,7 @@ import { ObjectError, orObjectError } from "../errors.ts";
 import {
   checkStored,
   decodeMetadata,
+  type Heartbeat,
   type Manifest,
   type Point,
   type SegmentHeader,
@@ -65,14 +66,32 @@ export class Archive {
           ]
         : [],
     );
-    const end = await this.#endOf(fulls.at(-1), segments);
-    const strays = objects.filter(
-      ({ kind, index }) =>
-        kind === "partial" || (kind === "full-data" && !fulls.some((full) => full.index === index)),
+    const heartbeat = await this.#newestHeartbeat(objects);
+    let end = await this.#endOf(fulls.at(-1), segments);
+    // A heartbeat past the last segment proves that segments have been lost.
+    if (end !== null && heartbeat !== null && heartbeat.index > end.index) end = heartbeat;
+    const strays = objects.filter(({ kind, index }) =>
+      kind === "full-data"
+        ? !fulls.some((full) => full.index === index)
+        : kind !== "manifest" && kind !== "segment",
     );
     const sizeBytes = objects.reduce((sum, object) => sum + object.sizeBytes, 0);
     segments.sort((a, b) => a.first - b.first || b.last - a.last);
-    return { name, fulls, segments, strays, problems, end, sizeBytes };
+    const damage = listedDamage(objects, fulls);
+    return { name, fulls, segments, strays, problems, damage, end, heartbeat, sizeBytes };
+  }
+
+  async #newestHeartbeat(objects: readonly Listed[]): Promise<Heartbeat | null> {
+    const names = objects.filter(({ kind }) => kind === "heartbeat").map(({ name }) => name);
+    const name = names.sort().at(-1);
+    const bytes = name && (await this.destination.read(name, 0, HEADER_BYTES));
+    try {
+      return bytes ? decodeMetadata<Heartbeat>(name, bytes) : null;
+    } catch (error) {
+      // No restore needs a heartbeat, and the writer soon replaces it.
+      if (error instanceof ObjectError) return null;
+      throw error;
+    }
   }
 
   /** @param segments - sorted by last index. */
@@ -84,9 +103,18 @@ export class Archive {
       // A corrupt segment still counts as part of the chain, so that a restore reports the
       // corruption.
       if (header instanceof ObjectError) continue;
-      return { index, revision: header.revisions[1], timeMs: header.timeMs };
+      const { revisions, timeMs, marks, archiveClockMs } = header;
+      return {
+        index,
+        revision: revisions[1],
+        timeMs,
+        clockEpoch: marks.at(-1)?.[3],
+        archiveClockMs,
+      };
     }
-    return full === undefined ? null : { index, revision: full.revision, timeMs: full.timeMs };
+    if (full === undefined) return null;
+    const { revision, timeMs, clockEpoch, archiveClockMs } = full;
+    return { index, revision, timeMs, clockEpoch, archiveClockMs };
   }
 
   /** Returns null if the manifest does not exist. */
@@ -133,6 +161,24 @@ export class Archive {
       for await (const _chunk of this.fullData(full, part));
     }
   }
+}
+
+/** Returns the damage that a listing shows: incomplete snapshots, and objects that are marked. */
+function listedDamage(objects: readonly Listed[], fulls: readonly Manifest[]): ObjectError[] {
+  const sizes = new Map(objects.map(({ name, sizeBytes }) => [name, sizeBytes]));
+  const damage: ObjectError[] = [];
+  for (const full of fulls) {
+    for (const part of ["db", "v2"] as const) {
+      const name = fullDataName(full, part);
+      if (sizes.get(name) === full[part].sizeBytes) continue;
+      damage.push(new ObjectError(name, sizes.has(name) ? "has the wrong size" : "is missing"));
+    }
+  }
+  for (const listed of objects) {
+    if (listed.kind !== "damage-mark" || !sizes.has(listed.object)) continue;
+    damage.push(new ObjectError(listed.object, "failed verification"));
+  }
+  return damage;
 }
 
 /** Yields the result of `read` for each item in order, reading several concurrently. */

@@ -1,8 +1,8 @@
 /** The contents of an archive, and how its chains relate to each other. */
 
-import type { ObjectError } from "../errors.ts";
-import type { Manifest, Point } from "../format/metadata.ts";
-import { segmentName } from "../format/names.ts";
+import { BackupError, type ObjectError } from "../errors.ts";
+import { describePoint, type Heartbeat, type Manifest, type Point } from "../format/metadata.ts";
+import { fullDataName, manifestName, segmentName } from "../format/names.ts";
 
 export interface SegmentFile {
   readonly name: string;
@@ -19,14 +19,17 @@ export interface Chain {
   /** Sorted by first index. Segments from two writers may overlap. */
   readonly segments: readonly SegmentFile[];
   /**
-   * Leftover files: data files of full snapshots without a readable manifest, and files from
-   * interrupted writes.
+   * Files that no restore reads: data files of full snapshots without a readable manifest, files
+   * from interrupted writes, heartbeats and damage marks.
    */
   readonly strays: readonly { readonly name: string; readonly index: number }[];
   /** The manifests that could not be read. */
   readonly problems: readonly ObjectError[];
+  /** Files of snapshots that are missing or have the wrong size, and objects with a damage mark. */
+  readonly damage: readonly ObjectError[];
   /** The newest state in the chain, or null if none of the chain's metadata is readable. */
   readonly end: Point | null;
+  readonly heartbeat: Heartbeat | null;
   readonly sizeBytes: number;
 }
 
@@ -49,40 +52,67 @@ export function isUsable(chain: Chain): chain is UsableChain {
 export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterId;
 
 /**
+ * Whether two cluster IDs are equal, or differ only because of a restore. `kvorum backup restore`
+ * derives the upper 32 bits from its flags, and the lower 32 bits from the restored state.
+ */
+export function isSameCluster(a: string, b: string): boolean {
+  return a === b || (a.length > 8 && a.slice(0, -8) === b.slice(0, -8));
+}
+
+/** Negative if `a` was written before `b`. Wall clocks decide only for objects of earlier releases. */
+export function compareAge(a: Point, b: Point): number {
+  return a.archiveClockMs === undefined || b.archiveClockMs === undefined
+    ? a.timeMs - b.timeMs
+    : a.archiveClockMs - b.archiveClockMs;
+}
+
+/** Returns the chain's end, with the last time at which it is known to have been current. */
+export function lastConfirmed({ end, heartbeat }: UsableChain): Point {
+  return heartbeat?.index === end.index && compareAge(heartbeat, end) > 0 ? heartbeat : end;
+}
+
+/**
+ * Whether a cluster at `state` lacks data that `chain` holds. A cluster with only v2 keys stays at
+ * revision 1, so indexes are compared instead of revisions.
+ */
+export function isAheadOf(chain: UsableChain, clusterId: string, state: Point): boolean {
+  // Compare indexes only if the chain has advanced. The writer of a chain that never advanced may
+  // just have lost a race with another writer in a new cluster.
+  const isV2Only = chain.end.revision === 1 && chain.end.index > chain.fulls[0].chainStart.index;
+  if (isV2Only && state.revision === 1 && state.index < chain.end.index) return true;
+  return !isSameCluster(clusterId, clusterOf(chain)) || state.revision < chain.end.revision;
+}
+
+/**
  * Detects a cluster reset. Returns a chain that started after `chain` ended and that has a lower
  * revision or a different cluster ID. In that case the cluster may have been emptied by accident,
- * so `chain` may hold the only copy of the data. A cluster with only v2 keys stays at revision 1,
- * so indexes are compared instead of revisions.
+ * so `chain` may hold the only copy of the data.
  */
 export function resetAfter(
   chain: UsableChain,
   chains: readonly UsableChain[],
 ): UsableChain | undefined {
-  // Compare indexes only if the chain has advanced. The writer of a chain that never advanced may
-  // just have lost a race with another writer in a new cluster.
-  const isV2Only = chain.end.revision === 1 && chain.end.index > chain.fulls[0].chainStart.index;
   return chains.find((other) => {
-    const start = other.fulls[0].chainStart;
-    if (other === chain || start.timeMs < chain.end.timeMs) return false;
-    if (isV2Only && start.revision === 1 && start.index < chain.end.index) return true;
-    return clusterOf(other) !== clusterOf(chain) || start.revision < chain.end.revision;
+    const { chainStart: start, chainsAhead } = other.fulls[0];
+    if (other === chain || compareAge(start, chain.end) < 0) return false;
+    return chainsAhead?.includes(chain.name) ?? isAheadOf(chain, clusterOf(other), start);
   });
 }
 
-/** Returns a full snapshot of another chain that makes `chain` obsolete from `timeMs` onwards. */
+/** Returns an eligible full snapshot of another chain that makes `chain` obsolete. */
 export function supersedingFull(
   chain: UsableChain,
   chains: readonly UsableChain[],
-  timeMs: number,
+  isEligible: (full: Manifest) => boolean,
 ): Manifest | undefined {
   if (resetAfter(chain, chains) !== undefined) return undefined;
   return chains
-    .filter((other) => other !== chain && clusterOf(other) === clusterOf(chain))
+    .filter((other) => other !== chain && isSameCluster(clusterOf(other), clusterOf(chain)))
     .flatMap(({ fulls }) => fulls)
     .findLast(
       (full) =>
-        full.timeMs > chain.end.timeMs &&
-        full.timeMs <= timeMs &&
+        compareAge(full, lastConfirmed(chain)) > 0 &&
+        isEligible(full) &&
         full.revision >= chain.end.revision,
     );
 }
@@ -109,10 +139,53 @@ export function expiredIndex({ fulls }: Chain, nowMs: number): number {
   return fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0;
 }
 
+/** Returns the chain without the snapshots and segments that are known to be damaged. */
+export function intactPart(chain: Chain): Chain {
+  const damaged = new Set(chain.damage.map(({ object }) => object));
+  const namesOf = (full: Manifest) => [
+    manifestName(full.chain, full.index),
+    fullDataName(full, "db"),
+    fullDataName(full, "v2"),
+  ];
+  return {
+    ...chain,
+    fulls: chain.fulls.filter((full) => !namesOf(full).some((name) => damaged.has(name))),
+    segments: chain.segments.filter(({ name }) => !damaged.has(name)),
+  };
+}
+
 /**
- * Returns the inclusive ranges of indexes that can be restored. Only the object names are checked.
+ * Returns the gaps that mean lost segments. Retention removes only the start of the log, and a full
+ * snapshot can be archived before the segments that lead up to it.
  */
-export function restorableRanges(chain: UsableChain): { from: Manifest; lastIndex: number }[] {
+function lostGaps(chain: UsableChain): Gap[] {
+  const { fulls, segments } = chain;
+  return gapsOf(chain).filter(
+    ({ first, last }) =>
+      last > fulls.at(-1)!.index ||
+      (segments.some((one) => one.last < first) && segments.some((one) => one.first > last)),
+  );
+}
+
+/** Describes the damage that the chain's listing shows. */
+export function problemsOf(chain: Chain): string[] {
+  return [
+    ...[...chain.problems, ...chain.damage].map(({ message }) => message),
+    ...(isUsable(chain) ? lostGaps(chain) : []).map((gap) => `${gapName(chain, gap)} is missing`),
+  ];
+}
+
+/** The error for a restore that cannot get past `point`. */
+export function unreachable(reason: string, point: Pick<Point, "index" | "revision">): BackupError {
+  return new BackupError(
+    `${reason}; the last restorable point before it is ${describePoint(point)}: use --index ${point.index}`,
+  );
+}
+
+/** Returns the inclusive ranges of indexes that can be restored, according to the listing. */
+export function restorableRanges(whole: Chain): { from: Manifest; lastIndex: number }[] {
+  const chain = intactPart(whole);
+  if (!isUsable(chain)) return [];
   const gaps = gapsOf(chain);
   const ranges: { from: Manifest; lastIndex: number }[] = [];
   for (const from of chain.fulls) {

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { manifestName } from "../format/names.ts";
 import { HOUR_MS, SketchedArchive } from "../testing/sketched-archive.ts";
 import { findRestorePoint, type Target } from "./restore-point.ts";
+import { summarize } from "./summary.ts";
 
 const LATEST: Target = { kind: "latest" };
 const at = (value: number): Target => ({ kind: "time", value });
@@ -74,4 +75,57 @@ test("a newer chain without its snapshot is reported instead of restoring older 
   sketch.segment(10, 1);
   sketch.destination.objects.delete(manifestName(second, 15));
   await assert.rejects(find(sketch, LATEST), new RegExp(`chain ${second} has no full snapshot`));
+});
+
+async function warningAt({ archive }: SketchedArchive, timeMs: number) {
+  const { stop, warning } = await findRestorePoint(archive, await archive.chains(), at(timeMs), "");
+  return `${stop.value}: ${warning}`;
+}
+
+test("a time after the last write is certain only up to the last heartbeat", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.segment(10, 1);
+  const laterMs = sketch.timeMs + HOUR_MS;
+  assert.match(await warningAt(sketch, laterMs), /^15: .* cannot show .* ends at 2026-01-01T01:00/);
+  sketch.heartbeat(2);
+  assert.equal(await warningAt(sketch, laterMs), "15: null");
+});
+
+test("a heartbeat reveals that the newest segment has been lost", async () => {
+  const sketch = new SketchedArchive();
+  const chain = sketch.startChain();
+  const lost = sketch.segment(10, 1);
+  sketch.heartbeat(1);
+  sketch.destination.objects.delete(lost);
+  assert.deepEqual(await find(sketch, LATEST), [chain, 15]);
+  const [summary] = await summarize(sketch.archive, await sketch.archive.chains());
+  assert.deepEqual([summary!.problems, summary!.ranges[0]!.to.index], [[`${lost} is missing`], 5]);
+});
+
+test("a time selects the right state after the clock was briefly a day ahead", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.segment(1, 1);
+  const jumpMs = sketch.timeMs;
+  sketch.jumpClock(24);
+  sketch.segment(1, 1);
+  sketch.full();
+  sketch.jumpClock(-24);
+  for (let i = 0; i < 2; i++) sketch.segment(1, 1);
+  assert.equal(await warningAt(sketch, jumpMs - 1), "5: null");
+  assert.match(await warningAt(sketch, jumpMs + HOUR_MS), /^6: .* its clock jumped/);
+  assert.match(await warningAt(sketch, sketch.timeMs - 1), /^8: .* more than once/);
+});
+
+test("a time that the clock passed twice is rejected with both candidates", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  for (let i = 0; i < 3; i++) sketch.segment(1, 1);
+  sketch.jumpClock(-2);
+  for (let i = 0; i < 2; i++) sketch.segment(1, 1);
+  await assert.rejects(
+    find(sketch, at(sketch.timeMs - 1)),
+    /--index\n {2}index 7 .*\n {2}index 9 /,
+  );
 });

@@ -1,18 +1,23 @@
 /** Selects the chain and the position that a restore reproduces. */
 
-import { BackupError, ObjectError } from "../errors.ts";
-import { describePoint, type Point } from "../format/metadata.ts";
-import { type Archive, readAhead } from "./archive.ts";
+import { BackupError } from "../errors.ts";
+import type { Point } from "../format/metadata.ts";
+import { chainStartMs } from "../format/names.ts";
+import { CLOCK_TOLERANCE_MS } from "../limits.ts";
+import type { Archive } from "./archive.ts";
 import {
   type Chain,
   clusterOf,
-  gapName,
-  gapsOf,
+  compareAge,
+  isSameCluster,
   isUsable,
+  lastConfirmed,
   resetAfter,
   supersedingFull,
   type UsableChain,
+  unreachable,
 } from "./chains.ts";
+import { describeMoment, iso, pointAt } from "./timeline.ts";
 
 export type Target =
   | { readonly kind: "latest" }
@@ -28,15 +33,8 @@ export interface RestorePoint {
   /** `revision` and `timeMs` are null unless the archive's metadata records them. */
   readonly revision: number | null;
   readonly timeMs: number | null;
-}
-
-const iso = (timeMs: number): string => new Date(timeMs).toISOString();
-
-/** The error for a restore that cannot get past `point`. */
-export function unreachable(reason: string, point: Pick<Point, "index" | "revision">): BackupError {
-  return new BackupError(
-    `${reason}; the last restorable point before it is ${describePoint(point)}: use --index ${point.index}`,
-  );
+  /** Why the state may differ from the one at the requested time. */
+  readonly warning: string | null;
 }
 
 /** @param chainName - empty to select the only chain that matches. @throws BackupError */
@@ -64,28 +62,31 @@ export async function findRestorePoint(
       stop: { kind: target.kind, value: target.value },
       revision: null,
       timeMs: null,
+      warning: null,
     };
   }
-  const point = await pointAt(archive, chain, target.value);
-  if (chainName === "" && point.index === chain.end.index && target.value > point.timeMs) {
+  const { point, warning } = await pointAt(archive, chain, target.value);
+  const confirmed = lastConfirmed(chain);
+  if (chainName === "" && point.index === confirmed.index && target.value > confirmed.timeMs) {
     rejectNewerFragment(chain, chains);
     const next = usable.find(
-      (other) => clusterOf(other) === clusterOf(chain) && other.fulls[0].timeMs > target.value,
+      (other) =>
+        isSameCluster(clusterOf(other), clusterOf(chain)) && other.fulls[0].timeMs > target.value,
     );
     if (
       next !== undefined &&
       next.fulls[0].index > point.index &&
       next.fulls[0].revision > point.revision
     ) {
-      const gap = `the archive has a gap from ${iso(point.timeMs)} to ${iso(next.fulls[0].timeMs)}`;
+      const gap = `the archive has a gap from ${iso(confirmed.timeMs)} to ${iso(next.fulls[0].timeMs)}`;
       throw new BackupError(`${unreachable(gap, point).message} --chain ${chain.name}`);
     }
   }
-  return at(chain, point);
+  return { ...at(chain, point), warning };
 }
 
 function at(chain: UsableChain, { index, revision, timeMs }: Point): RestorePoint {
-  return { chain, stop: { kind: "index", value: index }, revision, timeMs };
+  return { chain, stop: { kind: "index", value: index }, revision, timeMs, warning: null };
 }
 
 /** Prevents a silent restore of old data if the newest chain has lost its full snapshots. */
@@ -94,8 +95,9 @@ function rejectNewerFragment(chain: UsableChain, chains: readonly Chain[]): void
     (other) =>
       !isUsable(other) &&
       (other.end === null
-        ? other.problems.length > 0 && other.name > chain.name
-        : other.end.timeMs > chain.end.timeMs),
+        ? other.problems.length > 0 &&
+          chainStartMs(other.name) > lastConfirmed(chain).timeMs - CLOCK_TOLERANCE_MS
+        : compareAge(other.end, lastConfirmed(chain)) > 0),
   );
   if (fragment === undefined) return;
   throw new BackupError(
@@ -124,8 +126,10 @@ function onlyMatch(chains: readonly UsableChain[], target: Target): UsableChain 
       return chain.fulls[0][target.kind] <= target.value && target.value <= chain.end[target.kind];
     }
     const timeMs = target.kind === "latest" ? Number.POSITIVE_INFINITY : target.value;
-    if (chain.fulls[0].timeMs > timeMs || isOvertakenStub(chain, chains, timeMs)) return false;
-    return supersedingFull(chain, chains, timeMs) === undefined;
+    if (startMsOf(chain) > timeMs || isOvertaken(chain, chains, timeMs)) return false;
+    // A later chain may claim this time only because its writer's clock was wrong.
+    if (timeMs < lastConfirmed(chain).timeMs) return true;
+    return supersedingFull(chain, chains, (full) => full.timeMs <= timeMs) === undefined;
   });
   if (matching.length === 1) return matching[0]!;
   const wanted =
@@ -140,52 +144,35 @@ function onlyMatch(chains: readonly UsableChain[], target: Target): UsableChain 
 }
 
 /**
- * If two members start a chain concurrently, one member abandons its chain, which then contains
- * only a single full snapshot.
+ * Whether a chain that was written later makes `chain` redundant. If two members start a chain
+ * concurrently, one abandons its chain, possibly after the other chain's last snapshot.
  */
-function isOvertakenStub(
-  chain: UsableChain,
-  chains: readonly UsableChain[],
-  timeMs: number,
-): boolean {
+function isOvertaken(chain: UsableChain, chains: readonly UsableChain[], timeMs: number): boolean {
+  const { end, segments } = chain;
   return (
-    chain.segments.length === 0 &&
     resetAfter(chain, chains) === undefined &&
     chains.some(
       (other) =>
         clusterOf(other) === clusterOf(chain) &&
-        other.segments.length > 0 &&
-        other.fulls[0].timeMs <= timeMs &&
-        other.end.timeMs > chain.end.timeMs &&
-        other.end.revision >= chain.end.revision,
+        startMsOf(other) <= timeMs &&
+        (segments.length === 0 || timeMs >= end.timeMs) &&
+        compareAge(lastConfirmed(other), lastConfirmed(chain)) > 0 &&
+        other.end.revision >= end.revision &&
+        (segments.length === 0 || other.fulls.at(-1)!.index >= end.index),
     )
   );
 }
 
-function listOf(chains: readonly UsableChain[]): string {
-  const describe = (point: Point) => `${describePoint(point)} at ${iso(point.timeMs)}`;
-  return chains
-    .map((chain) => `\n  ${chain.name}: from ${describe(chain.fulls[0])} to ${describe(chain.end)}`)
-    .join("");
+/** The first snapshot's time, unless a wrong clock has put it after later objects. */
+function startMsOf(chain: UsableChain): number {
+  return Math.min(...[...chain.fulls, lastConfirmed(chain)].map(({ timeMs }) => timeMs));
 }
 
-/** Returns the last time mark that is not after `timeMs`. */
-async function pointAt(archive: Archive, chain: UsableChain, timeMs: number): Promise<Point> {
-  const full = chain.fulls.findLast((candidate) => candidate.timeMs <= timeMs)!;
-  const gap = gapsOf(chain).find(({ last }) => last > full.index);
-  const segments = chain.segments.filter(
-    ({ first, last }) => last > full.index && first < (gap?.first ?? Number.POSITIVE_INFINITY),
-  );
-  let point: Point = full;
-  if (point.timeMs === timeMs) return point;
-  for await (const header of readAhead(segments, ({ name }) => archive.header(name))) {
-    if (header instanceof ObjectError) throw unreachable(header.message, point);
-    for (const [index, revision, markMs] of header.marks) {
-      if (index <= point.index) continue;
-      if (markMs > timeMs) return point;
-      point = { index, revision, timeMs: markMs };
-    }
-  }
-  if (gap === undefined || point.timeMs === timeMs) return point;
-  throw unreachable(`${gapName(chain, gap)} is missing or has expired`, point);
+function listOf(chains: readonly UsableChain[]): string {
+  return chains
+    .map(
+      (chain) =>
+        `\n  ${chain.name}: from ${describeMoment(chain.fulls[0])} to ${describeMoment(chain.end)}`,
+    )
+    .join("");
 }

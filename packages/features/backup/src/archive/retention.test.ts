@@ -10,7 +10,7 @@ const clean = (sketch: SketchedArchive, hours: number, keepDaily = 0) =>
   applyRetention(
     sketch.archive,
     { windowMs: hours * HOUR_MS, keepDaily, clusterId: sketch.clusterId },
-    sketch.timeMs,
+    { timeMs: sketch.timeMs, archiveClockMs: sketch.archiveClockMs },
     (full) =>
       verifyReplacement(
         {
@@ -136,9 +136,9 @@ test("retention removes nothing while the snapshot that replaces it is corrupt",
   const sketch = everySixHours(2);
   const name = fullDataName((await sketch.archive.chains())[0]!.fulls.at(-3)!, "db");
   sketch.destination.objects.set(name, Buffer.from("altered"));
-  const { removedCount, warnings } = await clean(sketch, 12);
+  const { removedCount, damage } = await clean(sketch, 12);
   assert.equal(removedCount, 0);
-  assert.ok(warnings[0]!.includes(name));
+  assert.ok(damage[0]!.message.includes(name));
 });
 
 test("retention removes nothing while a segment after the replacement is missing or corrupt", async () => {
@@ -147,9 +147,9 @@ test("retention removes nothing while a segment after the replacement is missing
     const { name } = (await sketch.archive.chains())[0]!.segments.at(-2)!;
     if (isMissing) sketch.destination.objects.delete(name);
     else sketch.destination.objects.set(name, Buffer.from("altered"));
-    const { removedCount, warnings } = await clean(sketch, 12);
+    const { removedCount, damage } = await clean(sketch, 12);
     assert.equal(removedCount, 0);
-    assert.ok(warnings[0]!.includes(name));
+    assert.ok(damage[0]!.message.includes(name));
   }
 });
 
@@ -186,5 +186,14 @@ test("a rejected deletion is a warning", async () => {
   assert.deepEqual(await clean(sketch, 12), {
     removedCount: 0,
     warnings: ["cannot remove an expired backup: object is locked"],
+    damage: [],
   });
+});
+
+test("retention is not affected by a wall clock that jumps forward", async () => {
+  const sketch = everySixHours(1);
+  sketch.jumpClock(10_000);
+  assert.equal((await clean(sketch, 48)).removedCount, 0);
+  sketch.write(0, 48);
+  assert.ok((await clean(sketch, 48)).removedCount > 0);
 });

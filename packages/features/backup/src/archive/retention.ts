@@ -3,13 +3,15 @@
  * because a newer full snapshot replaces it, never because something is missing from a listing.
  */
 
-import { messageOf, orObjectError } from "../errors.ts";
-import type { Manifest } from "../format/metadata.ts";
-import { chainStartMs, fullDataName, manifestName } from "../format/names.ts";
+import { type Damage, messageOf, orObjectError } from "../errors.ts";
+import type { Manifest, Point } from "../format/metadata.ts";
+import { chainStartMs, fullDataName, manifestName, parseName } from "../format/names.ts";
 import type { Archive } from "./archive.ts";
 import {
   type Chain,
   clusterOf,
+  compareAge,
+  isSameCluster,
   isUsable,
   resetAfter,
   supersedingFull,
@@ -30,6 +32,12 @@ export interface RetentionPolicy {
   readonly clusterId: string;
 }
 
+/** The current time by the wall clock and by the archive clock. */
+export interface Now {
+  readonly timeMs: number;
+  readonly archiveClockMs: number;
+}
+
 export interface Removal {
   readonly chain: Chain;
   /**
@@ -45,12 +53,14 @@ export interface Removal {
 export function planRetention(
   allChains: readonly Chain[],
   policy: RetentionPolicy,
-  nowMs: number,
+  now: Now,
 ): Removal[] {
   const usable = allChains.filter(isUsable);
-  const own = usable.filter((chain) => clusterOf(chain) === policy.clusterId);
-  const windowStartMs = nowMs - policy.windowMs;
-  const kept = fullsToKeep(own, policy.keepDaily, windowStartMs);
+  const own = usable.filter((chain) => isSameCluster(clusterOf(chain), policy.clusterId));
+  // Both clocks must agree, so that no jump of the wall clock expires a recent snapshot.
+  const isExpired = ({ timeMs, archiveClockMs = 0 }: Point): boolean =>
+    Math.min(now.timeMs - timeMs, now.archiveClockMs - archiveClockMs) >= policy.windowMs;
+  const kept = fullsToKeep(own, policy.keepDaily, isExpired);
   // Keep a full snapshot of the chain that followed a reset. Otherwise the reset could no longer be
   // detected.
   for (const chain of usable) {
@@ -60,9 +70,8 @@ export function planRetention(
   const removals: Removal[] = [];
   for (const chain of own) {
     if (resetAfter(chain, usable) !== undefined) continue;
-    const superseding = supersedingFull(chain, usable, windowStartMs);
-    const replacement =
-      superseding ?? chain.fulls.findLast(({ timeMs }) => timeMs <= windowStartMs);
+    const superseding = supersedingFull(chain, usable, isExpired);
+    const replacement = superseding ?? chain.fulls.findLast(isExpired);
     if (replacement === undefined) continue;
     const limit = superseding === undefined ? replacement.index : Number.POSITIVE_INFINITY;
     removals.push({
@@ -75,7 +84,7 @@ export function planRetention(
   }
   // A writer that was killed during its first full snapshot leaves a chain that contains only stray
   // files.
-  const base = own.flatMap(({ fulls }) => fulls).findLast(({ timeMs }) => timeMs <= windowStartMs);
+  const base = own.flatMap(({ fulls }) => fulls).findLast(isExpired);
   for (const chain of allChains.filter(({ end }) => end === null)) {
     if (base === undefined || chainStartMs(chain.name) + DAY_MS > base.timeMs) continue;
     removals.push({ chain, replacement: base, fulls: [], segments: [], strays: chain.strays });
@@ -85,11 +94,15 @@ export function planRetention(
   );
 }
 
-function fullsToKeep(chains: readonly UsableChain[], keepDaily: number, windowStartMs: number) {
-  const newestFirst = chains.flatMap(({ fulls }) => fulls).sort((a, b) => b.timeMs - a.timeMs);
+function fullsToKeep(
+  chains: readonly UsableChain[],
+  keepDaily: number,
+  isExpired: (full: Manifest) => boolean,
+) {
+  const newestFirst = chains.flatMap(({ fulls }) => fulls).sort((a, b) => compareAge(b, a));
   const kept = new Set(newestFirst.slice(0, NEWEST_FULLS));
   const days = new Set<number>();
-  for (const full of newestFirst.filter(({ timeMs }) => timeMs <= windowStartMs)) {
+  for (const full of newestFirst.filter(isExpired)) {
     const day = Math.floor(full.timeMs / DAY_MS);
     if (days.has(day) || days.size === keepDaily) continue;
     days.add(day);
@@ -99,27 +112,33 @@ function fullsToKeep(chains: readonly UsableChain[], keepDaily: number, windowSt
 }
 
 /**
- * Returns the number of removed objects, and a warning for each chain that was not cleaned up.
+ * Returns the number of removed objects. For each chain that was not cleaned up, it returns either
+ * a warning or the damage that prevented it.
  *
- * @param verify - rejects unless the snapshot and the log after it can be restored.
+ * @param verify - resolves with null if the snapshot and the log after it can be restored.
  */
 export async function applyRetention(
   archive: Archive,
   policy: RetentionPolicy,
-  nowMs: number,
-  verify: (replacement: Manifest) => Promise<void>,
-): Promise<{ removedCount: number; warnings: string[] }> {
+  now: Now,
+  verify: (replacement: Manifest) => Promise<Damage | null>,
+): Promise<{ removedCount: number; warnings: string[]; damage: Damage[] }> {
   let removedCount = 0;
   const warnings: string[] = [];
-  const verifications = new Map<Manifest, Promise<void>>();
-  for (const removal of planRetention(await archive.chains(), policy, nowMs)) {
+  const damage = new Set<Damage>();
+  const verifications = new Map<Manifest, Promise<Damage | null>>();
+  for (const removal of planRetention(await archive.chains(), policy, now)) {
     const { replacement } = removal;
     if (!verifications.has(replacement)) verifications.set(replacement, verify(replacement));
     try {
-      await verifications.get(replacement);
+      const found = await verifications.get(replacement)!;
+      if (found !== null) {
+        damage.add(found);
+        continue;
+      }
     } catch (error) {
       warnings.push(
-        `kept expired backups, because their replacement failed verification: ${messageOf(error)}`,
+        `kept expired backups, because their replacement could not be verified: ${messageOf(error)}`,
       );
       continue;
     }
@@ -134,7 +153,7 @@ export async function applyRetention(
       warnings.push(`cannot remove an expired backup: ${messageOf(error)}`);
     }
   }
-  return { removedCount, warnings };
+  return { removedCount, warnings, damage: [...damage] };
 }
 
 /**
@@ -143,17 +162,23 @@ export async function applyRetention(
  */
 async function namesOf(archive: Archive, removal: Removal): Promise<string[]> {
   const names = [...removal.segments];
-  for (const { name, index } of removal.strays) {
-    // The listing may have omitted the manifest.
-    const manifest = await orObjectError(archive.manifest(removal.chain.name, index));
-    if (manifest === null || name.endsWith(".tmp")) names.push(name);
-  }
   for (const full of removal.fulls) {
     names.push(
       manifestName(full.chain, full.index),
       fullDataName(full, "db"),
       fullDataName(full, "v2"),
     );
+  }
+  const remaining = new Set(removal.chain.damage.map(({ object }) => object));
+  for (const name of names) remaining.delete(name);
+  for (const { name } of removal.strays) {
+    const stray = parseName(name)!;
+    if (stray.kind === "damage-mark" && remaining.has(stray.object)) continue;
+    // The listing may have omitted the manifest.
+    const isNeeded =
+      stray.kind === "full-data" &&
+      (await orObjectError(archive.manifest(stray.chain, stray.index))) !== null;
+    if (!isNeeded) names.push(name);
   }
   return names;
 }

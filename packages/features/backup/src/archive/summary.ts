@@ -3,7 +3,15 @@
 import { ObjectError, orObjectError } from "../errors.ts";
 import type { Manifest, Point } from "../format/metadata.ts";
 import type { Archive } from "./archive.ts";
-import { type Chain, isUsable, resetAfter, restorableRanges, type UsableChain } from "./chains.ts";
+import {
+  type Chain,
+  isUsable,
+  lastConfirmed,
+  problemsOf,
+  resetAfter,
+  restorableRanges,
+  type UsableChain,
+} from "./chains.ts";
 
 export interface PointSummary {
   readonly index: number;
@@ -23,8 +31,10 @@ export interface ChainSummary {
   /** `clusterId` and `memberId` are null if the chain has no readable full snapshot. */
   readonly clusterId: string | null;
   readonly memberId: string | null;
-  /** The inclusive ranges that can be restored. Only the object names are checked. */
+  /** The inclusive ranges that can be restored, according to the listing and the damage marks. */
   readonly ranges: readonly { readonly from: PointSummary; readonly to: PointSummary }[];
+  /** The last time at which the chain is known to have held every write. Null without a snapshot. */
+  readonly currentAt: string | null;
   readonly fulls: readonly FullSummary[];
   readonly segments: number;
   readonly sizeBytes: number;
@@ -61,11 +71,12 @@ export async function summarize(
       clusterId: chain.fulls[0]?.clusterId ?? null,
       memberId: chain.fulls.at(-1)?.memberId ?? null,
       ranges: isUsable(chain) ? await rangesOf(archive, chain) : [],
+      currentAt: isUsable(chain) ? new Date(lastConfirmed(chain).timeMs).toISOString() : null,
       fulls: chain.fulls.map(summarizeFull),
       segments: chain.segments.length,
       sizeBytes: chain.sizeBytes,
       protected: isUsable(chain) && resetAfter(chain, usable) !== undefined,
-      problems: chain.problems.map(({ message }) => message),
+      problems: problemsOf(chain),
     });
   }
   return summaries;

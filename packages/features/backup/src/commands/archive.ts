@@ -9,8 +9,10 @@ import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { asCommandError } from "@kvorum/etcdutl/restore";
 import type { Session } from "@kvorum/feature-kit/command";
 import { Archive } from "../archive/archive.ts";
+import { lastConfirmed } from "../archive/chains.ts";
 import { findRestorePoint, type RestorePoint, type Target } from "../archive/restore-point.ts";
-import { parseLocation } from "../destination/location.ts";
+import { iso } from "../archive/timeline.ts";
+import { DEFAULT_S3_SETTINGS, parseLocation } from "../destination/location.ts";
 import { openDestination } from "../destination/open-destination.ts";
 import { BackupError } from "../errors.ts";
 import { readIdentities } from "../format/encryption.ts";
@@ -46,6 +48,7 @@ export async function withArchive<Result>(
       throw new BackupError(`the directory ${location.path} does not exist`);
     }
     const s3 = {
+      ...DEFAULT_S3_SETTINGS,
       endpoint: setting(session, "backup-s3-endpoint"),
       region: setting(session, "backup-s3-region"),
       isPathStyle: flags.isChanged("backup-s3-path-style")
@@ -54,6 +57,7 @@ export async function withArchive<Result>(
       caFile: setting(session, "backup-s3-ca-file"),
       credentialsFile: setting(session, "backup-s3-credentials-file"),
       credentialsCommand: setting(session, "backup-s3-credentials-command"),
+      credentialsSource: setting(session, "backup-s3-credentials-source"),
     };
     const identityFile = decrypts ? setting(session, "backup-age-identity-file") : "";
     const identities = identityFile === "" ? [] : await readIdentities(identityFile);
@@ -98,10 +102,9 @@ export async function withReplayContext<Result>(
 
 export async function selectPoint(session: Session, archive: Archive, target: Target) {
   const chains = await archive.chains();
-  return {
-    chains,
-    point: await findRestorePoint(archive, chains, target, session.flags.string("chain")),
-  };
+  const point = await findRestorePoint(archive, chains, target, session.flags.string("chain"));
+  if (point.warning !== null) session.note(`Warning: ${point.warning}`);
+  return { chains, point };
 }
 
 /** Runs `body` with the state at `point`. */
@@ -126,10 +129,9 @@ export function withState<Result>(
 export function describeSource(archive: Archive, point: RestorePoint): string[] {
   const { chain, stop, timeMs } = point;
   const full = basesOf(point)[0]!;
-  const iso = (ms: number) => new Date(ms).toISOString();
   return [
     `Archive:    ${archive.destination.url}`,
-    `Chain:      ${chain.name} of cluster ${full.clusterId}`,
+    `Chain:      ${chain.name} of cluster ${full.clusterId}, current at ${iso(lastConfirmed(chain).timeMs)}`,
     `Snapshot:   ${describePoint(full)} at ${iso(full.timeMs)}, ${formatSize(full.db.sizeBytes)}`,
     `Replay to:  ${stop.kind} ${stop.value}${timeMs === null ? "" : ` at ${iso(timeMs)}`}`,
   ];

@@ -16,6 +16,10 @@ const archiveFlags: readonly FlagSpec[] = [
     "file in the format of ~/.aws/credentials; by default the AWS_* variables",
   ),
   text("backup-s3-credentials-command", "shell command that prints AWS's credential_process JSON"),
+  text(
+    "backup-s3-credentials-source",
+    "get credentials from AWS: web-identity, container or instance",
+  ),
 ];
 
 const replayFlags: readonly FlagSpec[] = [
@@ -54,7 +58,7 @@ export const backupCommand: Command = {
     {
       name: "status",
       summary: "Shows which member writes the backups, and how far behind they are",
-      notes: "Exits with 1 if there is no healthy writer, or if one of its operations is failing.",
+      notes: "Exits with 1 unless there is a writer, and the state of every writer is ok.",
       load: async () => (await import("./status.ts")).run,
     },
     {

@@ -87,7 +87,10 @@ test("an archive in a directory", async (t) => {
 
   await t.test("list, status and the metrics describe it", async () => {
     const [listed] = (await backupJson("list", from)).chains;
-    assert.deepEqual((await backupJson("list", ...via)).chains, [listed]);
+    // A heartbeat may be archived between the two listings.
+    const [served] = (await backupJson("list", ...via)).chains;
+    const { currentAt, sizeBytes } = listed;
+    assert.deepEqual({ ...served, currentAt, sizeBytes }, listed);
     assert.deepEqual([listed.name, listed.fulls.length, listed.ranges[0].to], [chain, 2, before]);
     assert.match(
       (await backup("status", ...via)).stdout,
@@ -122,7 +125,7 @@ test("an archive in a directory", async (t) => {
         [`${snapshot}.json`, fs.rmSync, "is missing", points[2]!, "works"],
       ] as const) {
         const copy = temporary(t);
-        fs.cpSync(archive, copy, { recursive: true });
+        fs.cpSync(archive, copy, { recursive: true, filter: (path) => !path.includes(".idle") });
         corrupt(join(copy, name));
         const point =
           last === points[2] && target === "works"
@@ -215,6 +218,27 @@ test("an archive in a directory", async (t) => {
   );
 
   await t.test(
+    "only restores of the same state get the same cluster ID, whatever the token",
+    async () => {
+      const ids: string[] = [];
+      for (const { index } of [points[0]!, points[0]!, points[1]!]) {
+        const flags = [
+          `--index=${index}`,
+          "--initial-cluster-token=fixed",
+          `--data-dir=${temporary(t)}`,
+        ];
+        ids.push((await backupJson("restore", from, ...flags)).clusterId);
+      }
+      assert.deepEqual([ids[0] === ids[1], ids[0] === ids[2]], [true, false]);
+      await using restored = await startRestored([from]);
+      const { header } = await connect(t, restored.member).etcd.client.unary(kv.range, {
+        key: Buffer.from("x"),
+      });
+      assert.equal(header!.clusterId.toString(16), restored.result.clusterId);
+    },
+  );
+
+  await t.test(
     "an emptied member with the same IDs starts a new chain and leaves the old one",
     async () => {
       await member.stop();
@@ -240,23 +264,27 @@ test("retention removes old objects only if their replacement replays", async (t
   await put("a", "1");
   const { index } = await backupJson("now", ...via);
   await member.stop();
-  const segments = () => fs.readdirSync(join(archive, `${chain}/log`));
-  const [expired] = segments();
+  const expired = fs
+    .readdirSync(join(archive, `${chain}/log`))
+    .find((name) => name.endsWith(".seg"));
 
   // The checksums stay valid, but the snapshot no longer restores the state that it should.
   const path = join(archive, `${chain}/full/${index.toString(16).padStart(16, "0")}.json`);
-  const original = fs.readFileSync(path);
-  fs.writeFileSync(path, withWrongHash(original));
+  fs.writeFileSync(path, withWrongHash(fs.readFileSync(path)));
   member.flags = [...member.flags, "--backup-retention=1ms"];
   await member.start();
-  const { errors } = await waitForWriter(via, (status) => "retention" in status.errors);
-  assert.match(errors["retention"]!, /kept expired backups.*\.json differs from the replay/);
-  assert.ok(segments().includes(expired!));
+  while (!/kept expired backups.*\.json differs from the replay/.test(member.output))
+    await sleep(20);
 
-  await member.stop();
-  fs.writeFileSync(path, original);
-  await member.start();
-  while (segments().includes(expired!)) await sleep(20);
+  // The member replaces the damaged chain. Only the new chain's snapshot makes the old log obsolete.
+  await waitForWriter(via, (status) => status.chain !== null && status.chain !== chain);
+  while (fs.existsSync(join(archive, `${chain}/log/${expired}`))) await sleep(20);
+  while (!member.output.includes("removed expired backups")) await sleep(20);
+  assert.match(
+    member.output,
+    /archive is damaged.*archived a full snapshot.*removed expired backups/s,
+  );
+  assert.doesNotMatch(member.output, /removed expired backups.*kept expired backups/s);
 });
 
 test("an encrypted archive opens with the age program", {
@@ -292,6 +320,7 @@ test("an encrypted archive opens with the age program", {
     stdio: "pipe",
   });
   for (const file of fs.readdirSync(join(archive, `${chain}/log`))) {
+    if (!file.endsWith(".seg")) continue;
     assert.match(
       fs.readFileSync(join(archive, `${chain}/log`, file), "latin1"),
       /^\{[^\n]*\}\nage-encryption\.org/,

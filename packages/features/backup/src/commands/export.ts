@@ -32,9 +32,17 @@ export const run = defineRun(
             "Warning: a snapshot file cannot hold the v2 keys and accounts; 'kvorum backup restore' keeps them",
           );
         }
-        session.print({ path, chain: point.chain.name, index, revision, keys: store.keysCount }, [
-          `Exported ${describePoint(state)} with ${count(store.keysCount, "key")} to ${path}`,
-        ]);
+        session.print(
+          {
+            path,
+            chain: point.chain.name,
+            index,
+            revision,
+            keys: store.keysCount,
+            warning: point.warning,
+          },
+          [`Exported ${describePoint(state)} with ${count(store.keysCount, "key")} to ${path}`],
+        );
       });
     });
   },

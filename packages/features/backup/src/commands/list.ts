@@ -25,6 +25,9 @@ function blocksOf(chain: ChainSummary): Block[] {
   if (fulls.length === 0) return [title, ...notes, "It cannot be restored."];
   if (chain.protected)
     notes.push("Retention keeps it, because the cluster was emptied or replaced afterwards.");
+  // A member of an earlier release does not report the time.
+  if (chain.currentAt && problems.length === 0)
+    notes.push(`It held every write at ${chain.currentAt}.`);
   const span = (from: number, to: number) => (from === to ? from : `${from}-${to}`);
   return [
     `${title}, cluster ${clusterId}`,

@@ -26,7 +26,7 @@ import {
 } from "@kvorum/testkit";
 import { Archive } from "../archive/archive.ts";
 import { findRestorePoint } from "../archive/restore-point.ts";
-import { parseLocation, type S3Settings } from "../destination/location.ts";
+import { DEFAULT_S3_SETTINGS, parseLocation } from "../destination/location.ts";
 import { openDestination } from "../destination/open-destination.ts";
 import { OfflineStore } from "../replay/offline-store.ts";
 import { replayTo } from "../replay/replay.ts";
@@ -45,14 +45,6 @@ const SEGMENT_INTERVAL_MS = 200;
 const RESTORES = 100;
 const ROUNDS = Number(process.env["KVORUM_BACKUP_ROUNDS"] ?? 2);
 const MEMBER_FLAGS = ["--enable-v2=true", "--bcrypt-cost=4", "--unsafe-no-fsync"];
-const NO_S3: S3Settings = {
-  endpoint: "",
-  region: "",
-  isPathStyle: false,
-  caFile: "",
-  credentialsFile: "",
-  credentialsCommand: "",
-};
 
 async function runScenario(t: TestContext, url: string, server: Seaweed | null): Promise<void> {
   const seed = Number(process.env["KVORUM_BACKUP_SEED"] ?? randomBytes(3).readUIntBE(0, 3));
@@ -130,7 +122,7 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
   assert.deepEqual([verified.depth, verified.fullsCount], ["replay", 2]);
 
   using work = TemporaryDirectory.create({ name: "replay" });
-  const s3 = server?.settings ?? NO_S3;
+  const s3 = server?.settings ?? DEFAULT_S3_SETTINGS;
   const archive = new Archive(
     await openDestination({ location: parseLocation(url), s3, environment: {} }),
   );

@@ -8,6 +8,7 @@ import { describePoint } from "../format/metadata.ts";
 import type { OfflineStore } from "../replay/offline-store.ts";
 import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
 import { count } from "./count.ts";
+import { bindToState } from "./restored-cluster.ts";
 import { readTarget } from "./target.ts";
 
 /**
@@ -29,9 +30,9 @@ export const run = defineRun((session) => {
       ...describeTarget(target, givenBump, newRevision),
     ];
     if (flags.bool("dry-run")) {
-      const { chain, stop } = point;
+      const { chain, stop, warning } = point;
       session.print(
-        { chain: chain.name, [stop.kind]: stop.value, dataDir: target.dataDirectory },
+        { chain: chain.name, [stop.kind]: stop.value, dataDir: target.dataDirectory, warning },
         plan,
       );
       return;
@@ -39,23 +40,27 @@ export const run = defineRun((session) => {
     for (const line of plan) session.note(line);
     await withState(session, archive, point, async (state) => {
       const bumpRevision = givenBump ?? newRevision - state.revision;
-      await writeDataDirectory(session, state, target, bumpRevision);
       const { index, revision, store } = state;
+      const cluster = bindToState(target.cluster, { index, digest: state.digest(), bumpRevision });
+      await writeDataDirectory(session, state, { ...target, cluster }, bumpRevision);
+      const clusterId = cluster.clusterId.toString(16);
       const chain = point.chain.name;
       const revisionFlag =
         bumpRevision === 0 ? "--keep-revisions" : `--bump-revision ${bumpRevision}`;
       const others = [
-        "Restore each other member with the same state:",
+        `Only members with the same state can join cluster ${clusterId}. Restore each other member with:`,
         `  --chain ${chain} --index ${index} ${revisionFlag}`,
       ];
       session.print(
         {
           dataDir: target.dataDirectory,
+          clusterId,
           chain,
           index,
           revision,
           bumpRevision,
           keys: store.keysCount,
+          warning: point.warning,
         },
         [
           `Restored ${describePoint(state)} with ${count(store.keysCount, "key")} to ${target.dataDirectory}`,

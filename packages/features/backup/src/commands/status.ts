@@ -5,6 +5,7 @@ import {
   ADMIN_CALLS,
   type ClusterBackupStatus,
   type MemberBackupStatus,
+  stateOf,
 } from "../writer/status.ts";
 import { callMember } from "./member-call.ts";
 
@@ -25,7 +26,7 @@ export const run = defineRun(async (session) => {
       name,
       id,
       backup.role,
-      isWorking(backup) ? "ok" : "failing",
+      stateOf(backup),
       `${backup.lagSeconds.toFixed(1)}s`,
       backup.destination,
     ];
@@ -38,13 +39,9 @@ export const run = defineRun(async (session) => {
     ...writers.flatMap(({ name, backup }) => ["", `Writer ${name}`, ...detailsOf(backup)]),
     ...(writers.length === 0 ? ["", "No member is writing backups."] : []),
   ]);
-  const isHealthy = writers.length > 0 && writers.every(({ backup }) => isWorking(backup));
+  const isHealthy = writers.length > 0 && writers.every(({ backup }) => stateOf(backup) === "ok");
   return isHealthy ? ExitCode.Success : ExitCode.Error;
 });
-
-function isWorking({ healthy, errors }: MemberBackupStatus): boolean {
-  return healthy && Object.keys(errors).length === 0;
-}
 
 function detailsOf({
   activity,

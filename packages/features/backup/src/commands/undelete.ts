@@ -3,7 +3,7 @@ import { type Client, ClientError, kv } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import type { Chain } from "../archive/chains.ts";
+import { type Chain, compareAge } from "../archive/chains.ts";
 import type { RestorePoint, Target } from "../archive/restore-point.ts";
 import { describePoint } from "../format/metadata.ts";
 import { hasArchive, selectPoint, withArchive, withState } from "./archive.ts";
@@ -102,7 +102,10 @@ async function withPast(
  */
 function isNewestChain({ chain }: RestorePoint, chains: readonly Chain[]): boolean {
   return chains.every(
-    ({ fulls }) => (fulls[0]?.chainStart.timeMs ?? 0) < chain.end.timeMs || fulls === chain.fulls,
+    ({ fulls }) =>
+      fulls === chain.fulls ||
+      fulls[0] === undefined ||
+      compareAge(fulls[0].chainStart, chain.end) < 0,
   );
 }
 

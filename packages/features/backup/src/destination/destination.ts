@@ -8,7 +8,10 @@ export interface ListedObject {
   readonly sizeBytes: number;
 }
 
-export type Source = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+/** The contents of an object. A function is called again if an upload must start over. */
+export type Source = readonly Uint8Array[] | (() => AsyncIterable<Uint8Array>);
+
+export const openSource = (source: Source) => (typeof source === "function" ? source() : source);
 
 /** Methods reject with an Error that names the cause if the destination is unavailable. */
 export interface Destination {

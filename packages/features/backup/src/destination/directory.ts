@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { systemCodeOf } from "@kvorum/storage";
 import { BackupError } from "../errors.ts";
 import { SPARE_DISK_BYTES } from "../limits.ts";
-import type { Destination, ListedObject, Source } from "./destination.ts";
+import { type Destination, type ListedObject, openSource, type Source } from "./destination.ts";
 
 /** How many bytes are written between checks of the free space. */
 const SPACE_CHECK_BYTES = 16 << 20;
@@ -80,7 +80,7 @@ export class DirectoryDestination implements Destination {
     const file = await fs.open(path, "wx", 0o600);
     try {
       let uncheckedBytes = SPACE_CHECK_BYTES;
-      for await (const chunk of source) {
+      for await (const chunk of openSource(source)) {
         if (uncheckedBytes >= SPACE_CHECK_BYTES) {
           await this.#requireSpace();
           // Sync periodically, because one large sync at the end would stall the member's WAL

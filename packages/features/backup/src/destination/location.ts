@@ -18,14 +18,34 @@ export interface S3Settings {
   readonly caFile: string;
   readonly credentialsFile: string;
   readonly credentialsCommand: string;
+  readonly credentialsSource: string;
+  /** The value of the `x-amz-server-side-encryption` header. */
+  readonly sse: string;
+  readonly sseKmsKeyId: string;
 }
 
-type Variables = Readonly<Record<string, string | undefined>>;
+export const DEFAULT_S3_SETTINGS: S3Settings = {
+  endpoint: "",
+  region: "",
+  isPathStyle: false,
+  caFile: "",
+  credentialsFile: "",
+  credentialsCommand: "",
+  credentialsSource: "",
+  sse: "",
+  sseKmsKeyId: "",
+};
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export function awsEndpoint(service: "s3" | "sts", region: string): string {
+  return `https://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+}
 
 /** Returns the endpoint from the flag or the environment, unvalidated. Empty for AWS. */
 export function configuredEndpoint(
   { endpoint }: Pick<S3Settings, "endpoint">,
-  environment: Variables,
+  environment: Environment,
 ): string {
   return endpoint || environment["AWS_ENDPOINT_URL_S3"] || environment["AWS_ENDPOINT_URL"] || "";
 }
@@ -33,7 +53,7 @@ export function configuredEndpoint(
 /** Returns the configured endpoint, normalized for comparison and without credentials. Empty for AWS. */
 export function endpointOrigin(
   settings: Pick<S3Settings, "endpoint">,
-  environment: Variables,
+  environment: Environment,
 ): string {
   const endpoint = configuredEndpoint(settings, environment);
   if (endpoint === "") return "";

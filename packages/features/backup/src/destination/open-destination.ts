@@ -1,9 +1,8 @@
 import type { Destination } from "./destination.ts";
 import { DirectoryDestination } from "./directory.ts";
-import type { Location, S3Settings } from "./location.ts";
+import type { Environment, Location, S3Settings } from "./location.ts";
 import { S3Destination } from "./s3.ts";
 import { S3Client } from "./s3-client.ts";
-import type { Environment } from "./s3-credentials.ts";
 
 /** Validates the settings without accessing the archive. Rejects with a BackupError. */
 export async function openDestination(options: {
@@ -15,5 +14,5 @@ export async function openDestination(options: {
 }): Promise<Destination> {
   const { location, s3, environment, memberDirectories } = options;
   if (location.kind === "directory") return new DirectoryDestination(location, memberDirectories);
-  return new S3Destination(location, await S3Client.open(location.bucket, s3, environment));
+  return new S3Destination(location, s3, await S3Client.open(location.bucket, s3, environment));
 }

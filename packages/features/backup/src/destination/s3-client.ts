@@ -3,13 +3,13 @@
  * Content-Length and Content-MD5. Several S3 services reject `aws-chunked` and checksum trailers.
  */
 
-import { createHash, X509Certificate } from "node:crypto";
+import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import * as http from "node:http";
-import * as https from "node:https";
+import type { OutgoingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { decodeTextFile } from "@kvorum/base";
+import { HttpClient, type HttpResponse, pemCertificates, type TlsSettings } from "@kvorum/net";
 import { BackupError, messageOf } from "../errors.ts";
 import {
   CHUNK_BYTES,
@@ -18,8 +18,10 @@ import {
   S3_REQUEST_TIMEOUT_MS,
   S3_RETRY_MS,
 } from "../limits.ts";
-import { configuredEndpoint, type S3Settings } from "./location.ts";
-import { type CredentialsSource, type Environment, openCredentials } from "./s3-credentials.ts";
+import { proxyFor } from "./https-proxy.ts";
+import { awsEndpoint, configuredEndpoint, type Environment, type S3Settings } from "./location.ts";
+import { type CredentialsSource, openCredentials } from "./s3-credentials.ts";
+import { elementsOf, parseResponse, textOf } from "./xml.ts";
 
 export interface S3Request {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -30,25 +32,19 @@ export interface S3Request {
   readonly body?: Buffer;
 }
 
-export interface S3Response {
-  readonly status: number;
-  readonly headers: http.IncomingHttpHeaders;
-  readonly body: Buffer;
-}
-
 /** An error response from the server. */
 export class S3Error extends BackupError {
   readonly status: number;
   /** The S3 error code, such as `NoSuchKey`. Empty if the response has no code. */
   readonly code: string;
 
-  constructor(action: string, { status, headers, body }: S3Response) {
-    const xml = body.toString();
-    const code = xmlValues(xml, "Code")[0] ?? "";
+  constructor(action: string, { status, headers, body }: HttpResponse) {
+    const xml = parseResponse(body);
+    const code = textOf(xml, "Code") ?? "";
     const region = headers["x-amz-bucket-region"];
     const details = [
       `${status} ${code}`.trim(),
-      xmlValues(xml, "Message")[0]
+      textOf(xml, "Message")
         ?.replace(/\p{Cc}/gu, " ")
         .slice(0, 300),
       code === "RequestTimeTooSkewed" ? "check this host's clock" : undefined,
@@ -58,32 +54,11 @@ export class S3Error extends BackupError {
     this.status = status;
     this.code = code;
   }
-}
 
-const ENTITIES: Readonly<Record<string, string>> = {
-  amp: "&",
-  lt: "<",
-  gt: ">",
-  quot: '"',
-  apos: "'",
-};
-
-/**
- * Returns the raw contents of each `name` element. S3 responses never nest elements of the same
- * name.
- */
-export function xmlElements(xml: string, name: string): string[] {
-  return [...xml.matchAll(new RegExp(`<${name}>(.*?)</${name}>`, "gs"))].map((match) => match[1]!);
-}
-
-export function xmlValues(xml: string, name: string): string[] {
-  return xmlElements(xml, name).map((raw) =>
-    raw.replace(/&(#x[0-9a-f]{1,5}|#\d{1,6}|\w+);/gi, (whole, entity: string) =>
-      entity.startsWith("#")
-        ? String.fromCodePoint(Number(entity.replace("#", "0")))
-        : (ENTITIES[entity] ?? whole),
-    ),
-  );
+  /** Whether another request has changed the object during a conditional write. */
+  get isConflict(): boolean {
+    return this.status === 409 || this.code === "ConditionalRequestConflict";
+  }
 }
 
 const encode = (text: string): string =>
@@ -105,8 +80,7 @@ export function bucketAddress(
     "us-east-1";
   if (!/^[\w-]+$/.test(region))
     throw new BackupError(`invalid S3 region ${JSON.stringify(region)}`);
-  const endpoint =
-    configuredEndpoint(settings, environment) || `https://s3.${region}.amazonaws.com`;
+  const endpoint = configuredEndpoint(settings, environment) || awsEndpoint("s3", region);
   if (!/^https?:\/\/[^/@?#]+\/?$/i.test(endpoint) || !URL.canParse(endpoint)) {
     throw new BackupError(
       "the S3 endpoint must have the form https://HOST[:PORT] or http://HOST[:PORT]",
@@ -126,35 +100,37 @@ export class S3Client {
   readonly #url: string;
   readonly #region: string;
   readonly #credentials: CredentialsSource;
-  readonly #agent: http.Agent;
+  readonly #http: HttpClient;
 
   /** Validates the settings without contacting the server. Rejects with a BackupError. */
   static async open(bucket: string, settings: S3Settings, environment: Environment) {
     const address = bucketAddress(bucket, settings, environment);
-    const credentials = await openCredentials(settings, environment);
-    const ca = await readCa(settings.caFile);
-    const agent = address.url.startsWith("https:")
-      ? new https.Agent({ keepAlive: true, ca })
-      : new http.Agent({ keepAlive: true });
-    return new S3Client(address, credentials, agent);
+    const tls = await readTls(settings.caFile);
+    const credentials = await openCredentials(settings, {
+      environment,
+      tls,
+      region: address.region,
+    });
+    const proxy = proxyFor(address.url, environment);
+    return new S3Client(address, credentials, new HttpClient({ tls: () => tls, pool: {}, proxy }));
   }
 
   private constructor(
     address: { url: string; region: string },
     credentials: CredentialsSource,
-    agent: http.Agent,
+    http: HttpClient,
   ) {
     this.#url = address.url;
     this.#region = address.region;
     this.#credentials = credentials;
-    this.#agent = agent;
+    this.#http = http;
   }
 
   /**
    * Retries transient failures. Rejects with an S3Error for an error response, or with a
    * BackupError if there was no response.
    */
-  async send(request: S3Request): Promise<S3Response> {
+  async send(request: S3Request): Promise<HttpResponse> {
     const url = this.#urlOf(request);
     const action = `S3 ${request.method} ${url.origin}${url.pathname}`;
     for (let attempt = 1; ; attempt++) {
@@ -163,7 +139,8 @@ export class S3Client {
       try {
         const response = await this.#exchange(request, url, headers);
         // Completing an upload can fail after the server has already sent status 200.
-        const hasErrorBody = request.method === "POST" && response.body.includes("<Error>");
+        const hasErrorBody =
+          request.method === "POST" && elementsOf(parseResponse(response.body), "Error").length > 0;
         if (response.status < 300 && !hasErrorBody) return response;
         error = new S3Error(action, response);
       } catch (cause) {
@@ -172,13 +149,13 @@ export class S3Client {
       if (error instanceof S3Error && (error.status === 403 || error.code === "ExpiredToken")) {
         this.#credentials.invalidate();
       }
-      if (attempt === S3_ATTEMPTS || !isTransient(error)) throw error;
+      if (attempt === S3_ATTEMPTS || !isTransient(error, request)) throw error;
       await sleep(S3_RETRY_MS * 2 ** (attempt - 1) * (0.5 + Math.random()));
     }
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#http.close();
   }
 
   #urlOf({ key, query = {} }: S3Request): URL {
@@ -187,7 +164,7 @@ export class S3Client {
     return new URL(`${this.#url}${path}${search.length > 0 ? `?${search.join("&")}` : ""}`);
   }
 
-  async #sign({ method, headers, body }: S3Request, url: URL): Promise<http.OutgoingHttpHeaders> {
+  async #sign({ method, headers, body }: S3Request, url: URL): Promise<OutgoingHttpHeaders> {
     const { default: aws4 } = await import("aws4");
     const payload = body && {
       "Content-Type": "application/octet-stream",
@@ -206,52 +183,34 @@ export class S3Client {
     return aws4.sign(request, await this.#credentials.get()).headers ?? {};
   }
 
-  #exchange({ method, body }: S3Request, url: URL, headers: http.OutgoingHttpHeaders) {
-    return new Promise<S3Response>((resolve, reject) => {
-      const request = (url.protocol === "https:" ? https : http).request(url, {
-        method,
-        headers,
-        agent: this.#agent,
-        timeout: S3_IDLE_TIMEOUT_MS,
-        signal: AbortSignal.timeout(S3_REQUEST_TIMEOUT_MS),
-      });
-      request.on("timeout", () => request.destroy(new Error("the request timed out")));
-      request.on("error", reject);
-      request.on("response", (response) => {
-        const chunks: Buffer[] = [];
-        let sizeBytes = 0;
-        response.on("data", (chunk: Buffer) => {
-          chunks.push(chunk);
-          sizeBytes += chunk.length;
-          if (sizeBytes > CHUNK_BYTES) response.destroy(new Error("the response is too large"));
-        });
-        response.on("error", reject);
-        response.on("end", () => {
-          const { statusCode: status = 0, headers: received } = response;
-          resolve({ status, headers: received, body: Buffer.concat(chunks) });
-        });
-      });
-      request.end(body);
+  #exchange({ method, body }: S3Request, url: URL, headers: OutgoingHttpHeaders) {
+    return this.#http.send(url.href, {
+      method,
+      headers,
+      body,
+      idleTimeoutMs: S3_IDLE_TIMEOUT_MS,
+      signal: AbortSignal.timeout(S3_REQUEST_TIMEOUT_MS),
+      maxBodyBytes: CHUNK_BYTES,
     });
   }
 }
 
-function isTransient(error: BackupError): boolean {
+function isTransient(error: BackupError, { method }: S3Request): boolean {
   if (!(error instanceof S3Error)) return true;
   const { status, code } = error;
   if (status >= 500) return status !== 501;
-  return [200, 408, 409, 429].includes(status) || code === "RequestTimeout";
+  // After a conflict, a multipart upload cannot be completed. The caller must start a new one.
+  if (error.isConflict) return method !== "POST";
+  return [200, 408, 429].includes(status) || code === "RequestTimeout";
 }
 
-async function readCa(path: string): Promise<string | undefined> {
-  if (path === "") return undefined;
+async function readTls(caFile: string): Promise<TlsSettings> {
+  if (caFile === "") return {};
   try {
-    const pem = decodeTextFile(await readFile(path));
-    // Node.js silently ignores a file without certificates. Parse the first certificate to detect
-    // such a file.
-    void new X509Certificate(pem);
-    return pem;
+    const ca = decodeTextFile(await readFile(caFile));
+    if (pemCertificates(ca).length === 0) throw new Error("it contains no certificate");
+    return { ca };
   } catch (error) {
-    throw new BackupError(`S3 CA file ${path} is not a readable PEM file: ${messageOf(error)}`);
+    throw new BackupError(`S3 CA file ${caFile} is not a readable PEM file: ${messageOf(error)}`);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Loads S3 credentials from a file, a command or the environment. No metadata service is ever
- * contacted. Error messages never quote the input, because it contains secrets.
+ * Loads S3 credentials from a file, a command, a cloud service or the environment. Error messages
+ * never quote the input, because it contains secrets.
  */
 
 import { exec } from "node:child_process";
@@ -8,15 +8,14 @@ import { readFile } from "node:fs/promises";
 import { decodeTextFile } from "@kvorum/base";
 import { BackupError, messageOf } from "../errors.ts";
 import { CREDENTIALS_TIMEOUT_MS } from "../limits.ts";
-import type { S3Settings } from "./location.ts";
+import { type CloudContext, cloudSource, type FetchCredentials } from "./cloud-credentials.ts";
+import type { Environment, S3Settings } from "./location.ts";
 
 export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
 }
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface CredentialsSource {
   get(): Promise<Credentials>;
@@ -27,15 +26,17 @@ export interface CredentialsSource {
 /** Temporary credentials are renewed this long before they expire. */
 const RENEWAL_MARGIN_MS = 5 * 60_000;
 
-/** Rejects with a BackupError if the settings are invalid. Does not run the command yet. */
+/** Rejects with a BackupError if the settings are invalid. Runs no command and contacts no service. */
 export async function openCredentials(
-  { credentialsFile: path, credentialsCommand: command }: S3Settings,
-  environment: Environment,
+  { credentialsFile: path, credentialsCommand: command, credentialsSource: source }: S3Settings,
+  context: CloudContext,
 ): Promise<CredentialsSource> {
-  if (path !== "" && command !== "") {
-    throw new BackupError("set either an S3 credentials file or a credentials command, not both");
+  const { environment } = context;
+  if ([path, command, source].filter((setting) => setting !== "").length > 1) {
+    throw new BackupError("set only one of the S3 credentials file, command and source");
   }
-  if (command !== "") return commandSource(command, environment);
+  if (command !== "") return renewing("command", () => runCommand(command, environment));
+  if (source !== "") return renewing(`source ${source}`, cloudSource(source, context));
   const get =
     path === ""
       ? async () => fromEnvironment(environment)
@@ -60,7 +61,7 @@ function fromEnvironment(environment: Environment): Credentials {
   );
   if (credentials !== null) return credentials;
   throw new BackupError(
-    "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass a credentials file or command",
+    "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass a credentials file, command or source",
   );
 }
 
@@ -93,18 +94,19 @@ async function fromFile(path: string, profile: string): Promise<Credentials> {
   );
 }
 
-function commandSource(command: string, environment: Environment): CredentialsSource {
+/** Caches temporary credentials until they are about to expire. */
+function renewing(origin: string, fetch: FetchCredentials): CredentialsSource {
   let current: Promise<Credentials> | null = null;
   let renewAtMs = Number.POSITIVE_INFINITY;
   const renew = async (): Promise<Credentials> => {
     renewAtMs = Number.POSITIVE_INFINITY;
     try {
-      const fields = await runCommand(command, environment);
+      const fields = await fetch();
       const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = fields;
       const credentials = credentialsOf(AccessKeyId, SecretAccessKey, SessionToken);
       if (credentials === null) {
         throw new BackupError(
-          "the S3 credentials command printed no AccessKeyId or SecretAccessKey",
+          `the S3 credentials ${origin} returned no AccessKeyId or SecretAccessKey`,
         );
       }
       if (typeof Expiration === "string") renewAtMs = Date.parse(Expiration) - RENEWAL_MARGIN_MS;

@@ -7,24 +7,19 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { alternativeNames, buildCertificate } from "@kvorum/net/testing";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { CHUNK_BYTES } from "../limits.ts";
-import { parseLocation, type S3Settings } from "./location.ts";
+import { DEFAULT_S3_SETTINGS as DEFAULTS, parseLocation, type S3Settings } from "./location.ts";
 import { openDestination } from "./open-destination.ts";
 import { bucketAddress } from "./s3-client.ts";
 import { openCredentials } from "./s3-credentials.ts";
 
-const DEFAULTS: S3Settings = {
-  endpoint: "",
-  region: "",
-  isPathStyle: false,
-  caFile: "",
-  credentialsFile: "",
-  credentialsCommand: "",
-};
+const contextOf = (environment = {}) => ({ environment, region: "us-east-1", tls: {} });
 const environment = {
   AWS_ACCESS_KEY_ID: "id",
   AWS_SECRET_ACCESS_KEY: "secret",
@@ -36,6 +31,7 @@ const failure = (code: string) =>
 async function scripted(
   t: TestContext,
   respond: (request: IncomingMessage, count: number) => [number, string],
+  settings: Partial<S3Settings> = {},
 ) {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
@@ -47,6 +43,7 @@ async function scripted(
   await once(server.listen(0, "127.0.0.1"), "listening");
   const s3 = {
     ...DEFAULTS,
+    ...settings,
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   };
   const destination = await openDestination({
@@ -128,6 +125,90 @@ test("an upload that fails with status 200 and an error body is aborted", async 
   );
 });
 
+test("a conflict on completing an upload starts a new upload, with encryption headers", async (t) => {
+  let uploads = 0;
+  const respond = ({ method, url }: IncomingMessage): [number, string] => {
+    if (url!.includes("uploads=")) return [200, `<R><UploadId>u${++uploads}</UploadId></R>`];
+    if (method === "DELETE") return [404, failure("NoSuchUpload")];
+    return method === "POST" && uploads === 1
+      ? [409, failure("ConditionalRequestConflict")]
+      : [200, ""];
+  };
+  const { destination, requests } = await scripted(t, respond, {
+    sse: "aws:kms",
+    sseKmsKeyId: "k",
+  });
+  assert.equal(await destination.create("x", [Buffer.alloc(CHUNK_BYTES)]), true);
+  await destination.create("y", [Buffer.from("1")]);
+  await destination.read("y", 0, 1);
+  const describe = ({ method, url, headers }: IncomingMessage) =>
+    [
+      method,
+      url!.split("?")[1],
+      headers["x-amz-server-side-encryption"],
+      headers["x-amz-server-side-encryption-aws-kms-key-id"],
+    ]
+      .filter(Boolean)
+      .join(" ");
+  assert.deepEqual(requests.map(describe), [
+    ...[
+      "POST uploads= aws:kms k",
+      "PUT partNumber=1&uploadId=u1",
+      "POST uploadId=u1",
+      "DELETE uploadId=u1",
+    ],
+    ...["POST uploads= aws:kms k", "PUT partNumber=1&uploadId=u2", "POST uploadId=u2"],
+    ...["PUT aws:kms k", "GET"],
+  ]);
+  assert.match(
+    requests[0]!.headers.authorization!,
+    /SignedHeaders=.*x-amz-server-side-encryption;/,
+  );
+});
+
+test("a listing may use any XML syntax, but must be complete", async (t) => {
+  const xml = `<?xml version="1.0"?><ListBucketResult xmlns="s3"><Contents id="1"><Key><![CDATA[a&b/x]]></Key><Size>3</Size></Contents></ListBucketResult>`;
+  const { destination } = await scripted(t, (_, count) => [
+    200,
+    count === 1 ? xml : xml.slice(0, -9),
+  ]);
+  assert.deepEqual(await destination.list(), [{ name: "x", sizeBytes: 3 }]);
+  await assert.rejects(destination.list(), /did not return an S3 listing/);
+});
+
+test("HTTPS_PROXY tunnels requests, and the server's certificate is still verified", async (t) => {
+  const ca = buildCertificate({
+    commonName: "s3",
+    extensions: [alternativeNames("DNS:s3.localhost")],
+  });
+  const server = createSecureServer({ cert: ca.pem, key: ca.key }, (_, response) =>
+    response.end("data"),
+  );
+  const tunnels = new Set<string>();
+  const proxy = createServer().on("connect", ({ url, headers }, socket) => {
+    tunnels.add(`${url} ${headers["proxy-authorization"]}`);
+    socket.write("HTTP/1.1 200 OK\r\n\r\n");
+    server.emit("connection", socket);
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close());
+  const { port } = proxy.address() as AddressInfo;
+  using directory = TemporaryDirectory.create({ name: "ca" });
+  const caFile = join(directory.path, "ca.pem");
+  writeFileSync(caFile, ca.pem);
+  const read = async (host: string) => {
+    const destination = await openDestination({
+      location: parseLocation("s3://bucket"),
+      s3: { ...DEFAULTS, endpoint: `https://${host}:${port}`, isPathStyle: true, caFile },
+      environment: { ...environment, HTTPS_PROXY: `http://u:p%40@127.0.0.1:${port}` },
+    });
+    return `${await destination.read("x", 0, 4)}`;
+  };
+  assert.equal(await read("s3.localhost"), "data");
+  assert.deepEqual([...tunnels], [`s3.localhost:${port} Basic ${btoa("u:p@")}`]);
+  await assert.rejects(read("other.localhost"), /x509: certificate is valid for s3.localhost/);
+});
+
 test("a listing follows continuation tokens", async (t) => {
   const page = (key: string, next: string) =>
     `<ListBucketResult><IsTruncated>${next !== ""}</IsTruncated><NextContinuationToken>${next}</NextContinuationToken><Contents><Key>a&amp;b/${key}</Key><Size>3</Size></Contents></ListBucketResult>`;
@@ -170,25 +251,28 @@ test("a credentials file may have any common encoding, and is read again after a
   const text = (id: string) =>
     `\ufeff[other]\r\naws_access_key_id=no\r\n[default]\r\naws_access_key_id = ${id} # old\r\naws_secret_access_key="s/+"\r\n`;
   writeFileSync(credentialsFile, text("one"));
-  const source = await openCredentials({ ...DEFAULTS, credentialsFile }, {});
+  const source = await openCredentials({ ...DEFAULTS, credentialsFile }, contextOf());
   assert.deepEqual(await source.get(), { accessKeyId: "one", secretAccessKey: "s/+" });
   writeFileSync(credentialsFile, text("two"), "utf16le");
   assert.equal((await source.get()).accessKeyId, "two");
   await assert.rejects(
-    openCredentials({ ...DEFAULTS, credentialsFile }, { AWS_PROFILE: "other" }),
+    openCredentials({ ...DEFAULTS, credentialsFile }, contextOf({ AWS_PROFILE: "other" })),
     /profile \[other\] must set/,
   );
-  await assert.rejects(openCredentials(DEFAULTS, {}), /no S3 credentials/);
+  await assert.rejects(openCredentials(DEFAULTS, contextOf()), /no S3 credentials/);
 });
 
 test("a credentials command runs again only when its credentials are about to expire", async () => {
   const idsFrom = async (expiration: string) => {
     const credentialsCommand = `echo '{"AccessKeyId":"'$$'","SecretAccessKey":"s","Expiration":"${expiration}"}'`;
-    const source = await openCredentials({ ...DEFAULTS, credentialsCommand }, {});
+    const source = await openCredentials({ ...DEFAULTS, credentialsCommand }, contextOf());
     return new Set([(await source.get()).accessKeyId, (await source.get()).accessKeyId]).size;
   };
   assert.equal(await idsFrom("2999-01-01T00:00:00Z"), 1);
   assert.equal(await idsFrom("2001-01-01T00:00:00Z"), 2);
-  const broken = await openCredentials({ ...DEFAULTS, credentialsCommand: "echo secret" }, {});
+  const broken = await openCredentials(
+    { ...DEFAULTS, credentialsCommand: "echo secret" },
+    contextOf(),
+  );
   await assert.rejects(broken.get(), { message: "the S3 credentials command did not print JSON" });
 });

@@ -1,37 +1,42 @@
 /** An archive below a prefix of an S3 bucket. */
 
 import { BackupError, messageOf } from "../errors.ts";
-import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS } from "../limits.ts";
-import type { Destination, ListedObject, Source } from "./destination.ts";
-import { type S3Client, S3Error, type S3Request, xmlElements, xmlValues } from "./s3-client.ts";
+import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS, S3_UPLOAD_ATTEMPTS } from "../limits.ts";
+import { type Destination, type ListedObject, openSource, type Source } from "./destination.ts";
+import type { S3Settings } from "./location.ts";
+import { type S3Client, S3Error, type S3Request } from "./s3-client.ts";
+import { elementsOf, parseResponse, textOf } from "./xml.ts";
 
 export class S3Destination implements Destination {
   readonly url: string;
   readonly #prefix: string;
   readonly #client: S3Client;
+  /** Sent with the request that starts an object. S3 rejects them on reads and on parts. */
+  readonly #sseHeaders: Readonly<Record<string, string>>;
   /** Cleared once the server has reported that it does not support `If-None-Match`. */
   #hasConditionalWrites = true;
 
-  constructor(location: { url: string; prefix: string }, client: S3Client) {
+  constructor(location: { url: string; prefix: string }, settings: S3Settings, client: S3Client) {
     this.url = location.url;
     this.#prefix = location.prefix;
     this.#client = client;
+    this.#sseHeaders = sseHeadersOf(settings);
   }
 
   async list(): Promise<ListedObject[]> {
     const objects: ListedObject[] = [];
     const query: Record<string, string> = { "list-type": "2", prefix: this.#prefix };
     for (;;) {
-      const xml = (await this.#client.send({ method: "GET", key: "", query })).body.toString();
-      if (!xml.includes("<ListBucketResult")) {
+      const xml = parseResponse((await this.#client.send({ method: "GET", key: "", query })).body);
+      if (xml?.root?.name !== "ListBucketResult") {
         throw new BackupError(`${this.url}: the endpoint did not return an S3 listing`);
       }
-      for (const object of xmlElements(xml, "Contents")) {
-        const name = (xmlValues(object, "Key")[0] ?? "").slice(this.#prefix.length);
-        objects.push({ name, sizeBytes: Number(xmlValues(object, "Size")[0]) });
+      for (const object of elementsOf(xml, "Contents")) {
+        const name = (textOf(object, "Key") ?? "").slice(this.#prefix.length);
+        objects.push({ name, sizeBytes: Number(textOf(object, "Size")) });
       }
-      if (xmlValues(xml, "IsTruncated")[0] !== "true") return objects;
-      const [token] = xmlValues(xml, "NextContinuationToken");
+      if (textOf(xml, "IsTruncated") !== "true") return objects;
+      const token = textOf(xml, "NextContinuationToken");
       if (token === undefined || token === query["continuation-token"]) {
         throw new BackupError(`${this.url}: a truncated listing has no new continuation token`);
       }
@@ -55,14 +60,24 @@ export class S3Destination implements Destination {
 
   async create(name: string, source: Source): Promise<boolean> {
     const key = this.#prefix + name;
-    const parts = partsOf(source);
-    try {
-      const first = (await parts.next()).value ?? Buffer.alloc(0);
-      if (first.length < CHUNK_BYTES)
-        return await this.#createOnce({ method: "PUT", key, body: first });
-      return await this.#upload(key, first, parts);
-    } finally {
-      await parts.return();
+    for (let attempt = 1; ; attempt++) {
+      const parts = partsOf(source);
+      try {
+        const first = (await parts.next()).value ?? Buffer.alloc(0);
+        if (first.length === CHUNK_BYTES) return await this.#upload(key, first, parts);
+        return await this.#createOnce({
+          method: "PUT",
+          key,
+          headers: this.#sseHeaders,
+          body: first,
+        });
+      } catch (error) {
+        // After a conflict, S3 requires a new upload of all parts.
+        if (!(error instanceof S3Error && error.isConflict) || attempt === S3_UPLOAD_ATTEMPTS)
+          throw error;
+      } finally {
+        await parts.return();
+      }
     }
   }
 
@@ -83,7 +98,9 @@ export class S3Destination implements Destination {
     const isConditional = this.#hasConditionalWrites;
     try {
       await this.#client.send(
-        isConditional ? { ...request, headers: { "If-None-Match": "*" } } : request,
+        isConditional
+          ? { ...request, headers: { ...request.headers, "If-None-Match": "*" } }
+          : request,
       );
       return true;
     } catch (error) {
@@ -102,12 +119,17 @@ export class S3Destination implements Destination {
       method: "POST",
       key,
       query: { uploads: "" },
+      headers: this.#sseHeaders,
       body: Buffer.alloc(0),
     });
-    const [uploadId] = xmlValues(started.body.toString(), "UploadId");
+    const uploadId = textOf(parseResponse(started.body), "UploadId");
     if (uploadId === undefined)
       throw new BackupError(`${this.url}: the server returned no upload ID`);
-    const abort = () => client.send({ method: "DELETE", key, query: { uploadId } });
+    const abort = () =>
+      client.send({ method: "DELETE", key, query: { uploadId } }).catch((error: unknown) => {
+        // The server may have discarded the upload when it rejected its completion.
+        if (!(error instanceof S3Error && error.code === "NoSuchUpload")) throw error;
+      });
     const uploads: Promise<string>[] = [];
     const startPart = (body: Buffer): void => {
       const partNumber = String(uploads.length + 1);
@@ -146,6 +168,20 @@ export class S3Destination implements Destination {
   }
 }
 
+/** @throws BackupError */
+function sseHeadersOf({ sse, sseKmsKeyId }: S3Settings): Record<string, string> {
+  if (!["", "AES256", "aws:kms", "aws:kms:dsse"].includes(sse)) {
+    throw new BackupError("--backup-s3-sse must be AES256, aws:kms or aws:kms:dsse");
+  }
+  if (sseKmsKeyId !== "" && !sse.startsWith("aws:kms")) {
+    throw new BackupError("--backup-s3-sse-kms-key-id needs --backup-s3-sse=aws:kms");
+  }
+  return {
+    ...(sse && { "x-amz-server-side-encryption": sse }),
+    ...(sseKmsKeyId && { "x-amz-server-side-encryption-aws-kms-key-id": sseKmsKeyId }),
+  };
+}
+
 /**
  * Whether the error means that the server does not support `If-None-Match`. Status 400 alone does
  * not, because S3 also uses it for transient errors such as `ExpiredToken` and `RequestTimeout`.
@@ -159,7 +195,7 @@ function isConditionUnsupported({ status, code, message }: S3Error): boolean {
 async function* partsOf(source: Source): AsyncGenerator<Buffer, void> {
   let chunks: Uint8Array[] = [];
   let sizeBytes = 0;
-  for await (const chunk of source) {
+  for await (const chunk of openSource(source)) {
     chunks.push(chunk);
     sizeBytes += chunk.length;
     while (sizeBytes >= CHUNK_BYTES) {

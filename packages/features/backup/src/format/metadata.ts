@@ -1,7 +1,7 @@
 /**
- * The clear-text metadata of an archive: the manifest of a full snapshot and the header of a
- * segment. Both are JSON objects with a format version and a checksum. They never contain etcd keys
- * or values.
+ * The clear-text metadata of an archive: manifests of full snapshots, segment headers and
+ * heartbeats. All are JSON objects with a format version and a checksum. They never contain etcd
+ * keys or values.
  */
 
 import { createHash } from "node:crypto";
@@ -15,6 +15,18 @@ export interface Point {
   readonly revision: number;
   /** Unix time in milliseconds. */
   readonly timeMs: number;
+  /**
+   * Equal for two points if one member observed the whole period between them with a steady clock.
+   * 0 if the time is unreliable. Like `archiveClockMs`, it is absent in objects of earlier releases.
+   */
+  readonly clockEpoch?: number | undefined;
+  /** When the object was written, by the archive clock. See `ArchiveClock`. */
+  readonly archiveClockMs?: number | undefined;
+}
+
+/** Records that the chain's last entry was still the cluster's newest entry at `timeMs`. */
+export interface Heartbeat extends Point {
+  readonly chain: string;
 }
 
 /** Identifies a history by its last non-empty entry. */
@@ -50,6 +62,11 @@ export interface Manifest extends Point {
   readonly chain: string;
   /** The chain's first full snapshot, which retention may have removed. */
   readonly chainStart: Point;
+  /**
+   * The chains that were ahead of the cluster, or of another cluster, when this chain started.
+   * Absent in chains of earlier releases.
+   */
+  readonly chainsAhead?: readonly string[] | undefined;
   /** In hexadecimal, like `memberId`. */
   readonly clusterId: string;
   readonly memberId: string;
@@ -81,7 +98,13 @@ export interface SegmentHeader {
   readonly revisions: readonly [lowest: number, highest: number];
   /** A time by which all entries of the segment had been applied. */
   readonly timeMs: number;
-  readonly marks: readonly (readonly [index: number, revision: number, timeMs: number])[];
+  readonly marks: readonly (readonly [
+    index: number,
+    revision: number,
+    timeMs: number,
+    clockEpoch?: number,
+  ])[];
+  readonly archiveClockMs?: number;
   readonly anchor: Anchor | null;
   /** The index of the chain's newest full snapshot at the time the segment was written. */
   readonly fullIndex: number;
@@ -95,14 +118,14 @@ export function sha256Of(data: Uint8Array | string): string {
 }
 
 /** Returns one line of JSON. */
-export function encodeMetadata(fields: Manifest | SegmentHeader): Buffer {
+export function encodeMetadata(fields: Manifest | SegmentHeader | Heartbeat): Buffer {
   const content = { format: FORMAT_VERSION, ...fields };
   const checksum = sha256Of(JSON.stringify(content));
   return Buffer.from(`${JSON.stringify({ ...content, checksum })}\n`);
 }
 
 /** @throws ObjectError if the metadata is corrupt, or BackupError if a later release wrote it. */
-export function decodeMetadata<Fields extends Manifest | SegmentHeader>(
+export function decodeMetadata<Fields extends Manifest | SegmentHeader | Heartbeat>(
   object: string,
   bytes: Buffer,
 ): Fields {

@@ -1,13 +1,15 @@
 /** The names of the objects in an archive. See docs/spec/backup-format.md. */
 
 export type ParsedName = { readonly chain: string; readonly index: number } & (
-  | { readonly kind: "manifest" | "full-data" | "partial" }
+  | { readonly kind: "manifest" | "full-data" | "heartbeat" | "partial" }
+  /** `object` is the name of the damaged object. */
+  | { readonly kind: "damage-mark"; readonly object: string }
   /** `index` is the segment's last index. */
   | { readonly kind: "segment"; readonly first: number }
 );
 
 const NAME =
-  /^(\d{8}T\d{6}Z-[0-9a-f]{8})\/(?:full\/([0-9a-f]{16})\.(json|(?:db|v2)\.gz(?:\.age)?)|log\/([0-9a-f]{16})-([0-9a-f]{16})\.seg)(\.[0-9a-f]{8}\.tmp)?$/;
+  /^(\d{8}T\d{6}Z-[0-9a-f]{8})\/(?:full\/([0-9a-f]{16})\.(json|(?:db|v2)\.gz(?:\.age)?)|log\/([0-9a-f]{16})-([0-9a-f]{16})\.(seg|idle))(\.damaged)?(\.[0-9a-f]{8}\.tmp)?$/;
 
 const hex = (index: number): string => index.toString(16).padStart(16, "0");
 
@@ -36,14 +38,28 @@ export function segmentName(chain: string, first: number, last: number): string 
   return `${chain}/log/${hex(first)}-${hex(last)}.seg`;
 }
 
+export function heartbeatName(heartbeat: {
+  readonly chain: string;
+  readonly index: number;
+  readonly archiveClockMs?: number | undefined;
+}): string {
+  return `${heartbeat.chain}/log/${hex(heartbeat.archiveClockMs ?? 0)}-${hex(heartbeat.index)}.idle`;
+}
+
+export const damageMarkName = (object: string): string => `${object}.damaged`;
+
 /** Returns null if the file is not part of an archive. */
 export function parseName(name: string): ParsedName | null {
   const match = NAME.exec(name);
   if (match === null) return null;
-  const [, chain = "", fullIndex, extension, first, last = "", temporary] = match;
+  const [, chain = "", fullIndex, extension, first, last = "", logType, mark, temporary] = match;
   const index = Number.parseInt(fullIndex ?? last, 16);
   if (!Number.isSafeInteger(index)) return null;
   if (temporary !== undefined) return { chain, index, kind: "partial" };
+  if (mark !== undefined) {
+    return { chain, index, kind: "damage-mark", object: name.slice(0, -mark.length) };
+  }
+  if (logType === "idle") return { chain, index, kind: "heartbeat" };
   if (first === undefined) {
     return { chain, index, kind: extension === "json" ? "manifest" : "full-data" };
   }

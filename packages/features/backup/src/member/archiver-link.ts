@@ -15,17 +15,23 @@ import type {
   MemberCalls,
   Operation,
 } from "../writer/protocol.ts";
+import { OPERATIONS } from "../writer/protocol.ts";
+import { EpochClock } from "./epoch-clock.ts";
 import type { Flags } from "./flags.ts";
 import { FAILURE_LOG_INTERVAL_MS, MARK_INTERVAL_MS } from "./limits.ts";
 import { snapshotSource } from "./snapshot-source.ts";
 import { TimeMarks } from "./time-marks.ts";
 
-const OPERATIONS: readonly Operation[] = ["segment", "full", "verify", "retention", "gap"];
+const LOG_MESSAGES: Partial<Record<Operation, string>> = {
+  gap: "the backup has a gap",
+  damage: "the backup archive is damaged",
+};
 
 export type StartArchiver = (member: MemberCalls) => BackupProcess<ArchiverCalls>;
 
 export class ArchiverLink {
   readonly marks = new TimeMarks();
+  readonly clock: EpochClock;
   readonly countFailure: MemberCalls["countFailure"];
   readonly #host: ExtensionHost<Flags>;
   readonly #settings: BackupSettings;
@@ -44,11 +50,18 @@ export class ArchiverLink {
     this.#host = host;
     this.#settings = settings;
     this.#startArchiver = startArchiver;
+    this.clock = new EpochClock(host);
     this.countFailure = failureReporter(host);
     this.#handlers = {
-      ...snapshotSource(host),
+      ...snapshotSource(host, this.clock),
       setStatus,
       currentMark: () => this.mark(),
+      confirm: () => {
+        const { applied, revision } = host.replica;
+        return this.clock.isInContact
+          ? { index: applied.index, revision, ...this.clock.read() }
+          : null;
+      },
       marksFrom: (index, count) => this.marks.from(index, count),
       catchUp: async () => {
         const error = await host.replica.readIndex();
@@ -71,11 +84,14 @@ export class ArchiverLink {
 
   mark(): Mark {
     const { clock, replica } = this.#host;
-    return this.marks.add({
-      ...replica.applied,
-      revision: replica.revision,
-      timeMs: clock.wallMs(),
-    });
+    return this.marks.add(
+      {
+        ...replica.applied,
+        revision: replica.revision,
+        ...this.clock.read(),
+      },
+      clock.monotonicMs(),
+    );
   }
 
   /** Starts the process. Rejects if the settings are invalid. */
@@ -131,11 +147,6 @@ export class ArchiverLink {
     return child;
   }
 
-  /** Archives the last entries, if the archiver has an open chain. */
-  async flush(): Promise<void> {
-    await (await this.#attached)?.calls.flush();
-  }
-
   async stop(): Promise<void> {
     this.#isStopped = true;
     const child = this.#process;
@@ -153,7 +164,7 @@ function failureReporter({
   const { failures } = createMetrics(metrics, {
     failures: counter(
       "kvorum_backup_failures_total",
-      "Failed backup operations, and gaps.",
+      "Failed backup operations, gaps and damage.",
       "operation",
     ),
   });
@@ -165,6 +176,6 @@ function failureReporter({
     const sinceMs = clock.monotonicMs() - (loggedMs.get(operation) ?? Number.NEGATIVE_INFINITY);
     if (operation !== "gap" && sinceMs < FAILURE_LOG_INTERVAL_MS) return;
     loggedMs.set(operation, clock.monotonicMs());
-    log.warn(operation === "gap" ? "the backup has a gap" : "backup failed", { operation, error });
+    log.warn(LOG_MESSAGES[operation] ?? "backup failed", { operation, error });
   };
 }

@@ -57,7 +57,7 @@ test("failing writers keep trying until another member succeeds", () => {
 test("the lag is the age of the oldest unarchived mark, and the marks are bounded", () => {
   const marks = new TimeMarks();
   const add = (index: number, timeMs = 100 * index) =>
-    marks.add({ index, term: 1, revision: index, timeMs });
+    marks.add({ index, term: 1, revision: index, timeMs, clockEpoch: 1 }, timeMs);
   for (const index of [1, 2, 3]) add(index);
   assert.equal(add(3, 999).timeMs, 300);
   marks.archived(1);
@@ -97,6 +97,7 @@ test("a segment starts every interval, or immediately after an upload that took 
     stopping: stop.signal,
     metrics: new MetricsRegistry(),
     flags: { "backup-max-backlog": "1GiB" },
+    config: {},
     replica: { applied: { index: 1, term: 1 }, revision: 1 },
     retainLog() {},
     onApplied() {},

@@ -6,11 +6,18 @@ import type { ChainSummary } from "../archive/summary.ts";
 import { endpointOrigin } from "../destination/location.ts";
 import { messageOf } from "../errors.ts";
 import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
-import type { ClusterBackupStatus, MemberBackupStatus, NewFull } from "../writer/status.ts";
+import {
+  type BackupState,
+  type ClusterBackupStatus,
+  type MemberBackupStatus,
+  type NewFull,
+  stateOf,
+} from "../writer/status.ts";
 import { ArchiverLink, type StartArchiver } from "./archiver-link.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
 import { type Flags, parseSize } from "./flags.ts";
 import {
+  CLOCK_SAMPLE_MS,
   MIN_TAKEOVER_MS,
   STATUS_ERROR_CHARACTERS,
   TAKEOVER_INTERVALS,
@@ -41,6 +48,9 @@ export class Backups {
   readonly #takeoverMs: number;
   readonly #retention: { firstIndex: number; readonly maxBytes: number };
   #status = IDLE;
+  #lastFullIndex = 0;
+  /** When the member started to serve clients, in monotonic time. */
+  #startMs: number | null = null;
   /**
    * Why the last call to the archiver failed. The archiver cannot report the error itself if it is
    * not running.
@@ -77,7 +87,40 @@ export class Backups {
   }
 
   get lagSeconds(): number {
-    return Math.round(this.link.marks.lagMs(this.#host.clock.wallMs())) / 1000;
+    return Math.round(this.link.marks.lagMs(this.#host.clock.monotonicMs())) / 1000;
+  }
+
+  /** How long ago the next full snapshot was due. None is due while the cluster is idle. */
+  get fullOverdueSeconds(): number {
+    const { clock, replica } = this.#host;
+    if (this.#startMs === null || replica.applied.index <= this.#lastFullIndex) return 0;
+    const overdueMs =
+      this.lastFullMs === 0
+        ? clock.monotonicMs() - this.#startMs
+        : clock.wallMs() - this.lastFullMs - this.#settings.fullIntervalMs;
+    return Math.max(0, Math.floor(overdueMs / 1000));
+  }
+
+  get state(): BackupState {
+    return this.#startMs === null ? "starting" : stateOf(this.status());
+  }
+
+  async sampleClockContinuously(): Promise<void> {
+    const { stopping, timers } = this.#host;
+    while (!stopping.aborted) {
+      this.link.clock.read();
+      await pause(CLOCK_SAMPLE_MS, stopping, timers);
+    }
+  }
+
+  /**
+   * Archives the last entries at shutdown. A standby does so too, because the writer may have
+   * stopped already, and no member may remain to take over.
+   */
+  async flush(): Promise<void> {
+    if (this.#startMs === null) return;
+    const { index } = this.link.mark();
+    if (index > this.link.marks.archivedIndex) await (await this.link.calls()).flush();
   }
 
   /** Calls the archiver once per interval while this member is the writer. */
@@ -85,7 +128,7 @@ export class Backups {
     const { clock, stopping, timers } = this.#host;
     const { segmentIntervalMs } = this.#settings;
     this.link.mark();
-    this.#progressMs = clock.monotonicMs();
+    this.#startMs = this.#progressMs = clock.monotonicMs();
     while (!stopping.aborted) {
       const startMs = clock.monotonicMs();
       const delayMs = this.#isWriter
@@ -172,7 +215,10 @@ export class Backups {
   #noteArchive({ archived, neededIndex, lastFull, lastVerified }: ArchiverStatus): void {
     if (archived !== null) this.link.marks.archived(archived.index);
     if (neededIndex !== null) this.#retention.firstIndex = neededIndex;
-    if (lastFull !== null) this.lastFullMs = Date.parse(lastFull.time);
+    if (lastFull !== null) {
+      this.lastFullMs = Date.parse(lastFull.time);
+      this.#lastFullIndex = lastFull.index;
+    }
     if (lastVerified !== null) this.lastVerifiedMs = Date.parse(lastVerified.time);
   }
 
@@ -218,7 +264,7 @@ export class Backups {
     if (this.#isBackingUp) throw new Error("a requested backup is already in progress");
     this.#isBackingUp = true;
     try {
-      return await (await this.link.calls()).backUpNow();
+      return await (await this.link.calls()).backUpNow(this.#isWriter);
     } finally {
       this.#isBackingUp = false;
       if (!this.#isWriter) this.#release();

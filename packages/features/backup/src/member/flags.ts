@@ -22,6 +22,9 @@ export const flags = {
   "backup-s3-ca-file": flag(GROUP, "text", "", "CA certificates that verify the S3 service, instead of the default ones."),
   "backup-s3-credentials-file": flag(GROUP, "text", "", "File in the format of ~/.aws/credentials. Changes apply without a restart. Defaults to the AWS_* variables."),
   "backup-s3-credentials-command": flag(GROUP, "text", "", "Shell command that prints credentials in the JSON format of AWS's credential_process."),
+  "backup-s3-credentials-source": flag(GROUP, "text", "", "Get temporary credentials from AWS: 'web-identity' (EKS service account), 'container' (ECS, EKS Pod Identity) or 'instance' (EC2)."),
+  "backup-s3-sse": flag(GROUP, "text", "", "Server-side encryption of new objects: AES256, aws:kms or aws:kms:dsse. Defaults to the bucket's setting."),
+  "backup-s3-sse-kms-key-id": flag(GROUP, "text", "", "The KMS key for --backup-s3-sse=aws:kms. Defaults to the AWS managed key."),
 };
 
 export type Flags = typeof flags;

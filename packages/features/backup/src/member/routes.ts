@@ -38,6 +38,7 @@ const schemas = {
     ranges: schema.array(
       schema.object({ from: schema.ref("BackupPoint"), to: schema.ref("BackupPoint") }),
     ),
+    currentAt: schema.nullable(time),
     fulls: schema.array(schema.ref("FullBackup")),
     segments: schema.integer,
     sizeBytes: schema.integer,

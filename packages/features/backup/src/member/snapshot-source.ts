@@ -4,11 +4,15 @@ import { assert } from "@kvorum/base";
 import type { StreamedDatabase } from "@kvorum/member";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import type { MemberCalls } from "../writer/protocol.ts";
+import type { EpochClock } from "./epoch-clock.ts";
 import { V2_NODES_PER_READ } from "./limits.ts";
 
 type Calls = Pick<MemberCalls, "openSnapshot" | "readSnapshot" | "readV2Nodes" | "closeSnapshot">;
 
-export function snapshotSource(host: Pick<ExtensionHost, "clock" | "replica" | "stopping">): Calls {
+export function snapshotSource(
+  host: Pick<ExtensionHost, "replica" | "stopping">,
+  clock: EpochClock,
+): Calls {
   let open: { database: StreamedDatabase; offset: number; nodesCount: number } | null = null;
   const current = () => {
     assert(open !== null, "the snapshot has been closed");
@@ -25,7 +29,7 @@ export function snapshotSource(host: Pick<ExtensionHost, "clock" | "replica" | "
       open = { database, offset: 0, nodesCount: 0 };
       const { index, term, sizeBytes, keyspace } = database;
       const { nodes: _nodes, ...v2 } = keyspace!;
-      return { position: { index, term, timeMs: host.clock.wallMs() }, sizeBytes, v2 };
+      return { position: { index, term, ...clock.read() }, sizeBytes, v2 };
     },
     async readSnapshot(maxBytes) {
       const snapshot = current();

@@ -10,6 +10,7 @@ import { ADMIN_CALLS } from "../writer/status.ts";
 import type { StartArchiver } from "./archiver-link.ts";
 import { Backups } from "./backups.ts";
 import type { Flags } from "./flags.ts";
+import { FLUSH_TIMEOUT_MS } from "./limits.ts";
 import { backupFeature } from "./routes.ts";
 
 // biome-ignore format: one line per metric
@@ -17,6 +18,9 @@ const gauges = {
   lag: gauge("kvorum_backup_lag_seconds", "Age of the oldest applied entry that is not archived."),
   writer: gauge("kvorum_backup_is_writer", "1 if this member writes the backups, 0 if it is a standby."),
   full: gauge("kvorum_backup_last_full_timestamp_seconds", "Time of the newest full snapshot, or 0."),
+  overdue: gauge("kvorum_backup_full_overdue_seconds", "How long ago the next full snapshot was due, or 0."),
+  failing: gauge("kvorum_backup_failing", "1 while a backup operation of this member is failing or stalled."),
+  damaged: gauge("kvorum_backup_damaged", "1 from when this member finds its chain damaged until it has repaired the archive."),
   verified: gauge("kvorum_backup_last_verified_timestamp_seconds", "Time of the last verification that found no problem, or 0."),
 };
 
@@ -39,13 +43,19 @@ export async function startBackups(
   const backups = new Backups(host, settings, startArchiver);
   // Cleanups run in reverse order, so the process is killed even if the flush times out.
   host.onStop(() => backups.link.stop());
-  host.onStop(() => backups.link.flush());
+  host.onStop(() => backups.flush(), FLUSH_TIMEOUT_MS);
   await backups.link.start();
 
-  const { lag, writer, full, verified } = createMetrics(host.metrics, gauges);
+  const { lag, writer, full, overdue, failing, damaged, verified } = createMetrics(
+    host.metrics,
+    gauges,
+  );
   lag.readFrom(() => backups.lagSeconds);
   writer.readFrom(() => Number(backups.isWriter));
   full.readFrom(() => backups.lastFullMs / 1000);
+  overdue.readFrom(() => backups.fullOverdueSeconds);
+  failing.readFrom(() => Number(backups.state === "failing"));
+  damaged.readFrom(() => Number(backups.state === "damaged"));
   verified.readFrom(() => backups.lastVerifiedMs / 1000);
 
   host.publishStatus(() => backups.status());
@@ -53,6 +63,7 @@ export async function startBackups(
   // Shutdown must not wait for a call that is blocked on the destination.
   const stopped = once(host.stopping, "abort").then(() => {});
   host.run("write", () => Promise.race([backups.writeContinuously(), stopped]));
+  host.run("sample the clock", () => backups.sampleClockContinuously());
   if (settings.location.kind === "s3") {
     host.run("elect", () => Promise.race([backups.electContinuously(), stopped]));
   }
@@ -78,6 +89,9 @@ function settingsOf({ config, flags }: ExtensionHost<Flags>): BackupSettings {
       caFile: flags["backup-s3-ca-file"],
       credentialsFile: flags["backup-s3-credentials-file"],
       credentialsCommand: flags["backup-s3-credentials-command"],
+      credentialsSource: flags["backup-s3-credentials-source"],
+      sse: flags["backup-s3-sse"],
+      sseKmsKeyId: flags["backup-s3-sse-kms-key-id"],
     },
     segmentIntervalMs: flags["backup-segment-interval"],
     fullIntervalMs: flags["backup-full-interval"],

@@ -8,35 +8,45 @@ import { MAX_MARKS } from "./limits.ts";
 
 export class TimeMarks {
   /** In ascending index order. The newest one is never dropped. */
-  #marks: Mark[] = [];
+  #marks: (Mark & { readonly monotonicMs: number })[] = [];
   #archivedIndex = 0;
+  #droppedIndex = 0;
+
+  get archivedIndex(): number {
+    return this.#archivedIndex;
+  }
 
   /**
    * Adds a mark and returns it. If the index has not changed, returns the existing mark instead.
    */
-  add(mark: Mark): Mark {
+  add(mark: Mark, monotonicMs: number): Mark {
     const newest = this.#marks.at(-1);
     if (newest?.index === mark.index) return newest;
     if (this.#marks.length >= MAX_MARKS) this.#marks = this.#marks.filter((_, i) => i % 2 === 0);
-    this.#marks.push(mark);
+    this.#marks.push({ ...mark, monotonicMs });
     return mark;
   }
 
   /** Returns the oldest `count` marks at or after `index`. */
   from(index: number, count: number): Mark[] {
     const start = this.#marks.findIndex((mark) => mark.index >= index);
-    return start < 0 ? [] : this.#marks.slice(start, start + count);
+    if (start < 0) return [];
+    const marks: Mark[] = this.#marks.slice(start, start + count);
+    // The archive has lost entries whose marks were dropped, so their times are unknown.
+    if (index <= this.#droppedIndex) marks[0] = { ...marks[0]!, clockEpoch: 0 };
+    return marks;
   }
 
   archived(index: number): void {
     this.#archivedIndex = index;
     const start = this.#marks.findIndex((mark) => mark.index > index);
-    this.#marks.splice(0, start < 0 ? this.#marks.length - 1 : start);
+    const dropped = this.#marks.splice(0, start < 0 ? this.#marks.length - 1 : start);
+    this.#droppedIndex = dropped.at(-1)?.index ?? this.#droppedIndex;
   }
 
   /** The age of the oldest entry that is not archived, or 0 if there is none. */
-  lagMs(nowMs: number): number {
-    const [oldest] = this.from(this.#archivedIndex + 1, 1);
-    return oldest === undefined ? 0 : Math.max(0, nowMs - oldest.timeMs);
+  lagMs(monotonicMs: number): number {
+    const oldest = this.#marks.find(({ index }) => index > this.#archivedIndex);
+    return oldest === undefined ? 0 : monotonicMs - oldest.monotonicMs;
   }
 }

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import { Archive } from "../archive/archive.ts";
 import { findRestorePoint } from "../archive/restore-point.ts";
+import { summarize } from "../archive/summary.ts";
 import { DirectoryDestination } from "../destination/directory.ts";
 import { readIdentities } from "../format/encryption.ts";
 import { decodeMetadata, sha256Of } from "../format/metadata.ts";
@@ -12,10 +13,13 @@ import { replayTo } from "./replay.ts";
 import { digestOf } from "./state-digest.ts";
 import { verifyChain } from "./verify.ts";
 
-async function openFixture(t: TestContext) {
-  const folder = join(repositoryRoot, "packages/features/backup/fixtures/v1");
-  const destination = new DirectoryDestination({ url: "v1", path: join(folder, "archive") });
-  const archive = new Archive(destination, await readIdentities(join(folder, "identity.txt")));
+async function openFixture(t: TestContext, name = "v1") {
+  const fixtures = join(repositoryRoot, "packages/features/backup/fixtures");
+  const destination = new DirectoryDestination({
+    url: name,
+    path: join(fixtures, name, "archive"),
+  });
+  const archive = new Archive(destination, await readIdentities(join(fixtures, "v1/identity.txt")));
   const work = TemporaryDirectory.create({ name: "replay" });
   t.after(() => work.remove());
   return {
@@ -60,4 +64,20 @@ test("verification reports a snapshot that the replay does not reproduce", async
 test("a later format version is rejected with the advice to upgrade", () => {
   const bytes = Buffer.from(JSON.stringify({ format: 2, checksum: sha256Of('{"format":2}') }));
   assert.throws(() => decodeMetadata("x.json", bytes), /x\.json has format version 2.*upgrade/);
+});
+
+test("an archive with heartbeats and a replaced chain restores what its member reported", async (t) => {
+  const { context, chains } = await openFixture(t, "v1-heartbeats");
+  const [damaged, repaired] = await summarize(context.archive, chains);
+  assert.match(damaged!.problems.join(), /\.seg failed verification/);
+  assert.deepEqual([damaged!.ranges.at(-1)!.to.revision, repaired!.problems], [2, []]);
+  const idle = { kind: "time", value: Date.parse(repaired!.currentAt!) - 1 } as const;
+  const point = await findRestorePoint(context.archive, chains, idle, "");
+  assert.ok(point.warning === null && point.timeMs! < idle.value);
+  const state = await replayTo(context, point);
+  try {
+    assert.equal(state.digest().hashKv, 962318141);
+  } finally {
+    await state.close();
+  }
 });

@@ -1,8 +1,8 @@
 /** Reproduces the state at a restore point from a full snapshot and the segments after it. */
 
 import type { Archive } from "../archive/archive.ts";
-import { gapName, gapsOf, type UsableChain } from "../archive/chains.ts";
-import { type RestorePoint, unreachable } from "../archive/restore-point.ts";
+import { gapName, restorableRanges, type UsableChain, unreachable } from "../archive/chains.ts";
+import type { RestorePoint } from "../archive/restore-point.ts";
 import { BackupError, ObjectError, orObjectError } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { entriesOf } from "../format/segment.ts";
@@ -25,8 +25,8 @@ export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
   const below = chain.fulls.filter(({ revision }) => revision < stop.value).reverse();
   // A snapshot at exactly this revision may include later changes to leases, users or v2 keys.
   const same = chain.fulls.filter(({ revision }) => revision === stop.value);
-  const isCutOff = gapsOf(chain).some(
-    ({ first, last }) => last > (below[0]?.index ?? 0) && first <= (same[0]?.index ?? 0),
+  const isCutOff = !restorableRanges(chain).some(
+    ({ from, lastIndex }) => from.revision < stop.value && lastIndex >= (same[0]?.index ?? 0),
   );
   return isCutOff ? [...same, ...below] : [...below, ...same];
 }

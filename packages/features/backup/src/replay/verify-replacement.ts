@@ -1,7 +1,7 @@
 /** Verifies a full snapshot before retention removes the older objects that it replaces. */
 
 import { gapName, gapsOf, isUsable } from "../archive/chains.ts";
-import { BackupError, ObjectError } from "../errors.ts";
+import { type Damage, ObjectError, orObjectError } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { manifestName } from "../format/names.ts";
 import { applySegments, loadFull, type ReplayContext } from "./replay.ts";
@@ -12,9 +12,17 @@ import { differences } from "./replay-state.ts";
  * start from that next snapshot, which is verified in turn when it becomes the replacement.
  *
  * @param depth - an encrypted archive is verified only by checksums if there is no private key.
- * @throws Error that names the unusable object.
+ * @returns the first unusable object, or null.
  */
 export async function verifyReplacement(
+  context: ReplayContext,
+  full: Manifest,
+  depth: "replay" | "checksums",
+): Promise<Damage | null> {
+  return (await orObjectError(check(context, full, depth)))?.damage ?? null;
+}
+
+async function check(
   context: ReplayContext,
   full: Manifest,
   depth: "replay" | "checksums",
@@ -22,7 +30,7 @@ export async function verifyReplacement(
   const { archive } = context;
   const chain = (await archive.chains()).find(({ name }) => name === full.chain);
   if (chain === undefined || !isUsable(chain))
-    throw new BackupError(`chain ${full.chain} is missing`);
+    throw new ObjectError(manifestName(full.chain, full.index), "is missing");
   const next = chain.fulls.find(({ index }) => index > full.index);
   // A new full snapshot can be archived before the segment that leads up to it.
   const logEnd = chain.segments.reduce((end, { last }) => Math.max(end, last), full.index);

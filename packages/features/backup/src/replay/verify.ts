@@ -12,7 +12,7 @@ import {
   isUsable,
   type UsableChain,
 } from "../archive/chains.ts";
-import { ObjectError, orObjectError } from "../errors.ts";
+import { type Damage, ObjectError, orObjectError } from "../errors.ts";
 import {
   describePoint,
   type Manifest,
@@ -25,9 +25,7 @@ import { differences, type ReplayState } from "./replay-state.ts";
 
 type Position = Pick<Point, "index" | "revision">;
 
-export interface Problem {
-  readonly object: string;
-  readonly message: string;
+export interface Problem extends Damage {
   /** The newest restorable state that precedes the object, or null if there is none. */
   readonly lastRestorable: Position | null;
 }
@@ -115,7 +113,11 @@ class ChainCheck {
       else await this.#noteSegment(segment.header);
     }
     for (const gap of isUsable(chain) ? gapsOf(chain) : []) {
-      if (gap.last <= this.#expiredIndex) continue;
+      // A full snapshot can be archived before the segment that leads up to it.
+      const isPending =
+        gap.last === chain.fulls.at(-1)!.index &&
+        chain.segments.every(({ last }) => last < gap.first);
+      if (gap.last <= this.#expiredIndex || isPending) continue;
       const first = Math.max(gap.first, this.#expiredIndex + 1);
       this.#report(new ObjectError(gapName(chain, { ...gap, first }), "is missing"), first);
     }
@@ -166,7 +168,7 @@ class ChainCheck {
       .map(({ error, index }) => {
         const full = this.#intactFulls.findLast((candidate) => candidate.index < index);
         const lastRestorable = full === undefined ? null : this.#reach(full, index).position;
-        return { object: error.object, message: error.message, lastRestorable };
+        return { ...error.damage, lastRestorable };
       });
   }
 

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import type { Destination, Source } from "../destination/destination.ts";
+import { type Destination, openSource, type Source } from "../destination/destination.ts";
 
 export class MemoryDestination implements Destination {
   readonly url = "memory:";
@@ -20,7 +20,7 @@ export class MemoryDestination implements Destination {
 
   async create(name: string, source: Source) {
     if (this.objects.has(name)) return false;
-    this.objects.set(name, await buffer(Readable.from(source)));
+    this.objects.set(name, await buffer(Readable.from(openSource(source))));
     return true;
   }
 

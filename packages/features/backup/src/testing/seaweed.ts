@@ -6,7 +6,7 @@ import { openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { freePorts, TemporaryDirectory } from "@kvorum/testkit";
-import type { S3Settings } from "../destination/location.ts";
+import { DEFAULT_S3_SETTINGS, type S3Settings } from "../destination/location.ts";
 import { S3Client, S3Error } from "../destination/s3-client.ts";
 
 const SERVICES = ["s3", "master", "volume", "filer"];
@@ -40,14 +40,7 @@ export class Seaweed {
     const identities = [{ name: "test", credentials, actions: ["Admin", "Read", "Write", "List"] }];
     writeFileSync(this.#path("s3.json"), JSON.stringify({ identities }));
     const endpoint = `http://127.0.0.1:${ports[0]}`;
-    this.settings = {
-      endpoint,
-      credentialsFile,
-      region: "",
-      isPathStyle: true,
-      caFile: "",
-      credentialsCommand: "",
-    };
+    this.settings = { ...DEFAULT_S3_SETTINGS, endpoint, credentialsFile, isPathStyle: true };
   }
 
   /** The flags for both a member and `kvorum backup`. */

@@ -8,7 +8,13 @@ import {
   type SegmentHeader,
   sha256Of,
 } from "../format/metadata.ts";
-import { chainName, fullDataName, manifestName, segmentName } from "../format/names.ts";
+import {
+  chainName,
+  fullDataName,
+  heartbeatName,
+  manifestName,
+  segmentName,
+} from "../format/names.ts";
 import { MemoryDestination } from "./memory-destination.ts";
 
 const EMPTY = { sizeBytes: 0, sha256: sha256Of("") };
@@ -22,6 +28,9 @@ export class SketchedArchive {
   index = 5;
   revision = 1;
   timeMs = Date.UTC(2026, 0, 1);
+  /** Change only `timeMs` to simulate a jump of the wall clock. */
+  archiveClockMs = 0;
+  clockEpoch = 1;
   chain = "";
   #chainsCount = 0;
   #chainStart: Point = this.point;
@@ -29,7 +38,8 @@ export class SketchedArchive {
   #archived: Point = this.point;
 
   get point(): Point {
-    return { index: this.index, revision: this.revision, timeMs: this.timeMs };
+    const { index, revision, timeMs, clockEpoch, archiveClockMs } = this;
+    return { index, revision, timeMs, clockEpoch, archiveClockMs };
   }
 
   /** Simulates `count` puts and advances the clock by `hours`. */
@@ -37,10 +47,23 @@ export class SketchedArchive {
     this.index += count;
     this.revision += count;
     this.timeMs += hours * HOUR_MS;
+    this.archiveClockMs += hours * HOUR_MS;
+  }
+
+  jumpClock(hours: number): void {
+    this.timeMs += hours * HOUR_MS;
+    this.clockEpoch++;
+  }
+
+  heartbeat(hours: number): void {
+    this.write(0, hours);
+    const heartbeat = { chain: this.chain, ...this.point };
+    this.destination.objects.set(heartbeatName(heartbeat), encodeMetadata(heartbeat));
   }
 
   startChain(): string {
     this.timeMs++;
+    this.archiveClockMs++;
     this.chain = chainName(this.timeMs, `${++this.#chainsCount}`.padStart(8, "0"));
     this.#chainStart = this.#archived = this.point;
     this.full();
@@ -94,7 +117,8 @@ export class SketchedArchive {
       lastTerm: 1,
       revisions: [this.#archived.revision, revision],
       timeMs,
-      marks: [[index, revision, timeMs]],
+      marks: [[index, revision, timeMs, this.clockEpoch]],
+      archiveClockMs: this.archiveClockMs,
       anchor: null,
       fullIndex: this.#fullIndex,
       applySettings: { minLeaseTtlSeconds: 2, maxLearners: 1 },

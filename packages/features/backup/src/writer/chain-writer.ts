@@ -3,34 +3,40 @@
 import type { raftpb } from "@kvorum/proto";
 import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
 import type { Archive } from "../archive/archive.ts";
-import { clusterOf, isUsable, type UsableChain } from "../archive/chains.ts";
-import { ObjectError, orObjectError } from "../errors.ts";
-import type { Anchor, Manifest, Point, SegmentHeader } from "../format/metadata.ts";
+import type { UsableChain } from "../archive/chains.ts";
+import { messageOf } from "../errors.ts";
+import {
+  type Anchor,
+  encodeMetadata,
+  type Manifest,
+  type Point,
+  type SegmentHeader,
+} from "../format/metadata.ts";
+import { heartbeatName, manifestName, parseName, segmentName } from "../format/names.ts";
 import { anchorOf, redact } from "../format/redaction.ts";
 import { encodeSegment } from "../format/segment.ts";
-import { SEGMENT_BYTES } from "../limits.ts";
-import type { ArchiverEnvironment } from "./environment.ts";
-import type { BackupSettings, Mark, MemberFacts } from "./protocol.ts";
+import { HEARTBEAT_INTERVALS, SEGMENT_BYTES } from "../limits.ts";
+import type { WriterContext } from "./context.ts";
+import type { Mark } from "./protocol.ts";
 
 /** How many entries before a snapshot are searched for its anchor. */
 const ANCHOR_SEARCH_ENTRIES = 64;
 
-export interface WriterContext {
-  readonly environment: ArchiverEnvironment;
-  readonly archive: Archive;
-  readonly settings: BackupSettings;
-  readonly member: MemberFacts;
-}
-
 /** The end of a chain. */
 interface Tail extends Point {
+  /** The name of the object that holds the last entry. */
+  readonly object: string;
   readonly term: number;
   readonly anchor: Anchor | null;
   /** A lower bound on the revision at `index`; `revision` is an upper bound. */
   readonly lowestRevision: number;
 }
 
-const tailOfFull = (full: Manifest): Tail => ({ ...full, lowestRevision: full.revision });
+const tailOfFull = (full: Manifest): Tail => ({
+  ...full,
+  object: manifestName(full.chain, full.index),
+  lowestRevision: full.revision,
+});
 
 export class ChainWriter {
   readonly name: string;
@@ -48,6 +54,10 @@ export class ChainWriter {
    * consumed its entries.
    */
   #unsent: Awaited<ReturnType<typeof encodeSegment>> | null = null;
+  /** The names of the chain's heartbeats, oldest first. */
+  #heartbeats: string[] = [];
+  /** The monotonic time of this writer's last segment or heartbeat. */
+  #writtenMs: number;
 
   /** Creates the writer for a new chain whose first full snapshot is `full`. */
   static after(context: WriterContext, full: Manifest): ChainWriter {
@@ -55,32 +65,24 @@ export class ChainWriter {
   }
 
   /**
-   * Resumes the chain whose last entry is in this member's log, if such a chain exists. Matching
-   * the cluster ID and the indexes is not enough, because a restored cluster reuses both.
-   * @param catchUp - called after the archive is listed, so that the member's log includes the end
-   *   of the chain.
+   * Resumes `chain` if its last entry is in this member's log, and returns null otherwise. Matching
+   * the cluster ID and the indexes is not enough, because a recreated cluster reuses both.
+   * @throws ObjectError if the chain's last segment is corrupt.
    */
   static async resume(
     context: WriterContext,
-    catchUp: () => Promise<Mark>,
+    chain: UsableChain,
+    applied: Mark,
   ): Promise<ChainWriter | null> {
-    const { archive, member, settings } = context;
-    const isShared = settings.location.kind === "s3";
-    const chains = (await archive.chains())
-      .filter(isUsable)
-      .filter((chain) => clusterOf(chain) === member.clusterId)
-      .filter(({ fulls }) => isShared || fulls[0].memberId === member.memberId)
-      .sort((a, b) => b.end.index - a.end.index);
-    const applied = await catchUp();
-    for (const chain of chains) {
-      const tail = await tailOf(archive, chain);
-      if (tail === null || tail.anchor === null || tail.index > applied.index) continue;
-      const reader = readerFrom(context, tail.anchor.index);
-      const entries = readThrough(reader, tail);
-      if (entries === null || anchorOf(entries)?.sha256 !== tail.anchor.sha256) continue;
-      return new ChainWriter(context, chain.fulls.at(-1)!, tail, reader);
-    }
-    return null;
+    const tail = await tailOf(context.archive, chain);
+    if (tail.anchor === null || tail.index > applied.index) return null;
+    const reader = readerFrom(context, tail.anchor.index);
+    const entries = readThrough(reader, tail);
+    if (entries === null || anchorOf(entries)?.sha256 !== tail.anchor.sha256) return null;
+    const writer = new ChainWriter(context, chain.fulls.at(-1)!, tail, reader);
+    const names = chain.strays.map(({ name }) => name);
+    writer.#heartbeats = names.filter((name) => parseName(name)?.kind === "heartbeat").sort();
+    return writer;
   }
 
   private constructor(
@@ -94,11 +96,18 @@ export class ChainWriter {
     this.#context = context;
     this.#tail = tail;
     this.#reader = reader;
+    this.#writtenMs = context.environment.clock.monotonicMs();
   }
 
   /** The end of the archived log. */
   get end(): Point {
     return this.#tail;
+  }
+
+  /** The object without which the newest archived state could not be restored. */
+  get newestObject(): string {
+    const { index } = this.lastFull;
+    return this.#tail.index > index ? this.#tail.object : manifestName(this.name, index);
   }
 
   /** The index of the first log entry that `resume` needs. */
@@ -119,7 +128,31 @@ export class ChainWriter {
     await this.#context.archive.destination.create(name, chunks);
     this.#unsent = null;
     this.#tail = tailOfSegment(header);
+    this.#context.archiveClock.recorded(header.archiveClockMs);
+    this.#writtenMs = this.#context.environment.clock.monotonicMs();
     return true;
+  }
+
+  /** Records periodically that the cluster is idle, so that its archive does not look abandoned. */
+  async writeHeartbeat(): Promise<void> {
+    const { archive, archiveClock, calls, environment, settings } = this.#context;
+    const nowMs = environment.clock.monotonicMs();
+    if (nowMs - this.#writtenMs < HEARTBEAT_INTERVALS * settings.segmentIntervalMs) return;
+    const current = await calls.confirm();
+    if (current?.index !== this.#tail.index) return;
+    const heartbeat = { chain: this.name, ...current, archiveClockMs: archiveClock.nowMs };
+    const name = heartbeatName(heartbeat);
+    await archive.destination.create(name, [encodeMetadata(heartbeat)]);
+    this.#heartbeats.push(name);
+    archiveClock.recorded(heartbeat.archiveClockMs);
+    this.#writtenMs = nowMs;
+    // Keep the previous heartbeat, because a reader may just have listed it as the newest.
+    for (const outdated of this.#heartbeats.splice(0, this.#heartbeats.length - 2)) {
+      // A destination that forbids deletions must not fail the backup.
+      await archive.destination
+        .remove(outdated)
+        .catch((error: unknown) => calls.countFailure("retention", messageOf(error)));
+    }
   }
 
   async #nextSegment(marks: readonly Mark[]) {
@@ -138,7 +171,7 @@ export class ChainWriter {
   #encode(entries: raftpb.Entry[], marks: readonly Mark[]) {
     const tail = this.#tail;
     const last = entries.at(-1)!.Index;
-    const { member, settings } = this.#context;
+    const { archiveClock, member, settings } = this.#context;
     const bound = marks.find(({ index }) => index >= last)!;
     const fields = {
       chain: this.name,
@@ -147,7 +180,11 @@ export class ChainWriter {
       timeMs: bound.timeMs,
       marks: marks
         .filter(({ index }) => index > tail.index && index <= last)
-        .map(({ index, revision, timeMs }) => [index, revision, timeMs] as const),
+        .map(
+          ({ index, revision, timeMs, clockEpoch }) =>
+            [index, revision, timeMs, clockEpoch] as const,
+        ),
+      archiveClockMs: archiveClock.nowMs,
       anchor: anchorOf(entries) ?? tail.anchor,
       fullIndex: this.lastFull.index,
       applySettings: member.applySettings,
@@ -197,14 +234,23 @@ function readThrough(
   }
 }
 
-async function tailOf(archive: Archive, { fulls, segments }: UsableChain): Promise<Tail | null> {
+async function tailOf(archive: Archive, { fulls, segments }: UsableChain): Promise<Tail> {
   if (segments.length === 0) return tailOfFull(fulls.at(-1)!);
   const { name } = segments.reduce((a, b) => (b.last > a.last ? b : a));
-  const segment = await orObjectError(archive.segment(name));
-  return segment instanceof ObjectError ? null : tailOfSegment(segment.header);
+  return tailOfSegment((await archive.segment(name)).header);
 }
 
-function tailOfSegment({ last, lastTerm, revisions, timeMs, marks, anchor }: SegmentHeader): Tail {
+function tailOfSegment(header: SegmentHeader): Tail {
+  const { chain, first, last, lastTerm, revisions, timeMs, marks, anchor } = header;
+  const object = segmentName(chain, first, last);
   const lowestRevision = marks.at(-1)?.[1] ?? revisions[0];
-  return { index: last, term: lastTerm, revision: revisions[1], lowestRevision, timeMs, anchor };
+  return {
+    object,
+    index: last,
+    term: lastTerm,
+    revision: revisions[1],
+    lowestRevision,
+    timeMs,
+    anchor,
+  };
 }

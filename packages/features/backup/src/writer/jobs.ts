@@ -31,7 +31,7 @@ export function openJobs(environment: JobEnvironment): JobCalls {
 
     async verifyReplacement(settings, member, full) {
       const depth = settings.verifyIntervalMs > 0 ? "replay" : "checksums";
-      await verifyReplacement(await contextOf(settings, member), full, depth);
+      return verifyReplacement(await contextOf(settings, member), full, depth);
     },
   };
 }

@@ -3,6 +3,7 @@
 import type { KeyspaceImage } from "@kvorum/store";
 import type { ChainSummary, FullSummary, PointSummary } from "../archive/summary.ts";
 import type { Location, S3Settings } from "../destination/location.ts";
+import type { Damage } from "../errors.ts";
 import type { ApplySettings, Manifest, Point } from "../format/metadata.ts";
 import type { Verification } from "../replay/verify.ts";
 
@@ -27,13 +28,14 @@ export interface MemberFacts {
   readonly applySettings: ApplySettings;
   readonly walDirectory: string;
   readonly snapDirectory: string;
-  /** The archiver creates and empties this directory. */
+  /** The archiver creates and removes this directory. */
   readonly workDirectory: string;
 }
 
 /** A time mark: the member's applied index, term and revision at a point in time. */
 export interface Mark extends Point {
   readonly term: number;
+  readonly clockEpoch: number;
 }
 
 /** A snapshot in the work directory. */
@@ -53,7 +55,22 @@ export interface FullUpload {
   >;
 }
 
-export type Operation = "segment" | "full" | "verify" | "retention" | "gap";
+export type UploadResult =
+  /** `full` may be a snapshot of the same index that was already there. */
+  | { readonly kind: "stored"; readonly full: Manifest }
+  /** The snapshot's name is taken by damaged objects, or by those of an unfinished upload. */
+  | { readonly kind: "damaged" | "blocked"; readonly reason: string };
+
+export const OPERATIONS = [
+  "segment",
+  "full",
+  "verify",
+  "retention",
+  "listing",
+  "gap",
+  "damage",
+] as const;
+export type Operation = (typeof OPERATIONS)[number];
 
 export interface ArchiverStatus {
   /** Null until the archiver has resumed a chain or completed the first snapshot of a new one. */
@@ -66,7 +83,7 @@ export interface ArchiverStatus {
   /** The last verification that found no problem. */
   readonly lastVerified: { readonly time: string; readonly depth: "replay" | "checksums" } | null;
   readonly activity: "full" | "verify" | "retention" | null;
-  /** The error of each operation whose last attempt failed. */
+  /** The error of each operation whose last attempt failed. `damage` lasts until it is repaired. */
   readonly errors: { readonly [operation in Operation]?: string };
 }
 
@@ -76,6 +93,8 @@ export type LogFields = Readonly<Record<string, string | number>>;
 export interface MemberCalls {
   /** Returns the member's current state and records it as the newest mark. */
   currentMark(): Mark;
+  /** Returns the state with the current time, or null if the member may be out of date. */
+  confirm(): Point | null;
   /** Returns up to `count` marks at or after `index`, oldest first. */
   marksFrom(index: number, count: number): readonly Mark[];
   /** Waits until the member has applied all committed entries, and returns its state. */
@@ -103,19 +122,23 @@ export interface ArchiverCalls {
   attach(member: MemberFacts): Promise<void>;
   /** Archives the entries applied so far, and starts the background work that is due. */
   sync(): Promise<void>;
-  /** Like `sync`, but does nothing unless a chain is open, and never starts background work. */
+  /** Archives the entries applied so far, even on a standby or without a quorum. */
   flush(): Promise<void>;
   /** Closes the chain because another member has become the writer. */
   release(): Promise<void>;
   /** Archives the entries applied so far, and takes a full snapshot. */
-  backUpNow(): Promise<FullSummary & { readonly chain: string }>;
+  backUpNow(isWriter: boolean): Promise<FullSummary & { readonly chain: string }>;
   list(): Promise<ChainSummary[]>;
 }
 
 /** The methods that the archiver can call on a job process. */
 export interface JobCalls {
-  full(settings: BackupSettings, member: MemberFacts, upload: FullUpload): Promise<Manifest>;
+  full(settings: BackupSettings, member: MemberFacts, upload: FullUpload): Promise<UploadResult>;
   /** Verifies the two newest full snapshots, and the log from the older one to the chain's end. */
   verify(settings: BackupSettings, member: MemberFacts, chain: string): Promise<Verification>;
-  verifyReplacement(settings: BackupSettings, member: MemberFacts, full: Manifest): Promise<void>;
+  verifyReplacement(
+    settings: BackupSettings,
+    member: MemberFacts,
+    full: Manifest,
+  ): Promise<Damage | null>;
 }

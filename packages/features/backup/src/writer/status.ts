@@ -36,3 +36,12 @@ export interface ClusterBackupStatus {
 }
 
 export type NewFull = FullSummary & { readonly chain: string };
+
+export type BackupState = "ok" | "starting" | "failing" | "damaged";
+
+/** A writer is `ok` only if its chain exists and none of its checks has found a problem. */
+export function stateOf({ role, healthy, chain, errors }: MemberBackupStatus): BackupState {
+  if (errors.damage !== undefined) return "damaged";
+  if (!healthy || Object.keys(errors).length > 0) return "failing";
+  return role === "writer" && chain === null ? "starting" : "ok";
+}

@@ -1,62 +1,84 @@
-/** Uploads a full snapshot. The manifest is written last, after both files have been read back. */
+/**
+ * Uploads a full snapshot. The manifest is written last, after both files have been read back. An
+ * existing file is never replaced, because another member may be about to write its manifest.
+ */
 
 import { createHash } from "node:crypto";
 import type { Archive } from "../archive/archive.ts";
-import { BackupError } from "../errors.ts";
+import { ObjectError, orObjectError } from "../errors.ts";
 import type { Chunks } from "../format/encryption.ts";
 import { encodeMetadata, type Manifest, type StoredFile } from "../format/metadata.ts";
 import { fullDataName, manifestName } from "../format/names.ts";
+import { RIVAL_UPLOAD_POLL_MS, RIVAL_UPLOAD_WAIT_MS } from "../limits.ts";
 import type { JobEnvironment } from "./environment.ts";
-import type { FullUpload } from "./protocol.ts";
+import type { FullUpload, UploadResult } from "./protocol.ts";
 
 export async function uploadFull(
-  environment: JobEnvironment,
+  { clock, timers, openSpooled }: JobEnvironment,
   archive: Archive,
-  upload: FullUpload,
-): Promise<Manifest> {
-  const { paths, fields } = upload;
-  const existing = await archive.manifest(fields.chain, fields.index);
+  { paths, fields, chainStart }: FullUpload,
+): Promise<UploadResult> {
+  const startMs = clock.monotonicMs();
+  const existing = await findExisting(archive, fields);
   if (existing !== null) return existing;
-  const { contents, pack } = await environment.openSpooled(paths);
-  const { revision } = contents.state;
-  const manifest: Manifest = {
-    ...fields,
-    revision,
-    chainStart: upload.chainStart ?? { index: fields.index, revision, timeMs: fields.timeMs },
-    ...contents,
-    db: await uploadFile(archive, fullDataName(fields, "db"), () => pack("db", fields.recipients)),
-    v2: await uploadFile(archive, fullDataName(fields, "v2"), () => pack("v2", fields.recipients)),
-  };
-  await archive.checkFull(manifest);
-  await archive.destination.create(manifestName(fields.chain, fields.index), [
-    encodeMetadata(manifest),
-  ]);
-  return manifest;
+  const { contents, pack } = await openSpooled(paths);
+  const upload = (part: "db" | "v2") =>
+    uploadFile(archive, fullDataName(fields, part), () => pack(part, fields.recipients));
+  const db = await upload("db");
+  const v2 = db && (await upload("v2"));
+  const name = manifestName(fields.chain, fields.index);
+  if (db !== null && v2 !== null) {
+    const { index, timeMs, archiveClockMs } = fields;
+    const { revision } = contents.state;
+    const start = chainStart ?? { index, revision, timeMs, archiveClockMs };
+    const full: Manifest = { ...fields, revision, chainStart: start, ...contents, db, v2 };
+    await archive.checkFull(full);
+    if (await archive.destination.create(name, [encodeMetadata(full)])) {
+      return { kind: "stored", full };
+    }
+  }
+  // No other member can write to a chain before its first snapshot is complete.
+  const waitMs =
+    chainStart === null ? 0 : RIVAL_UPLOAD_WAIT_MS + 2 * (clock.monotonicMs() - startMs);
+  for (const deadlineMs = clock.monotonicMs() + waitMs; ; ) {
+    const rival = await findExisting(archive, fields);
+    if (rival !== null) return rival;
+    if (clock.monotonicMs() >= deadlineMs) {
+      return { kind: "blocked", reason: `an unfinished upload has left files without ${name}` };
+    }
+    await new Promise<void>((resolve) => void timers.after(RIVAL_UPLOAD_POLL_MS, resolve));
+  }
 }
 
+/** Returns null if the chain has no snapshot at this index. */
+async function findExisting(
+  archive: Archive,
+  { chain, index }: FullUpload["fields"],
+): Promise<UploadResult | null> {
+  const full = await orObjectError(archive.manifest(chain, index));
+  if (full === null) return null;
+  if (full instanceof ObjectError) return { kind: "damaged", reason: full.message };
+  const error = await orObjectError(archive.checkFull(full));
+  return error ? { kind: "damaged", reason: error.message } : { kind: "stored", full };
+}
+
+/** Returns null if the object exists. */
 async function uploadFile(
-  { destination }: Archive,
+  archive: Archive,
   name: string,
-  pack: () => Chunks,
-): Promise<StoredFile> {
-  const attempt = async (): Promise<StoredFile | null> => {
-    const hash = createHash("sha256");
-    let sizeBytes = 0;
-    async function* stored() {
-      for await (const chunk of pack()) {
-        hash.update(chunk);
-        sizeBytes += chunk.length;
-        yield chunk;
-      }
+  open: () => Chunks,
+): Promise<StoredFile | null> {
+  let hash = createHash("sha256");
+  let sizeBytes = 0;
+  async function* measured() {
+    hash = createHash("sha256");
+    sizeBytes = 0;
+    for await (const chunk of open()) {
+      hash.update(chunk);
+      sizeBytes += chunk.length;
+      yield chunk;
     }
-    const isCreated = await destination.create(name, stored());
-    return isCreated ? { sizeBytes, sha256: hash.digest("hex") } : null;
-  };
-  const created = await attempt();
-  if (created !== null) return created;
-  // An interrupted attempt left the file without a manifest.
-  await destination.remove(name);
-  const replaced = await attempt();
-  if (replaced === null) throw new BackupError(`another member is writing ${name}`);
-  return replaced;
+  }
+  const isCreated = await archive.destination.create(name, measured);
+  return isCreated ? { sizeBytes, sha256: hash.digest("hex") } : null;
 }

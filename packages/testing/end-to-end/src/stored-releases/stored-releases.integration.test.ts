@@ -6,7 +6,13 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { kvorumServer, type MemberProcess, repositoryRoot } from "@kvorum/testkit";
+import {
+  HANG_LIMIT_MS,
+  kvorumServer,
+  type MemberProcess,
+  repositoryRoot,
+  until,
+} from "@kvorum/testkit";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import {
@@ -57,6 +63,23 @@ for (const release of storedReleases()) {
         runProgram("tar", ["xzf", archive, "-C", scratch]);
         return ["backup", "restore", "--from", join(scratch, "archive"), "--keep-revisions"];
       }));
+
+    test(`a member continues the backup archive written by ${release}`, async () => {
+      await using member = await prepareMember(kvorumServer()!);
+      const scratch = dirname(member.dataDirectory);
+      const path = join(scratch, "archive");
+      runProgram("tar", ["xzf", archive, "-C", scratch]);
+      unpackData(join(folder, "crashed.tar.gz"), member);
+      member.flags = [...member.flags, `--backup-url=${path}`];
+      await member.start();
+      await until(async () => /verified the backup|backup failed/.test(member.output), {
+        limitMs: HANG_LIMIT_MS,
+        what: "the first verification",
+      });
+      await member.stop();
+      assert.match(member.output, /resumed the backup chain.*verified the backup by replaying it/s);
+      runProgram(join(repositoryRoot, "bin/kvorum"), ["backup", "verify", "--from", path]);
+    });
   }
 
   const program = join(folder, "program.mjs");

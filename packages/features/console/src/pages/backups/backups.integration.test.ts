@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
@@ -9,7 +9,9 @@ import { ALICE, ConsoleCluster } from "../../testing/console-cluster.ts";
 describe("the backups page", { skip: skipWithoutBrowser }, () => {
   const fixture = ConsoleCluster.forSuite();
   const archive = join(tmpdir(), `kvorum-console-backups-${process.pid}`);
-  after(() => rmSync(archive, { recursive: true, force: true }));
+  after(() => {
+    for (const path of [archive, `${archive}.away`]) rmSync(path, { recursive: true, force: true });
+  });
 
   test("explains how to turn backups on", async (t) => {
     const page = await fixture.open(t, "backups");
@@ -39,13 +41,17 @@ describe("the backups page", { skip: skipWithoutBrowser }, () => {
     assert.equal(await rows.count(), 3);
     await assertAccessible(page);
 
-    const log = join(archive, readdirSync(archive)[0]!, "log");
-    rmSync(log, { recursive: true });
-    writeFileSync(log, "not a directory");
+    // The member cannot repair the archive while a file is in its place.
+    renameSync(archive, `${archive}.away`);
+    writeFileSync(archive, "not a directory");
     await fixture.put({ greeting: "lost" });
-    await page.getByText("New writes cannot be archived on m1").waitFor();
-    await page.getByRole("row", { name: /m1 Failing/ }).waitFor();
+    await page.getByText("The archive is damaged on m1").waitFor();
+    await page.getByText("The full snapshot failed on m1").waitFor();
+    await page.getByRole("row", { name: /m1 Damaged/ }).waitFor();
     await assertAccessible(page);
+
+    rmSync(archive);
+    await page.getByRole("row", { name: /m1 Writing/ }).waitFor();
   });
 
   test("its routes are only for administrators", async () => {

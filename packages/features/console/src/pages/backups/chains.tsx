@@ -13,7 +13,7 @@ import type { Chain, Point } from "./types.ts";
 
 const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
-function Time({ point: { time } }: { point: Point }) {
+function Time({ point: { time } }: { point: Pick<Point, "time"> }) {
   return (
     <time dateTime={time} title={time}>
       {times.format(new Date(time))}
@@ -55,7 +55,7 @@ export function Chains({ chains }: { chains: readonly Chain[] }) {
       {chains
         .flatMap(({ problems }) => problems)
         .map((problem) => (
-          <Notice key={problem} tone="danger" title="The archive has a corrupt object">
+          <Notice key={problem} tone="warning" title="Some points cannot be restored">
             <SafeText text={problem} />
           </Notice>
         ))}
@@ -70,6 +70,18 @@ export function Chains({ chains }: { chains: readonly Chain[] }) {
           columns={[
             { header: "From", cell: ({ from }) => <Time point={from} /> },
             { header: "To", cell: ({ to }) => <Time point={to} /> },
+            {
+              header: "Current at",
+              isSecondary: true,
+              cell: ({ chain, to }) =>
+                chain.currentAt !== null &&
+                to === chain.ranges.at(-1)?.to &&
+                chain.problems.length === 0 ? (
+                  <Time point={{ time: chain.currentAt }} />
+                ) : (
+                  "–"
+                ),
+            },
             {
               header: "Revisions",
               cell: ({ from, to }) =>

@@ -30,6 +30,8 @@ const FAILURES: { readonly [operation: string]: string } = {
   segment: "New writes cannot be archived",
   full: "The full snapshot failed",
   verify: "Verification failed",
+  listing: "The archive cannot be listed",
+  damage: "The archive is damaged",
   retention: "Old backups cannot be removed",
 };
 
@@ -181,9 +183,11 @@ function Members({ members }: { members: readonly Member[] }) {
 
 function stateOf({ backup, reachable }: Member): readonly [label: string, tone: Tone] {
   if (backup === null) return reachable ? ["Off", "neutral"] : ["Unreachable", "danger"];
+  if ("damage" in backup.errors) return ["Damaged", "danger"];
   if (!backup.healthy || Object.keys(backup.errors).length > 0) return ["Failing", "danger"];
   if (backup.activity !== null) return [ACTIVITIES[backup.activity], "accent"];
-  return backup.role === "writer" ? ["Writing", "success"] : ["Standby", "neutral"];
+  if (backup.role === "standby") return ["Standby", "neutral"];
+  return backup.chain === null ? ["Starting", "accent"] : ["Writing", "success"];
 }
 
 function StateBadge({ member }: { member: Member }) {

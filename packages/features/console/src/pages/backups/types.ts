@@ -15,6 +15,7 @@ export interface Full extends Point {
 export interface Chain {
   readonly name: string;
   readonly ranges: readonly { readonly from: Point; readonly to: Point }[];
+  readonly currentAt: string | null;
   readonly fulls: readonly Full[];
   readonly segments: number;
   readonly sizeBytes: number;

@@ -1,0 +1,50 @@
+/**
+ * Derives the IDs of a restored cluster from its state. Raft assumes that members start from the
+ * same state, so members that were restored differently must not be able to form one cluster.
+ */
+
+import { createHash } from "node:crypto";
+import type { RestoreTarget } from "@kvorum/etcdutl/restore";
+import type { StateDigest } from "../format/metadata.ts";
+
+type Cluster = RestoreTarget["cluster"];
+
+export interface RestoredState {
+  readonly index: number;
+  readonly digest: StateDigest;
+  readonly bumpRevision: number;
+}
+
+/** @param cluster - the IDs that the flags alone produce. */
+export function bindToState(
+  cluster: Cluster,
+  { index, digest, bumpRevision }: RestoredState,
+): Cluster {
+  // Members that different releases restore must agree, so this input must never change.
+  const { revision, compactRevision, hashKv, leasesSha256, authRevision, v2Index, v2Sha256 } =
+    digest;
+  const state = [
+    index,
+    bumpRevision,
+    revision,
+    compactRevision,
+    hashKv,
+    leasesSha256,
+    authRevision,
+    v2Index,
+    v2Sha256,
+  ];
+  const bind = (id: bigint): bigint =>
+    createHash("sha256")
+      .update([id, ...state].join(" "))
+      .digest()
+      .readBigUInt64BE();
+  return {
+    // The upper half shows the archive that the new cluster succeeds the old one. See `isSameCluster`.
+    clusterId: ((cluster.clusterId >> 32n) << 32n) | (bind(cluster.clusterId) >> 32n),
+    memberId: bind(cluster.memberId),
+    members: cluster.members
+      .map((member) => ({ ...member, id: bind(member.id) }))
+      .sort((a, b) => (a.id < b.id ? -1 : 1)),
+  };
+}

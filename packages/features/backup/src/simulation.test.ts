@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FaultWorld, runSeeds } from "@kvorum/testkit/faults";
+import { simulateBackups } from "./testing/simulation/scenario.ts";
+
+test("backups stay restorable under simulated faults", () => runSeeds(3, simulateBackups));
+
+test("a seed of the backup simulation always produces the same trace", async () => {
+  const [first, second] = [new FaultWorld(6), new FaultWorld(6)];
+  await simulateBackups(first);
+  await simulateBackups(second);
+  assert.deepEqual(first.trace, second.trace);
+});

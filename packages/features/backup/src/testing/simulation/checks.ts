@@ -1,0 +1,153 @@
+/** Reads the simulated archive as the `kvorum backup` commands do, and compares it with the history. */
+
+import assert from "node:assert/strict";
+import { Archive } from "../../archive/archive.ts";
+import type { Chain } from "../../archive/chains.ts";
+import { findRestorePoint, type Target } from "../../archive/restore-point.ts";
+import { summarize } from "../../archive/summary.ts";
+import { BackupError, messageOf } from "../../errors.ts";
+import { parseName } from "../../format/names.ts";
+import { HEARTBEAT_INTERVALS } from "../../limits.ts";
+import { replayTo } from "../../replay/replay.ts";
+import type { MemberBackupStatus } from "../../writer/status.ts";
+import type { ModelCluster } from "./cluster.ts";
+import { loadModel } from "./model-state.ts";
+
+/** How far `--time` may be off: the delay of a mark, and clock steps and partitions too short to detect. */
+const TIME_SLACK_MS = 4500;
+
+export class Checks {
+  /** Objects with a changed bit. Only verification can find them, so `list` may still offer them. */
+  readonly corrupted = new Set<string>();
+  readonly #cluster: ModelCluster;
+  readonly #archive: Archive;
+  /** The objects that each successful restore has read. It is repeated only if one of them changes. */
+  readonly #restored = new Map<string, Map<string, Buffer | undefined>>();
+  #reads = new Map<string, Buffer | undefined>();
+
+  constructor(cluster: ModelCluster) {
+    this.#cluster = cluster;
+    const { store, world } = cluster;
+    this.#archive = new Archive({
+      url: "sim:",
+      list: async () =>
+        [...store.objects].map(([name, { length }]) => ({ name, sizeBytes: length })),
+      read: async (name, offset, length) => {
+        const bytes = store.objects.get(name);
+        this.#reads.set(name, bytes);
+        return bytes?.subarray(offset, offset + length) ?? null;
+      },
+      create: () => assert.fail("a reader must not write"),
+      remove: () => assert.fail("a reader must not write"),
+      close() {},
+    });
+    store.onRemove = (name) => {
+      const parsed = parseName(name);
+      if (parsed?.kind !== "segment" && parsed?.kind !== "manifest") return;
+      const ageMs = world.nowMs - cluster.history[parsed.index]!.timeMs;
+      // The archive clocks of concurrent writers can differ by the age of the last heartbeat.
+      const { retentionMs, segmentIntervalMs } = cluster.settings;
+      if (ageMs >= retentionMs - (HEARTBEAT_INTERVALS + 1) * segmentIntervalMs - TIME_SLACK_MS)
+        return;
+      world.fail(new Error(`retention: ${name} was removed at the age of ${ageMs} ms`));
+    };
+  }
+
+  /** Returns the writers if `kvorum backup status` would report no problem, or null otherwise. */
+  okWriters(): MemberBackupStatus[] | null {
+    const writers = this.#cluster.members
+      .flatMap(({ backups }) => backups?.status() ?? [])
+      .filter(({ role }) => role === "writer");
+    const isOk = ({ healthy, errors, chain }: MemberBackupStatus) =>
+      healthy && chain !== null && Object.keys(errors).length === 0;
+    return writers.length > 0 && writers.every(isOk) ? writers : null;
+  }
+
+  /** Restores every index and revision that `kvorum backup list` offers. */
+  async checkOfferedPoints(): Promise<void> {
+    const { objects } = this.#cluster.store;
+    const chains = await this.#archive.chains();
+    for (const { name, ranges } of await summarize(this.#archive, chains)) {
+      for (const { from, to } of ranges) {
+        for (const kind of ["index", "revision"] as const) {
+          for (let value = from[kind]; value <= to[kind]; value++) {
+            const key = `${kind} ${value} of ${name}`;
+            const reads = this.#restored.get(key);
+            if (reads && [...reads].every(([object, bytes]) => objects.get(object) === bytes))
+              continue;
+            this.#reads = new Map();
+            try {
+              assert.equal((await this.#restore(chains, { kind, value }, name))[kind], value);
+              this.#restored.set(key, this.#reads);
+            } catch (error) {
+              if (this.#isUndetected(error)) continue;
+              throw new Error(`offered point: ${key}: ${messageOf(error)}`);
+            } finally {
+              this.#reads = new Map();
+            }
+          }
+        }
+      }
+    }
+  }
+
+  #isUndetected(error: unknown): boolean {
+    const isCorrupt = [...this.#reads.keys()].some((name) => this.corrupted.has(name));
+    return error instanceof BackupError && isCorrupt;
+  }
+
+  /** Checks that a restore without a target reaches `index`. */
+  async checkLatest(label: string, index: number, chain: string): Promise<void> {
+    const chains = await this.#archive.chains();
+    const state = await this.#restore(chains, { kind: "latest" }, chain).catch((error: unknown) => {
+      // An unreadable chain could be the newest one, so the operator must confirm the other.
+      const [, older] = /is corrupt.*use --chain (\S+)$/.exec(messageOf(error)) ?? [];
+      if (older !== undefined) return this.#restore(chains, { kind: "latest" }, older);
+      throw new Error(`${label}: ${messageOf(error)}`);
+    });
+    assert.ok(state.index >= index, `${label}: the archive ends at ${state.index}, not ${index}`);
+  }
+
+  /**
+   * Unless `--time` fails or warns, it must select a state that was current when some member's
+   * clock showed that time. Returns whether it selected a state without a warning.
+   */
+  async checkTime(value: number, chain: string): Promise<boolean> {
+    const { history, members, world } = this.#cluster;
+    const chains = await this.#archive.chains();
+    const point = await findRestorePoint(
+      this.#archive,
+      chains,
+      { kind: "time", value },
+      chain,
+    ).catch((error: unknown) => {
+      if (error instanceof BackupError) return null;
+      throw error;
+    });
+    if (point === null || point.warning) return false;
+    const fromMs = history[point.stop.value]!.timeMs - TIME_SLACK_MS;
+    const toMs = (history[point.stop.value + 1]?.timeMs ?? world.nowMs) + TIME_SLACK_MS;
+    const isRight = members.some(({ host: { clockHistory } }) =>
+      clockHistory.some(({ sinceMs, offsetMs }, i) => {
+        const untilMs = clockHistory[i + 1]?.sinceMs ?? world.nowMs;
+        const trueMs = value - offsetMs;
+        return (
+          trueMs >= Math.max(fromMs, sinceMs - TIME_SLACK_MS) &&
+          trueMs <= Math.min(toMs, untilMs + TIME_SLACK_MS)
+        );
+      }),
+    );
+    const seconds = (value - world.time.wallStartMs) / 1000;
+    assert.ok(isRight, `--time: ${seconds} selected index ${point.stop.value}`);
+    return true;
+  }
+
+  async #restore(chains: readonly Chain[], target: Target, chain: string) {
+    const archive = this.#archive;
+    const point = await findRestorePoint(archive, chains, target, chain);
+    const state = await replayTo({ archive, load: loadModel, workDirectory: "" }, point);
+    const { revision, hash } = this.#cluster.history[state.index]!.state;
+    assert.deepEqual([state.revision, state.digest().hashKv], [revision, hash]);
+    return state;
+  }
+}

@@ -1,0 +1,170 @@
+/** One run of the backup simulation: faults, recovery, and a graceful stop of the whole cluster. */
+
+import assert from "node:assert/strict";
+import type { FaultWorld } from "@kvorum/testkit/faults";
+import { DEFAULT_S3_SETTINGS, parseLocation } from "../../destination/location.ts";
+import type { BackupSettings } from "../../writer/protocol.ts";
+import { Checks } from "./checks.ts";
+import { ModelCluster } from "./cluster.ts";
+
+const SEGMENT_MS = 2000;
+const FULL_MS = 20_000;
+const RETENTION_MS = 50_000;
+const FAULTS_MS = 100_000;
+/** Long enough for the writer's periodic check of the listing, and for a repair. */
+const RECOVERY_MS = 100_000;
+const HOUR_MS = 3_600_000;
+
+type Inject = (cluster: ModelCluster, checks: Checks) => (() => void) | undefined;
+
+const anyMember = ({ world, members }: ModelCluster) => world.random.pick(members);
+/** Prefers a writer, because most faults of a standby have no effect. */
+const victim = (cluster: ModelCluster) =>
+  cluster.members.find(({ backups }) => backups?.isWriter && cluster.world.random.chance(2, 3)) ??
+  anyMember(cluster);
+
+/** Calls `action` with a random object, which is often one of the newest. */
+function withObject({ store, world }: ModelCluster, action: (name: string) => void): undefined {
+  const names = [...store.objects.keys()].slice(world.random.pick([0, -1, -6]));
+  if (names.length > 0) action(world.random.pick(names));
+}
+
+/** Each function injects a fault, and returns a function that heals it if it is a lasting one. */
+const FAULTS = {
+  crash(cluster) {
+    const member = victim(cluster);
+    member.process?.kill();
+    return () => member.start();
+  },
+  restart(cluster) {
+    const member = victim(cluster);
+    const stopped = member.stop();
+    return () => void stopped.then(() => member.start());
+  },
+  "archiver crash": (cluster) => void victim(cluster).process?.children[0]?.kill(),
+  partition: (cluster) => victim(cluster).partition(),
+  "disk errors": (cluster) => victim(cluster).host.failDisk(["read", "makeDirectory"], "EIO"),
+  "clock jump"(cluster) {
+    const { random } = cluster.world;
+    const offsetMs =
+      random.pick([-1, 1, 1]) * random.pick([15_000, HOUR_MS, 24 * HOUR_MS, 9000 * HOUR_MS]);
+    const hosts = (random.chance(1, 3) ? cluster.members : [victim(cluster)]).map(
+      ({ host }) => host,
+    );
+    const heals = hosts.map((host) => host.shiftClock(offsetMs));
+    return () => {
+      for (const heal of heals) heal();
+    };
+  },
+  "full backlog"(cluster) {
+    cluster.maxBacklogBytes = 0;
+    return () => {
+      cluster.maxBacklogBytes = Number.POSITIVE_INFINITY;
+    };
+  },
+  outage: ({ store }) => store.startOutage(),
+  "delayed writes": ({ store }) => store.delayWrites(),
+  "lagging listing": ({ store }) => store.lagListing(),
+  "missing mount": ({ store }) => store.unmount(),
+  "lost object": (cluster) => withObject(cluster, (name) => cluster.store.lose(name)),
+  "corrupt object": (cluster, checks) =>
+    withObject(cluster, (name) => {
+      if (cluster.settings.verifyIntervalMs === 0) return;
+      checks.corrupted.add(name);
+      cluster.store.corrupt(name);
+    }),
+  "backup now"({ members, world }) {
+    for (const { backups, host } of members.filter(() => world.random.chance(3, 4))) {
+      world.note(`${host.name}: backup now`);
+      backups?.backUpNow().catch((error: unknown) => world.note(`backup now failed: ${error}`));
+    }
+    return undefined;
+  },
+} satisfies Record<string, Inject>;
+
+export type Fault = keyof typeof FAULTS;
+
+/** @param faults - by default, the seed selects them. */
+export async function simulateBackups(world: FaultWorld, faults?: readonly Fault[]): Promise<void> {
+  const { random } = world;
+  const selected = faults ?? (Object.keys(FAULTS) as Fault[]).filter(() => random.chance(2, 5));
+  const isShared = random.chance(4, 5);
+  const settings: BackupSettings = {
+    location: parseLocation(isShared ? "s3://bucket" : "/backups"),
+    s3: DEFAULT_S3_SETTINGS,
+    segmentIntervalMs: SEGMENT_MS,
+    fullIntervalMs: FULL_MS,
+    retentionMs: RETENTION_MS,
+    keepDaily: random.below(2),
+    verifyIntervalMs: random.pick([0, 40_000]),
+    recipients: [],
+    identityFile: "",
+  };
+  world.note(`${settings.location.url} with ${selected.join(", ")}`);
+  const cluster = new ModelCluster(world, settings);
+  const checks = new Checks(cluster);
+  const startMs = world.nowMs;
+  const chainOf = ({ chain }: { chain: string | null }) => (isShared ? "" : chain!);
+  const checkWhile = async (durationMs: number, stepMs: number): Promise<void> => {
+    for (const endMs = world.nowMs + durationMs; world.nowMs < endMs; ) {
+      await world.run(world.between([1, 2 * stepMs]));
+      const writers = checks.okWriters();
+      if (writers === null) continue;
+      await checks.checkOfferedPoints();
+      await checks.checkTime(world.between([startMs, world.nowMs]), chainOf(writers[0]!));
+    }
+  };
+  for (const member of cluster.members) member.start();
+
+  // Faults, while the cluster alternates between writes and idle periods.
+  const write = () => world.every([10, 4000], () => cluster.write());
+  const heals = [
+    world.recur({ pause: [0, 25_000], duration: [2000, 30_000] }, write),
+    ...selected.map((fault) =>
+      world.recur(
+        { pause: [2000, 50_000], duration: [500, 20_000] },
+        () => (FAULTS[fault] as Inject)(cluster, checks) ?? (() => {}),
+      ),
+    ),
+  ];
+  await checkWhile(FAULTS_MS, 6000);
+  for (const heal of heals) heal();
+
+  // The members must repair the archive by themselves, even if the cluster is idle.
+  await world.run(20_000);
+  for (const member of cluster.members) member.start();
+  await checkWhile(RECOVERY_MS, 30_000);
+  const requireOk = () => {
+    const statuses = cluster.members.map(({ backups }) => backups?.status());
+    return checks.okWriters() ?? assert.fail(`recovery: ${JSON.stringify(statuses)}`);
+  };
+  for (const writer of requireOk()) {
+    await checks.checkLatest("ok but not restorable", cluster.lastIndex, chainOf(writer));
+  }
+
+  // Full snapshots continue, and times select states again.
+  const idleIndex = cluster.lastIndex;
+  let stopWriting = write();
+  await world.run(FULL_MS + 10_000);
+  const writers = requireOk();
+  for (const writer of writers) {
+    assert.ok(writer.lastFull!.index > idleIndex, "full snapshots: they have stopped");
+    const isExact = await checks.checkTime(world.nowMs - 10_000, chainOf(writer));
+    assert.ok(isExact || selected.includes("clock jump"), "--time: it failed or warned");
+  }
+  await checks.checkOfferedPoints();
+
+  // Each member archives what it has applied before it exits.
+  const running = [...cluster.members];
+  stopWriting();
+  stopWriting = world.every([10, 500], () => cluster.write());
+  while (running.length > 0) {
+    const [member] = running.splice(random.below(running.length), 1);
+    const { appliedIndex, backups } = member!;
+    const chain = chainOf(backups!.status());
+    await world.finish(member!.stop());
+    await checks.checkLatest("graceful stop", appliedIndex, chain);
+    await world.run(world.between([0, 3000]));
+  }
+  stopWriting();
+}

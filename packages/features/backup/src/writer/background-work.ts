@@ -1,0 +1,213 @@
+/** Schedules and runs the archiver's full snapshots, retention, verification and listing checks. */
+
+import { isAheadOf, isUsable } from "../archive/chains.ts";
+import { applyRetention } from "../archive/retention.ts";
+import { BackupError, type Damage } from "../errors.ts";
+import type { Manifest } from "../format/metadata.ts";
+import { CLOCK_TOLERANCE_MS, LISTING_CHECK_INTERVALS, MAX_RETRY_MS } from "../limits.ts";
+import { describeProblem } from "../replay/verify.ts";
+import type { ChainKeeper } from "./chain-keeper.ts";
+import { anchorOfSnapshot } from "./chain-writer.ts";
+import { type WriterContext, withWorkDirectory } from "./context.ts";
+import type { ArchiverStatus, JobCalls, UploadResult } from "./protocol.ts";
+import type { Remote } from "./rpc.ts";
+import type { StatusReporter } from "./status-reporter.ts";
+
+type Activity = NonNullable<ArchiverStatus["activity"]>;
+
+export class BackgroundWork {
+  readonly #context: WriterContext;
+  readonly #status: StatusReporter;
+  readonly #chain: ChainKeeper;
+  /** The earliest monotonic time at which each task may run again. */
+  readonly #notBeforeMs = { full: 0, retention: 0, verify: 0, listing: 0 };
+
+  constructor(context: WriterContext, status: StatusReporter, chain: ChainKeeper) {
+    this.#context = context;
+    this.#status = status;
+    this.#chain = chain;
+    this.#postpone("listing", LISTING_CHECK_INTERVALS * context.settings.segmentIntervalMs);
+  }
+
+  /** Rejects after it has recorded the failure. */
+  async runDue(): Promise<void> {
+    const { environment, settings } = this.#context;
+    const mayRun = (task: Activity | "listing") =>
+      environment.clock.monotonicMs() >= this.#notBeforeMs[task];
+    const isIntact = () => this.#chain.writer !== null && !this.#status.errorOf("damage");
+    if (mayRun("full") && (await this.#isFullDue())) await this.takeFull(true);
+    if (mayRun("listing") && isIntact()) {
+      await this.#status.record("listing", () => this.#chain.checkListing());
+      this.#postpone("listing", LISTING_CHECK_INTERVALS * settings.segmentIntervalMs);
+    }
+    if (mayRun("retention") && isIntact())
+      await this.#run("retention", () => this.#removeExpired());
+    if (mayRun("verify") && isIntact() && settings.verifyIntervalMs > 0) {
+      const chain = this.#chain.writer!.name;
+      await this.#run("verify", () => this.#verify(chain));
+    }
+  }
+
+  /** Makes the next writer's work due immediately. */
+  reset(): void {
+    Object.assign(this.#notBeforeMs, { full: 0, retention: 0, verify: 0 });
+  }
+
+  // Full snapshots ---------------------------------------------------------------------------
+
+  async #isFullDue(): Promise<boolean> {
+    const { archiveClock, calls, environment, settings } = this.#context;
+    const last = this.#chain.writer?.lastFull;
+    if (last === undefined) return this.#chain.newChain !== null;
+    if (this.#status.errorOf("damage")) return false;
+    if (this.#status.errorOf("full")) return true;
+    const wallAgeMs = environment.clock.wallMs() - last.timeMs;
+    const ageMs = Math.max(wallAgeMs, archiveClock.nowMs - (last.archiveClockMs ?? 0));
+    const isStale =
+      ageMs >= settings.fullIntervalMs ||
+      wallAgeMs < -CLOCK_TOLERANCE_MS ||
+      `${last.recipients}` !== `${settings.recipients}`;
+    return isStale && (await calls.currentMark()).index > last.index;
+  }
+
+  /** @param mayStartChain - whether to start a new chain if the snapshot's name is unusable. */
+  takeFull(mayStartChain: boolean): Promise<Manifest> {
+    return this.#run("full", async () => {
+      let result = await this.#uploadFull();
+      const isReleased = this.#chain.writer === null && this.#chain.newChain === null;
+      if (result.kind !== "stored" && mayStartChain && !isReleased) {
+        if (result.kind === "damaged") await this.#chain.replaceDamaged(result.reason);
+        else this.#chain.startChain();
+        await this.#context.calls.logInfo("starting a new backup chain", { reason: result.reason });
+        result = await this.#uploadFull();
+      }
+      if (result.kind !== "stored") throw new BackupError(result.reason);
+      const { chain, chainStart, index, revision, db } = result.full;
+      this.#chain.addFull(result.full);
+      this.#postpone("retention", 0);
+      // Verify each new chain, unless verification is backing off.
+      if (index === chainStart.index && !this.#status.errorOf("verify"))
+        this.#postpone("verify", 0);
+      const fields = { chain, index, revision, "size-bytes": db.sizeBytes };
+      await this.#context.calls.logInfo("archived a full snapshot", fields);
+      return result.full;
+    });
+  }
+
+  async #uploadFull(): Promise<UploadResult> {
+    const { archiveClock, calls, environment, member, settings } = this.#context;
+    const { writer, newChain } = this.#chain;
+    const chain = writer?.name ?? newChain;
+    if (chain === null) throw new BackupError("another member has become the backup writer");
+    const chainsAhead =
+      writer === null ? await this.#findChainsAhead() : writer.lastFull.chainsAhead;
+    const archiveClockMs = archiveClock.nowMs;
+    return withWorkDirectory(this.#context, async () => {
+      const { position, paths } = await environment.spool(calls, member.workDirectory);
+      const fields = {
+        chain,
+        ...position,
+        archiveClockMs,
+        chainsAhead,
+        clusterId: member.clusterId,
+        memberId: member.memberId,
+        anchor: anchorOfSnapshot(this.#context, position),
+        retentionMs: settings.retentionMs,
+        recipients: settings.recipients,
+      };
+      const upload = { paths, fields, chainStart: writer?.lastFull.chainStart ?? null };
+      return environment.runJob("normal", (job) => job.full(settings, member, upload));
+    });
+  }
+
+  /** The member catches up after the listing, so only a loss of data can put a chain ahead of it. */
+  async #findChainsAhead(): Promise<string[]> {
+    const { archive, archiveClock, calls, member } = this.#context;
+    const chains = await archive.chains();
+    archiveClock.observe(chains);
+    const applied = await calls.catchUp();
+    const ahead = chains
+      .filter(isUsable)
+      .filter((chain) => isAheadOf(chain, member.clusterId, applied));
+    return ahead.map(({ name }) => name);
+  }
+
+  // Retention and verification ---------------------------------------------------------------
+
+  async #removeExpired(): Promise<void> {
+    const { archive, archiveClock, calls, environment, member, settings } = this.#context;
+    const { retentionMs: windowMs, keepDaily, fullIntervalMs } = settings;
+    const policy = { windowMs, keepDaily, clusterId: member.clusterId };
+    const now = { timeMs: environment.clock.wallMs(), archiveClockMs: archiveClock.nowMs };
+    const { removedCount, warnings, damage } = await applyRetention(archive, policy, now, (full) =>
+      this.#runReplayJob((job) => job.verifyReplacement(settings, member, full)),
+    );
+    if (removedCount > 0) await calls.logInfo("removed expired backups", { objects: removedCount });
+    for (const { message } of damage) {
+      await calls.logInfo("kept expired backups, because their replacement is damaged", {
+        message,
+      });
+    }
+    await this.#handleDamage(damage);
+    this.#postpone("retention", fullIntervalMs);
+    if (warnings.length > 0) throw new BackupError(warnings.join("; "));
+  }
+
+  async #verify(chain: string): Promise<void> {
+    const { calls, environment, member, settings } = this.#context;
+    const { depth, problems } = await this.#runReplayJob((job) =>
+      job.verify(settings, member, chain),
+    );
+    if (problems[0] !== undefined) {
+      await this.#handleDamage(problems);
+      // The new chain is verified next. If it is damaged too, do not take snapshots in a loop.
+      if (this.#status.errorOf("verify")) this.#postpone("verify", settings.fullIntervalMs);
+      const others = problems.length > 1 ? ` (and ${problems.length - 1} more problems)` : "";
+      throw new BackupError(`${describeProblem(problems[0])}${others}`);
+    }
+    this.#postpone("verify", settings.verifyIntervalMs);
+    this.#status.lastVerified = { time: new Date(environment.clock.wallMs()).toISOString(), depth };
+    await calls.logInfo(
+      depth === "replay"
+        ? "verified the backup by replaying it"
+        : "verified only the checksums of the backup; a replay needs --backup-age-identity-file",
+      { chain },
+    );
+  }
+
+  /** Marks corrupt objects for later listings, and replaces the current chain if it is affected. */
+  async #handleDamage(damage: readonly Damage[]): Promise<void> {
+    await this.#chain.mark(damage);
+    const current = damage.find(({ object }) => object.startsWith(`${this.#chain.writer?.name}/`));
+    if (current !== undefined) await this.#chain.replaceDamaged(current.message);
+  }
+
+  #runReplayJob<Result>(call: (job: Remote<JobCalls>) => Promise<Result>): Promise<Result> {
+    return withWorkDirectory(this.#context, () => this.#context.environment.runJob("low", call));
+  }
+
+  // Scheduling -------------------------------------------------------------------------------
+
+  #postpone(task: Activity | "listing", delayMs: number): void {
+    this.#notBeforeMs[task] = this.#context.environment.clock.monotonicMs() + delayMs;
+  }
+
+  /** Runs an activity. After a failure, it is retried with exponential backoff. */
+  async #run<Result>(activity: Activity, work: () => Promise<Result>): Promise<Result> {
+    const { environment, settings } = this.#context;
+    const status = this.#status;
+    status.activity = activity;
+    await status.publish();
+    try {
+      return await status.record(activity, work);
+    } catch (error) {
+      const backoffMs = settings.segmentIntervalMs * 2 ** (status.errorOf(activity)?.count ?? 1);
+      const retryMs = environment.clock.monotonicMs() + Math.min(backoffMs, MAX_RETRY_MS);
+      this.#notBeforeMs[activity] = Math.max(this.#notBeforeMs[activity], retryMs);
+      throw error;
+    } finally {
+      status.activity = null;
+      await status.publish();
+    }
+  }
+}

@@ -1,0 +1,205 @@
+/** Decides which chain the archiver writes, and replaces that chain if it is damaged. */
+
+import { MissingEntryError } from "@kvorum/storage";
+import {
+  clusterOf,
+  compareAge,
+  isUsable,
+  lastConfirmed,
+  problemsOf,
+  type UsableChain,
+} from "../archive/chains.ts";
+import { BackupError, type Damage, ObjectError, orObjectError } from "../errors.ts";
+import type { Manifest } from "../format/metadata.ts";
+import { chainName, damageMarkName, manifestName } from "../format/names.ts";
+import { DAMAGE_CHECKS, SEGMENT_MARKS } from "../limits.ts";
+import { ChainWriter } from "./chain-writer.ts";
+import type { WriterContext } from "./context.ts";
+import type { StatusReporter } from "./status-reporter.ts";
+
+export class ChainKeeper {
+  writer: ChainWriter | null = null;
+  /**
+   * The name of the chain that waits for its first full snapshot. Null until the archiver has
+   * determined that it cannot resume an existing chain.
+   */
+  newChain: string | null = null;
+  readonly #context: WriterContext;
+  readonly #status: StatusReporter;
+  /** The number of consecutive checks that have found the writer's chain damaged. */
+  #failedChecks = 0;
+
+  constructor(context: WriterContext, status: StatusReporter) {
+    this.#context = context;
+    this.#status = status;
+  }
+
+  /** Archives the entries applied so far, unless the chain is damaged or has yet to start. */
+  async sync(): Promise<void> {
+    if (!(await this.#isIntact())) {
+      // Wait for objects that are only late, or for a mount that returns.
+      if (this.#failedChecks < DAMAGE_CHECKS) return;
+      this.writer = null;
+    }
+    if (this.writer === null && this.newChain === null) await this.#open();
+    await this.#writeSegments();
+    await this.writer?.writeHeartbeat();
+  }
+
+  /** Like `sync`, but needs no quorum, also works on a standby, and never starts a chain. */
+  async flush(): Promise<void> {
+    const applied = await this.#context.calls.currentMark();
+    if (this.writer === null && this.newChain === null) {
+      const chain = await this.#newestChain();
+      if (chain !== undefined && chain.end.index >= applied.index) return;
+      if (chain !== undefined) this.#use(await ChainWriter.resume(this.#context, chain, applied));
+    }
+    if (await this.#isIntact()) await this.#writeSegments();
+    if ((this.writer?.end.index ?? 0) >= applied.index) return;
+    throw new BackupError(`no intact chain can take the entries up to index ${applied.index}`);
+  }
+
+  close(): void {
+    this.writer = this.newChain = null;
+  }
+
+  /** Abandons the current chain. The next full snapshot starts a new one. */
+  startChain(): void {
+    const { clock, random } = this.#context.environment;
+    this.writer = null;
+    this.newChain = chainName(
+      clock.wallMs(),
+      random
+        .below(2 ** 32)
+        .toString(16)
+        .padStart(8, "0"),
+    );
+  }
+
+  /** The status shows the damage until the new chain has its first snapshot. */
+  async replaceDamaged(damage: string): Promise<void> {
+    this.startChain();
+    await this.#status.fail("damage", damage);
+  }
+
+  /** Marks corrupt objects, so that listings no longer offer the points that need them. */
+  async mark(damage: readonly Damage[]): Promise<void> {
+    const { destination } = this.#context.archive;
+    for (const { object, message, isMissing } of damage) {
+      if (!isMissing)
+        await destination.create(damageMarkName(object), [Buffer.from(`${message}\n`)]);
+    }
+  }
+
+  addFull(full: Manifest): void {
+    this.#context.archiveClock.recorded(full.archiveClockMs);
+    if (this.writer?.name === full.chain) this.writer.lastFull = full;
+    else if (this.newChain === full.chain) this.#use(ChainWriter.after(this.#context, full));
+  }
+
+  /** Compares the archive's listing with what the writer has written. Returns false on a mismatch. */
+  async checkListing(): Promise<boolean> {
+    const writer = this.writer;
+    if (writer === null) return true;
+    const { end, lastFull, newestObject } = writer;
+    const chains = await this.#context.archive.chains();
+    this.#context.archiveClock.observe(chains);
+    const chain = chains.filter(isUsable).find(({ name }) => name === writer.name);
+    if (this.writer !== writer) return true;
+    let damage: string | undefined;
+    if (!chain?.fulls.some(({ index }) => index >= lastFull.index)) {
+      damage = `${manifestName(writer.name, lastFull.index)} is missing or corrupt`;
+    } else
+      damage = chain.end.index < end.index ? `${newestObject} is missing` : problemsOf(chain)[0];
+    if (damage !== undefined) {
+      this.#failedChecks++;
+      await this.#status.fail("damage", damage);
+      return false;
+    }
+    // Another member may have added a snapshot.
+    const newest = chain!.fulls.at(-1)!;
+    if (newest.index > writer.lastFull.index) writer.lastFull = newest;
+    this.#use(writer);
+    return true;
+  }
+
+  /** Costs one small read, unless the newest object is missing or an earlier check has failed. */
+  async #isIntact(): Promise<boolean> {
+    if (this.writer === null) return true;
+    const { destination } = this.#context.archive;
+    if (this.#failedChecks === 0 && (await destination.read(this.writer.newestObject, 0, 1))) {
+      return true;
+    }
+    return this.checkListing();
+  }
+
+  #use(writer: ChainWriter | null): void {
+    if (writer === null) return;
+    this.writer = writer;
+    this.newChain = null;
+    this.#failedChecks = 0;
+    this.#status.clear("damage");
+  }
+
+  async #open(): Promise<void> {
+    const { calls } = this.#context;
+    const chain = await this.#newestChain();
+    // Catch up after the listing, so that the member's log includes the end of the chain.
+    const applied = await calls.catchUp();
+    const writer =
+      chain && (await orObjectError(ChainWriter.resume(this.#context, chain, applied)));
+    if (!writer) return this.startChain();
+    if (writer instanceof ObjectError) {
+      await this.mark([writer.damage]);
+      return this.#rejectAtOpen(writer.message);
+    }
+    const [damage] = problemsOf(chain);
+    if (damage !== undefined) return this.#rejectAtOpen(damage);
+    this.#use(writer);
+    await calls.logInfo("resumed the backup chain", {
+      chain: writer.name,
+      index: writer.end.index,
+    });
+  }
+
+  /** Counts as a failed verification, because the chain is replaced before it can be verified. */
+  async #rejectAtOpen(damage: string): Promise<void> {
+    await this.#context.calls.countFailure("verify", damage);
+    await this.replaceDamaged(damage);
+  }
+
+  /** Only this chain may be resumed. Otherwise a restore could not identify the latest state. */
+  async #newestChain(): Promise<UsableChain | undefined> {
+    const { archive, archiveClock, member, settings } = this.#context;
+    const chains = await archive.chains();
+    archiveClock.restart(chains);
+    const isShared = settings.location.kind === "s3";
+    return chains
+      .filter(isUsable)
+      .filter((chain) => clusterOf(chain) === member.clusterId)
+      .filter(({ fulls }) => isShared || fulls[0].memberId === member.memberId)
+      .sort((a, b) => compareAge(lastConfirmed(a), lastConfirmed(b)))
+      .at(-1);
+  }
+
+  async #writeSegments(): Promise<void> {
+    const { calls } = this.#context;
+    const writer = this.writer;
+    if (writer === null) return;
+    try {
+      const goal = await calls.currentMark();
+      while (this.writer === writer && writer.end.index < goal.index) {
+        const marks = await calls.marksFrom(writer.end.index + 1, SEGMENT_MARKS);
+        if (!(await writer.writeSegment(marks))) return;
+        await this.#status.publish();
+      }
+    } catch (error) {
+      if (!(error instanceof MissingEntryError)) throw error;
+      this.startChain();
+      await calls.countFailure(
+        "gap",
+        `${error.message}, so chain ${writer.name} ends at index ${writer.end.index}; starting a new chain`,
+      );
+    }
+  }
+}

@@ -1,0 +1,74 @@
+/** Tracks which of the archiver's operations are failing, and sends its status to the member. */
+
+import { summarizeFull, summarizePoint } from "../archive/summary.ts";
+import { messageOf } from "../errors.ts";
+import type { ChainWriter } from "./chain-writer.ts";
+import type { ArchiverStatus, MemberCalls, Operation } from "./protocol.ts";
+import type { Remote } from "./rpc.ts";
+
+interface Failure {
+  readonly message: string;
+  /** The number of consecutive failures. */
+  readonly count: number;
+}
+
+export class StatusReporter {
+  activity: ArchiverStatus["activity"] = null;
+  lastVerified: ArchiverStatus["lastVerified"] = null;
+  readonly #calls: Remote<MemberCalls>;
+  readonly #currentWriter: () => ChainWriter | null;
+  readonly #errors = new Map<Operation, Failure>();
+
+  constructor(calls: Remote<MemberCalls>, currentWriter: () => ChainWriter | null) {
+    this.#calls = calls;
+    this.#currentWriter = currentWriter;
+  }
+
+  errorOf(operation: Operation): Failure | undefined {
+    return this.#errors.get(operation);
+  }
+
+  /** The status shows the error until `clear` is called for the operation. */
+  async fail(operation: Operation, message: string): Promise<void> {
+    this.#errors.set(operation, { message, count: (this.errorOf(operation)?.count ?? 0) + 1 });
+    await this.publish();
+    await this.#calls.countFailure(operation, message);
+  }
+
+  clear(operation: Operation): void {
+    this.#errors.delete(operation);
+  }
+
+  /** Runs `work`, and publishes whether it failed. */
+  async record<Result>(operation: Operation, work: () => Promise<Result>): Promise<Result> {
+    let result: Result;
+    try {
+      result = await work();
+    } catch (error) {
+      await this.fail(operation, messageOf(error));
+      throw error;
+    }
+    this.clear(operation);
+    await this.publish();
+    return result;
+  }
+
+  reset(): Promise<void> {
+    this.lastVerified = null;
+    this.#errors.clear();
+    return this.publish();
+  }
+
+  publish(): Promise<void> {
+    const writer = this.#currentWriter();
+    return this.#calls.setStatus({
+      chain: writer?.name ?? null,
+      archived: writer && summarizePoint(writer.end),
+      neededIndex: writer?.neededIndex ?? null,
+      lastFull: writer && summarizeFull(writer.lastFull),
+      lastVerified: this.lastVerified,
+      activity: this.activity,
+      errors: Object.fromEntries([...this.#errors].map(([name, { message }]) => [name, message])),
+    });
+  }
+}
