@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { ApiRequest } from "@kvorum/feature-kit";
-import type { RotatingFile } from "@kvorum/telemetry";
 import { auditFeature } from "./routes.ts";
 
 test("two searches run at a time, and a search that was canceled while waiting never starts", async () => {
@@ -15,7 +14,7 @@ test("two searches run at a time, and a search that was canceled while waiting n
     started++;
     return backups;
   };
-  const file = { backups: list } as unknown as RotatingFile;
+  const file = { rotatedPaths: list };
   const [route] = auditFeature({ path: "/missing/audit.log", file, member: "m" }).routes;
   const send = (throwIfCanceled = () => {}) =>
     route!.handle({ query: {}, calls: { throwIfCanceled } } as unknown as ApiRequest);

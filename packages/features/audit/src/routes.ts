@@ -10,9 +10,9 @@ import {
   route,
   Slots,
 } from "@kvorum/feature-kit";
-import type { RotatingFile } from "@kvorum/telemetry";
 import { VERBS } from "./event.ts";
 import { MAX_CONCURRENT_SEARCHES } from "./limits.ts";
+import type { LogFile } from "./output/log-file.ts";
 import { type Cursor, search } from "./output/search.ts";
 
 const DEFAULT_LIMIT = 100;
@@ -30,7 +30,7 @@ const cursor: Parameter<Cursor> = {
 
 export function auditFeature(log: {
   path: string;
-  file: RotatingFile;
+  file: Pick<LogFile, "rotatedPaths">;
   member: string;
 }): ApiFeature {
   const searches = new Slots(MAX_CONCURRENT_SEARCHES);
@@ -72,7 +72,7 @@ export function auditFeature(log: {
       const limit = query.limit ?? DEFAULT_LIMIT;
       const { records, next } = await searches.run(async () => {
         calls.throwIfCanceled();
-        const backups = (await log.file.backups()).map(({ filePath }) => filePath);
+        const backups = await log.file.rotatedPaths();
         const paths = [log.path, ...backups.filter((path) => !path.endsWith(".gz"))];
         return await search(paths, { filter, limit, cursor: query.cursor ?? null });
       });

@@ -12,7 +12,8 @@ import {
 import { Auditor } from "./auditor.ts";
 import type { Flags } from "./flags.ts";
 import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts";
-import { type Destination, openFile, openStdout } from "./output/destination.ts";
+import { type Destination, openStdout } from "./output/destination.ts";
+import { LogFile } from "./output/log-file.ts";
 import { LogWriter } from "./output/log-writer.ts";
 import { Policy } from "./policy/policy.ts";
 import { PolicyFile, readHmacKey } from "./policy/policy-file.ts";
@@ -42,7 +43,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const policy = (await policyFile?.readIfChanged()) ?? new Policy();
 
   const writer = new LogWriter({
-    destination: await openDestination(host),
+    destination: openDestination(host),
     clock,
     timers,
     memberName: host.config.name,
@@ -56,6 +57,8 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   });
   const note = (method: string) => writer.append(`,"api":"audit","method":"${method}"`);
   note("Start");
+  // Strict mode must know whether the file is writable before it admits the first request.
+  if (isStrict && flags["audit-log-path"] !== "-") await writer.flush();
   host.onStop(async () => {
     note("Stop");
     await writer.close();
@@ -105,13 +108,20 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   });
 }
 
-async function openDestination(host: ExtensionHost<Flags>): Promise<Destination> {
-  const path = host.flags["audit-log-path"];
+function openDestination(host: ExtensionHost<Flags>): Destination {
+  const { clock, config, flags } = host;
+  const path = flags["audit-log-path"];
   if (path === "-") return openStdout();
-  const rotation = parseRotation(host.flags["audit-log-rotation-config-json"]) as RotationSettings;
-  const file = await openFile(path, rotation, host.clock).catch((error: unknown) => {
+  const rotation = parseRotation(flags["audit-log-rotation-config-json"]) as RotationSettings;
+  const memberDirectories = config.inMemory
+    ? []
+    : [config.dataDir, config.walDir || config.dataDir];
+  let file: LogFile;
+  try {
+    file = new LogFile({ path, rotation, clock, memberDirectories });
+  } catch (error) {
     throw new Error(`--audit-log-path: ${goErrorText(error)}`, { cause: error });
-  });
-  addApiFeature(host, auditFeature({ path, file, member: host.config.name }));
+  }
+  addApiFeature(host, auditFeature({ path, file, member: config.name }));
   return file;
 }

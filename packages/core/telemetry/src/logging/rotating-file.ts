@@ -8,8 +8,8 @@
  * or renames the file, the next rotation recreates it.
  */
 
-import { closeSync, fstatSync, renameSync, write, writeSync } from "node:fs";
-import { open, readdir, rename, unlink } from "node:fs/promises";
+import { closeSync, fstat, fstatSync, renameSync, write, writeSync } from "node:fs";
+import { open, readdir, rename, stat, unlink } from "node:fs/promises";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
@@ -90,13 +90,30 @@ export class RotatingFile implements LogSink {
   /**
    * Like `write`, but does not block, and reports failures. Resolves with the number of bytes
    * written, which may be fewer than given. Await it before the next call or `close`.
+   * If another process has removed or renamed the file, a new file is opened at its path.
    * @param startsLine - false for the remainder of a partial write, which must stay in this file.
    */
   async append(bytes: Uint8Array, startsLine: boolean): Promise<number> {
+    if (await this.#hasMoved()) {
+      const next = openForAppend(this.#path, this.#mode);
+      closeSync(this.#descriptor);
+      this.#descriptor = next;
+      this.#sizeBytes = fstatSync(next).size;
+    }
     if (startsLine) this.#rotateIfFull(bytes.length);
     const { bytesWritten } = await promisify(write)(this.#descriptor, bytes);
-    this.#sizeBytes += bytesWritten;
-    return bytesWritten;
+    // Another process may have truncated the file, or removed it during the write.
+    const { size, nlink } = await promisify(fstat)(this.#descriptor);
+    this.#sizeBytes = size;
+    return nlink === 0 && (await this.#hasMoved()) ? 0 : bytesWritten;
+  }
+
+  async #hasMoved(): Promise<boolean> {
+    if (!this.#isRegular) return false;
+    const opened = await promisify(fstat)(this.#descriptor);
+    // If the path is unusable for another reason, opening it reports that.
+    const named = await stat(this.#path).catch(() => null);
+    return named?.ino !== opened.ino || named.dev !== opened.dev;
   }
 
   flush(): void {

@@ -1,0 +1,127 @@
+/** The audit log's file under faults: other programs that move it, and full disks. */
+
+import assert from "node:assert/strict";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import * as fs from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { freePorts, kvorumServer, TemporaryDirectory } from "@kvorum/testkit";
+import { until } from "@kvorum/testkit/features";
+import { startAuditedMember } from "./testing/audited-member.ts";
+
+const contains = (path: string, key: string) =>
+  fs.existsSync(path) && fs.readFileSync(path, "utf8").includes(`"key":"${key}"`);
+
+test("the log continues at its path after another program has renamed or removed it", async (t) => {
+  const { etcd, logPath } = await startAuditedMember(t);
+  for (const [key, disturb] of [
+    ["renamed", () => fs.renameSync(logPath, `${logPath}.1`)],
+    ["removed", () => fs.rmSync(logPath)],
+    ["truncated", () => fs.truncateSync(logPath)],
+    [
+      "replaced",
+      () => {
+        fs.renameSync(logPath, `${logPath}.2`);
+        fs.writeFileSync(logPath, "");
+      },
+    ],
+  ] as const) {
+    disturb();
+    await etcd.put(key, "");
+    await until(() => contains(logPath, key));
+  }
+});
+
+test("strict mode rejects requests while the log's directory is missing, and loses no record", async (t) => {
+  const { etcd, logPath, output, url } = await startAuditedMember(t, {
+    flags: ["--audit-mode=strict"],
+  });
+  fs.rmSync(dirname(logPath), { recursive: true });
+  await etcd.put("accepted", "");
+  await until(() => output.join("").includes("failed to write the audit log"));
+  await assert.rejects(etcd.put("rejected", ""), /the audit log cannot be written/);
+  fs.mkdirSync(dirname(logPath));
+  await until(() => contains(logPath, "accepted") && output.join("").includes("audit log again"));
+  assert.equal((await fetch(`${url}/readyz`)).status, 200);
+});
+
+const UNSHARE = ["--map-root-user", "--mount"];
+const skip =
+  spawnSync("unshare", [...UNSHARE, "mount", "-t", "tmpfs", "tmpfs", "/tmp"]).status !== 0 &&
+  "cannot create a mount namespace";
+
+/**
+ * Starts a member whose audit log is on a small private disk.
+ * @param prepare - a shell command that runs in the disk's root directory.
+ */
+async function startOnSmallDisk(
+  t: TestContext,
+  mountOptions: string,
+  prepare: string,
+  flags: string[],
+) {
+  const directory = TemporaryDirectory.create({ name: "audit" });
+  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const script = `mount -t tmpfs -o ${mountOptions} tmpfs "$0" && cd "$0" && { ${prepare}; exec "$@"; }`;
+  const urls = [
+    `--listen-client-urls=${client}`,
+    `--advertise-client-urls=${client}`,
+    `--listen-peer-urls=${peer}`,
+  ];
+  const argv = [...kvorumServer()!.argv, ...urls, "--audit-log-path=audit.log", ...flags];
+  const child = spawn("unshare", [...UNSHARE, "sh", "-c", script, directory.path, ...argv], {
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const exited = once(child, "exit");
+  t.after(async () => {
+    child.kill("SIGKILL");
+    await exited;
+    directory.remove();
+  });
+  let output = "";
+  child.stderr.on("data", (chunk) => {
+    output += chunk;
+  });
+  const waitFor = (text: string) =>
+    until(() => {
+      assert.equal(child.exitCode, null, output);
+      return output.includes(text);
+    });
+  await waitFor("ready to serve client requests");
+  const put = async (key: string) =>
+    (
+      await fetch(`${client}/v3/kv/put`, {
+        method: "POST",
+        body: JSON.stringify({ key: btoa(key) }),
+      })
+    ).status;
+  return { put, waitFor, at: (name: string) => join(`/proc/${child.pid}/cwd`, name) };
+}
+
+for (const [mode, status, mountOptions, prepare] of [
+  ["drop", 200, "size=4k", "head -c 4096 /dev/zero >audit.log; touch filler"],
+  ["strict", 503, "nr_inodes=2", "touch filler"],
+] as const) {
+  test(`a member in ${mode} mode starts although the log's disk is full`, { skip }, async (t) => {
+    const flags = ["--in-memory", `--audit-mode=${mode}`];
+    const { put, waitFor, at } = await startOnSmallDisk(t, mountOptions, prepare, flags);
+    await waitFor("no space left on device");
+    assert.equal(await put("full"), status);
+    for (const name of ["filler", "audit.log"]) fs.rmSync(at(name), { force: true });
+    await waitFor("writing the audit log again");
+    assert.equal(await put("free"), 200);
+    await until(() => contains(at("audit.log"), "free"));
+    assert.equal(contains(at("audit.log"), "full"), status === 200);
+  });
+}
+
+test("the log leaves a reserve on the member's own disk", { skip }, async (t) => {
+  const { put, waitFor, at } = await startOnSmallDisk(t, "size=64m", "true", ["--data-dir=data"]);
+  const { bavail, bsize } = fs.statfsSync(at("."));
+  execFileSync("fallocate", ["-l", `${bavail * bsize - (12 << 20)}`, at("filler")]);
+  assert.equal(await put("low"), 200);
+  await waitFor("is on the member's disk, which has less than 16 MiB free");
+  fs.rmSync(at("filler"));
+  await until(() => contains(at("audit.log"), "low"));
+});

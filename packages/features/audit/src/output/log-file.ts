@@ -1,0 +1,100 @@
+/** The audit log's file. A full disk makes writes fail, but never prevents startup. */
+
+import { open, stat, statfs } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { Clock } from "@kvorum/base";
+import { spoolReserveBytes } from "@kvorum/storage";
+import { RotatingFile, type RotationSettings } from "@kvorum/telemetry";
+import type { Destination } from "./destination.ts";
+
+/** Only the owner may access the log, because keys and user names are confidential. */
+const FILE_MODE = 0o600;
+const NEWLINE = 0x0a;
+/** Unlike a wrong path, these errors can go away without a restart. */
+const TRANSIENT_CODES = ["ENOSPC", "EDQUOT", "EIO"];
+
+export interface LogFileOptions {
+  readonly path: string;
+  readonly rotation: RotationSettings;
+  readonly clock: Clock;
+  /** The log never fills up a disk that holds one of these directories. */
+  readonly memberDirectories: readonly string[];
+}
+
+export class LogFile implements Destination {
+  readonly #options: LogFileOptions;
+  #file: RotatingFile | null = null;
+  #hasWritten = false;
+
+  /** @throws the system error if the path is unusable. */
+  constructor(options: LogFileOptions) {
+    this.#options = options;
+    try {
+      this.#open();
+    } catch (error) {
+      // The first write tries again, and reports the error.
+      if (!TRANSIENT_CODES.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    }
+  }
+
+  async append(bytes: Uint8Array, startsLine: boolean): Promise<number> {
+    const file = this.#open();
+    await this.#requireSpace(bytes.length);
+    // A crash or a full disk may have left a partial record. Terminate that line, so that the next
+    // record starts on a new line.
+    if (!this.#hasWritten && (await endsMidLine(this.#options.path))) {
+      await file.append(Uint8Array.of(NEWLINE), false);
+    }
+    this.#hasWritten = true;
+    return file.append(bytes, startsLine);
+  }
+
+  /** Returns the paths of the rotated files, newest first. */
+  async rotatedPaths(): Promise<string[]> {
+    return ((await this.#file?.backups()) ?? []).map(({ filePath }) => filePath);
+  }
+
+  close(): void {
+    this.#file?.close();
+  }
+
+  #open(): RotatingFile {
+    const { path, rotation, clock } = this.#options;
+    this.#file ??= new RotatingFile(path, rotation, clock, FILE_MODE);
+    return this.#file;
+  }
+
+  /** The member stops if it cannot write to its own disk, so the log leaves it a reserve. */
+  async #requireSpace(sizeBytes: number): Promise<void> {
+    const directory = dirname(this.#options.path);
+    const { bavail, blocks, bsize } = await statfs(directory);
+    const reserveBytes = spoolReserveBytes(blocks * bsize);
+    if (bavail * bsize - sizeBytes >= reserveBytes) return;
+    const { dev } = await stat(directory);
+    for (const memberDirectory of this.#options.memberDirectories) {
+      if ((await unlessMissing(stat(memberDirectory)))?.dev !== dev) continue;
+      throw new Error(
+        `${directory} is on the member's disk, which has less than ${reserveBytes >> 20} MiB free`,
+      );
+    }
+  }
+}
+
+async function endsMidLine(path: string): Promise<boolean> {
+  const size = (await unlessMissing(stat(path)))?.size ?? 0;
+  if (size === 0) return false;
+  const handle = await open(path, "r");
+  try {
+    const { buffer } = await handle.read(Buffer.alloc(1), 0, 1, size - 1);
+    return buffer[0] !== NEWLINE;
+  } finally {
+    await handle.close();
+  }
+}
+
+function unlessMissing<Result>(work: Promise<Result>): Promise<Result | null> {
+  return work.catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT") return null;
+    throw error;
+  });
+}
