@@ -233,12 +233,32 @@ groups:
         annotations:
           summary: "Writes on {{ $labels.instance }} have not been backed up for {{ $value | humanizeDuration }}. Run kvorum backup status."
       - alert: KvorumBackupFailing
-        expr: increase(kvorum_backup_failures_total{operation=~"segment|full|retention"}[15m]) > 0
-        for: 30m
+        expr: kvorum_backup_failing == 1
+        for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "The backup operation {{ $labels.operation }} keeps failing on {{ $labels.instance }}. Run kvorum backup status."
+          summary: "Backups keep failing on {{ $labels.instance }}. Run kvorum backup status."
+      - alert: KvorumBackupDamaged
+        expr: kvorum_backup_damaged == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backup archive of {{ $labels.instance }} is damaged, and the member has not repaired it. Run kvorum backup status."
+      - alert: KvorumBackupLostObjects
+        expr: increase(kvorum_backup_failures_total{operation="damage"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has found missing or corrupt backup objects. Run kvorum backup list to see what can be restored."
+      - alert: KvorumBackupFullSnapshotOld
+        expr: kvorum_backup_full_overdue_seconds > 0
+        for: 1h
+        labels:
+          severity: critical
+        annotations:
+          summary: "The newest full snapshot of {{ $labels.instance }} is older than --backup-full-interval by {{ $value | humanizeDuration }}."
       - alert: KvorumBackupGap
         expr: increase(kvorum_backup_failures_total{operation="gap"}[1h]) > 0
         labels:

@@ -179,6 +179,10 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning Many leases expire together", { after: { leasesExpired: 2_010_000 } }],
   ["critical The cluster has detected corruption", { cluster: { alarms: [{ memberId: "1", alarm: "CORRUPT" }] } }],
   ["warning The backup of m1 is stale", { after: { backupLagSeconds: 400 } }],
+  ["warning The backup of m1 is failing", { after: { backupLagSeconds: 0, backupFailing: 1 } }],
+  ["critical The backup archive of m1 is damaged", { after: { backupLagSeconds: 0, backupDamaged: 1 } }],
+  ["warning The backup of m1 has no full snapshot", { after: { backupLagSeconds: 0, backupFullSeconds: 0 } }],
+  ["warning The backup of m1 has no recent full snapshot", { after: { backupLagSeconds: 0, backupOverdueSeconds: 4000 } }],
   ["warning The backups have not been verified recently", { after: { backupLagSeconds: 1, backupVerifiedSeconds: 1 } }],
 ];
 

@@ -44,6 +44,10 @@ const NAMES: { readonly [metric: string]: string | ((label: Label) => readonly s
   },
   kvorum_backup_lag_seconds: "backupLagSeconds",
   kvorum_backup_last_verified_timestamp_seconds: "backupVerifiedSeconds",
+  kvorum_backup_failing: "backupFailing",
+  kvorum_backup_damaged: "backupDamaged",
+  kvorum_backup_last_full_timestamp_seconds: "backupFullSeconds",
+  kvorum_backup_full_overdue_seconds: "backupOverdueSeconds",
   kvorum_backup_failures_total: "backupFailures",
   kvorum_disk_available_bytes: "availableBytes",
   kvorum_event_loop_hold_duration_seconds_sum: (label) =>

@@ -22,7 +22,8 @@ test("Prometheus evaluates every alert rule, and every dashboard panel has data"
   skip: skipWithout("prometheus"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "monitoring" });
-  await withCluster({ programs: clusterPrograms(["kvorum", "kvorum"]) }, async (cluster) => {
+  const flags = [`--backup-url=${directory.path}/archive`, "--backup-segment-interval=1s"];
+  await withCluster({ programs: clusterPrograms(["kvorum", "kvorum"]), flags }, async (cluster) => {
     const [port] = await freePorts(1);
     const targets = cluster.members.map(({ clientUrl }) => new URL(clientUrl).host);
     const config = {
