@@ -5,6 +5,8 @@ image:
   # Default: the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
+# Such as [{ name: registry }].
+imagePullSecrets: []
 
 # 1, 3, 5 or 7. Change it with `helm upgrade`, which adds or removes members, and never with `kubectl scale`.
 members: 3
@@ -17,6 +19,30 @@ storage:
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 2Gi }
+
+# These also apply to the hook jobs.
+nodeSelector: {}
+tolerations: []
+
+podAnnotations: {}
+# Further volumes of the members, in the format of a pod's volumes and a container's volumeMounts.
+extraVolumes: []
+extraVolumeMounts: []
+
+serviceAccount:
+  create: false
+  # Default: the release name if create is true, otherwise the namespace's default account.
+  name: ""
+  # Such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
+# Needs the Prometheus Operator. The job label of the metrics is the release name.
+serviceMonitor:
+  enabled: false
+  # Default: Prometheus's scrape interval.
+  interval: ""
+  # The labels by which your Prometheus selects monitors.
+  labels: {}
 
 # Above this database size, writes are rejected until space is freed.
 quotaBackendBytes: 2147483648
@@ -46,6 +72,26 @@ backup:
     pathStyle: false
     # A secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
     credentialsSecret: ""
+    # Instead of a secret: web-identity (see serviceAccount), container (EKS Pod Identity) or instance.
+    credentialsSource: ""
+    # Server-side encryption: AES256, aws:kms or aws:kms:dsse. Default: the bucket's setting.
+    sse: ""
+    sseKmsKeyId: ""
+
+# Creates the cluster from an archive. It applies only to a new installation without data. See docs/backup.md.
+restore:
+  enabled: false
+  # Default: the archive of the backup section. backup.s3 applies in either case.
+  from: ""
+  # Required if several chains match.
+  chain: ""
+  # At most one of these. Default: the newest state.
+  revision: 0
+  index: 0
+  time: ""
+  keepRevisions: false
+  # A secret whose key `identity` is the age private key of an encrypted archive.
+  ageIdentitySecret: ""
 
 # Writes the audit log to the containers' stdout. See docs/audit.md.
 audit:

@@ -35,6 +35,21 @@ securityContext:
   fsGroup: 1000
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
+{{- range $name := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $.Values $name }}
+{{ $name }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Empty for the namespace's default account. */}}
+{{- define "kvorum.serviceAccountName" -}}
+{{- with .Values.serviceAccount }}{{ .name | default (and .create $.Release.Name) | default "" }}{{ end }}
+{{- end }}
+
+{{/* Empty if backups are off. */}}
+{{- define "kvorum.backupUrl" -}}
+{{- with .Values.backup }}{{ .url | default (and .claimName "file:///var/backups/etcd") | default "" }}{{ end }}
 {{- end }}
 
 {{- define "kvorum.containerSettings" -}}
@@ -64,7 +79,7 @@ ETCD_AUTO_SPACE_MIN_HISTORY: {{ toJson .minHistory }}
 {{- with .Values.backup }}
 {{- if and .url .claimName }}{{ fail "set either backup.url or backup.claimName" }}{{ end }}
 {{- if or .url .claimName }}
-ETCD_BACKUP_URL: {{ .url | default "file:///var/backups/etcd" | toJson }}
+ETCD_BACKUP_URL: {{ include "kvorum.backupUrl" $ | toJson }}
 ETCD_BACKUP_RETENTION: {{ toJson .retention }}
 ETCD_BACKUP_AGE_RECIPIENT: {{ join "," .ageRecipients | toJson }}
 {{- end }}
@@ -72,6 +87,9 @@ ETCD_BACKUP_AGE_RECIPIENT: {{ join "," .ageRecipients | toJson }}
 ETCD_BACKUP_S3_ENDPOINT: {{ toJson (.s3).endpoint }}
 ETCD_BACKUP_S3_REGION: {{ toJson (.s3).region }}
 ETCD_BACKUP_S3_PATH_STYLE: {{ toJson (.s3).pathStyle }}
+ETCD_BACKUP_S3_CREDENTIALS_SOURCE: {{ toJson (.s3).credentialsSource }}
+ETCD_BACKUP_S3_SSE: {{ toJson (.s3).sse }}
+ETCD_BACKUP_S3_SSE_KMS_KEY_ID: {{ toJson (.s3).sseKmsKeyId }}
 {{- end }}
 {{- end }}
 {{- if (.Values.audit).enabled }}

@@ -1,8 +1,7 @@
-{{- $scheme := include "kvorum.scheme" . }}
-{{- $host := printf "$(ETCD_NAME).%s-peers.%s.svc" .Release.Name .Release.Namespace }}
 {{- $passwordSecret := (.Values.auth).rootPasswordSecret }}
 {{- $hasAuditPolicy := and (.Values.audit).enabled (.Values.audit).policy }}
 {{- $backupClaim := (.Values.backup).claimName }}
+{{- $ageSecret := and (.Values.restore).enabled (.Values.restore).ageIdentitySecret }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,8 +17,14 @@ spec:
   template:
     metadata:
       labels: {{- include "kvorum.labels" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       {{- include "kvorum.podSettings" . | nindent 6 }}
+      {{- with include "kvorum.serviceAccountName" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
@@ -29,6 +34,10 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{- include "kvorum.selector" . | nindent 20 }}
+      {{- if (.Values.restore).enabled }}
+      initContainers:
+        {{- include "kvorum.restoreContainer" . | nindent 8 }}
+      {{- end }}
       containers:
         - name: etcd
           {{- include "kvorum.containerSettings" . | nindent 10 }}
@@ -40,49 +49,7 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
-          # Read at each container start. A later source overrides an earlier one.
-          envFrom:
-            - configMapRef: { name: {{ .Release.Name }}-cluster }
-            - configMapRef: { name: {{ .Release.Name }}-bootstrapped, optional: true }
-            {{- with ((.Values.backup).s3).credentialsSecret }}
-            - secretRef: { name: {{ . }} }
-            {{- end }}
-          env:
-            - name: ETCD_NAME
-              valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
-            # A pod that has lost its volume replaces the member that it was.
-            - { name: ETCD_JOIN_REPLACE, value: "$(ETCD_NAME)" }
-            - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: "{{ .Release.Namespace }}-{{ .Release.Name }}" }
-            - { name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $scheme }}://0.0.0.0:2379" }
-            - { name: ETCD_LISTEN_PEER_URLS, value: "{{ $scheme }}://0.0.0.0:2380" }
-            - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://{{ $host }}:2379" }
-            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $scheme }}://{{ $host }}:2380" }
-            - { name: ETCD_QUOTA_BACKEND_BYTES, value: {{ .Values.quotaBackendBytes | int64 | quote }} }
-            - { name: ETCD_AUTO_COMPACTION_RETENTION, value: {{ .Values.autoCompactionRetention | quote }} }
-            {{- if .Values.tlsSecret }}
-            {{- range $prefix := list "ETCD" "ETCD_PEER" }}
-            - { name: {{ $prefix }}_CERT_FILE, value: /etc/etcd/tls/tls.crt }
-            - { name: {{ $prefix }}_KEY_FILE, value: /etc/etcd/tls/tls.key }
-            - { name: {{ $prefix }}_TRUSTED_CA_FILE, value: /etc/etcd/tls/ca.crt }
-            - { name: {{ $prefix }}_CLIENT_CERT_AUTH, value: "true" }
-            {{- end }}
-            - { name: ETCD_JOIN_CERT, value: /etc/etcd/tls/tls.crt }
-            - { name: ETCD_JOIN_KEY, value: /etc/etcd/tls/tls.key }
-            - { name: ETCD_JOIN_CACERT, value: /etc/etcd/tls/ca.crt }
-            # For `kubectl exec`.
-            - { name: ETCDCTL_ENDPOINTS, value: "https://localhost:2379" }
-            {{- include "kvorum.etcdctlTls" . | nindent 12 }}
-            {{- end }}
-            {{- range $name, $value := include "kvorum.featureVariables" . | fromYaml }}
-            {{- if and $value (not (hasKey ($.Values.environment | default dict) $name)) }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
-            {{- end }}
-            {{- end }}
-            {{- range $name, $value := .Values.environment }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
-            {{- end }}
+          {{- include "kvorum.memberEnvironment" . | nindent 10 }}
           # A large store is slow to open, and a joining member waits for the previous one. A restart resumes a join.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
@@ -99,20 +66,8 @@ spec:
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
-            - { name: data, mountPath: /var/lib/etcd }
-            {{- if .Values.tlsSecret }}
-            - { name: tls, mountPath: /etc/etcd/tls, readOnly: true }
-            {{- end }}
-            {{- if $passwordSecret }}
-            - { name: auth, mountPath: /etc/etcd/auth, readOnly: true }
-            {{- end }}
-            {{- if $hasAuditPolicy }}
-            - { name: audit, mountPath: /etc/etcd/audit, readOnly: true }
-            {{- end }}
-            {{- if $backupClaim }}
-            - { name: backup, mountPath: /var/backups/etcd }
-            {{- end }}
-      {{- if or .Values.tlsSecret $passwordSecret $hasAuditPolicy $backupClaim }}
+            {{- include "kvorum.memberMounts" . | nindent 12 }}
+      {{- if or .Values.tlsSecret $passwordSecret $hasAuditPolicy $backupClaim $ageSecret .Values.extraVolumes }}
       volumes:
         {{- with .Values.tlsSecret }}
         - name: tls
@@ -129,6 +84,14 @@ spec:
         {{- with $backupClaim }}
         - name: backup
           persistentVolumeClaim: { claimName: {{ . }} }
+        {{- end }}
+        {{- with $ageSecret }}
+        # Optional, so that the private key can be deleted after the restore.
+        - name: age
+          secret: { secretName: {{ . }}, defaultMode: 0440, optional: true }
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
   volumeClaimTemplates:

@@ -14,7 +14,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-peers
-  labels: {{- include "kvorum.labels" . | nindent 4 }}
+  labels:
+    {{- include "kvorum.labels" . | nindent 4 }}
+    app.kubernetes.io/component: peers
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -22,3 +24,4 @@ spec:
   ports:
     - { name: client, port: 2379 }
     - { name: peer, port: 2380 }
+    - { name: metrics, port: 2381 }

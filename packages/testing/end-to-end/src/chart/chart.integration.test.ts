@@ -39,7 +39,14 @@ function voters(release: LocalRelease, ...flags: string[]): Record<string, strin
 test("the chart passes helm lint, and sets only variables that etcd has", { skip }, () => {
   execFileSync("helm", ["lint", "--strict", CHART]);
   const help = execFileSync(join(repositoryRoot, "bin/etcd"), ["--help"], { stdio: "pipe" });
-  const s3 = { endpoint: "https://s3.test", region: "eu", pathStyle: true };
+  const s3 = {
+    endpoint: "https://s3.test",
+    region: "eu",
+    pathStyle: true,
+    credentialsSource: "container",
+    sse: "aws:kms",
+    sseKmsKeyId: "key",
+  };
   const backup = { url: "s3://bucket/etcd", retention: "24h", ageRecipients: ["age1"], s3 };
   const manifests = renderChart(CHART, { ...FEATURES, backup });
   const names = [
@@ -52,6 +59,44 @@ test("the chart passes helm lint, and sets only variables that etcd has", { skip
     [],
   );
   assert.throws(() => renderChart(CHART, { members: 0 }), /members must be between 1 and 15/);
+});
+
+test("the chart rejects unknown values and an incomplete restore", { skip }, () => {
+  for (const [values, message] of [
+    [{ replicas: 3 }, /replicas/],
+    [{ backup: { s3: { bucket: "b" } } }, /bucket/],
+    [{ audit: { mode: "block" } }, /mode/],
+    [{ restore: { enabled: true } }, /needs restore.from, backup.url or backup.claimName/],
+    [{ restore: { enabled: true, from: "/a", index: 1, time: "1h" } }, /set only one of/],
+  ] as const) {
+    assert.throws(() => renderChart(CHART, values), message);
+  }
+});
+
+test("one installation restores a lost cluster from its encrypted archive", { skip }, async () => {
+  const fixture = join(repositoryRoot, "packages/features/backup/fixtures/v1");
+  await using release = await LocalRelease.create();
+  cpSync(join(fixture, "archive"), join(release.path, "backup"), { recursive: true });
+  release.objects.set("age", { identity: readFileSync(join(fixture, "identity.txt"), "utf8") });
+  const values = {
+    backup: { claimName: "backups" },
+    restore: { enabled: true, keepRevisions: true, ageIdentitySecret: "age" },
+    environment: QUICK,
+  };
+  await release.apply("install", renderChart(CHART, values));
+  assert.deepEqual(Object.keys(voters(release)), ["etcd-0", "etcd-1", "etcd-2"]);
+  // The hash that the archive's member reported for its last state.
+  for (const ordinal of [0, 1, 2])
+    assert.match(release.etcdctl(ordinal, "endpoint", "hashkv"), /, 2294259907\b/);
+  release.etcdctl(0, "put", "greeting", "hello");
+
+  // Pod 0 joins instead of restoring again, even if the installation did not record the cluster.
+  release.objects.delete("etcd-bootstrapped");
+  await release.deletePod(0);
+  release.deleteVolume(0);
+  release.createPod(0);
+  await release.ready();
+  assert.equal(release.etcdctl(0, "get", "greeting"), "greeting\nhello\n");
 });
 
 test("a release with TLS and auth survives lost volumes and scales in both directions", {

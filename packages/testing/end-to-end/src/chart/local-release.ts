@@ -1,7 +1,7 @@
 /**
  * Runs a rendered chart as local processes, imitating the parts of Helm and Kubernetes that it
  * relies on: the order of hooks, variables that are resolved at each container start, volumes that
- * outlive their pods, and containers that are restarted when they exit.
+ * outlive their pods, init containers, and containers that are restarted when they exit.
  *
  * Each pod has its own loopback address, which replaces its DNS name.
  */
@@ -81,9 +81,11 @@ export class LocalRelease implements AsyncDisposable {
     const pod = { spec: this.#template!, child: new ServerChild(this.#logPath(ordinal)) };
     this.#pods.set(ordinal, pod);
     const supervise = async (): Promise<void> => {
+      const pending = [...(pod.spec.initContainers ?? [])];
       while (this.#pods.get(ordinal) === pod) {
-        pod.child.start(this.#commandLine(pod.spec, ordinal));
-        await pod.child.exited;
+        const containers = [pending[0] ?? pod.spec.containers[0]] as const;
+        pod.child.start(this.#commandLine({ ...pod.spec, containers }, ordinal));
+        if ((await pod.child.exited).code === 0) pending.shift();
         await pause(RESTART_DELAY_MS);
       }
     };

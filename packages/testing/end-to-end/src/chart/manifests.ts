@@ -24,6 +24,7 @@ export interface Container {
 }
 
 export interface PodSpec {
+  readonly initContainers?: readonly Container[];
   readonly containers: readonly [Container];
   readonly volumes?: readonly {
     readonly name: string;
@@ -33,6 +34,7 @@ export interface PodSpec {
 }
 
 export interface Manifest {
+  readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: {
     readonly name: string;
