@@ -95,13 +95,13 @@ async function fromFile(path: string, profile: string): Promise<Credentials> {
 }
 
 /** Caches temporary credentials until they are about to expire. */
-function renewing(origin: string, fetch: FetchCredentials): CredentialsSource {
+function renewing(origin: string, load: FetchCredentials): CredentialsSource {
   let current: Promise<Credentials> | null = null;
   let renewAtMs = Number.POSITIVE_INFINITY;
   const renew = async (): Promise<Credentials> => {
     renewAtMs = Number.POSITIVE_INFINITY;
     try {
-      const fields = await fetch();
+      const fields = await load();
       const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = fields;
       const credentials = credentialsOf(AccessKeyId, SecretAccessKey, SessionToken);
       if (credentials === null) {
