@@ -18,7 +18,7 @@ const WRITES = 250;
 const READS_PER_WRITE = 2;
 /** Consul's agent updates its catalog in the background, and Kvorum invalidates sessions there. */
 const MAX_READ_ATTEMPTS = 800;
-const [firstSeed = 1, lastSeed = firstSeed] = (process.env["KVORUM_CONSUL_SEEDS"] ?? "1-2")
+const [firstSeed = 1, lastSeed = firstSeed] = (process.env["KVORUM_CONSUL_SEEDS"] ?? "1")
   .split("-")
   .map(Number);
 

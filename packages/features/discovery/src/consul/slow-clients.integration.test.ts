@@ -115,6 +115,6 @@ test("Consul's Go client registers, blocks, and uses keys", {
     "services: map[]",
     "cas: true false",
     "list: blue [app/]",
-    "session: Unexpected response code: 501 (/v1/session/create is not implemented by Kvorum's Consul API)",
+    "session: <nil>",
   ]);
 });
