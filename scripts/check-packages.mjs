@@ -28,7 +28,6 @@ const NODE_INTERNAL =
 
 /** The code that may use TLS directly. Everything else uses `connectTls` or `HttpClient`. */
 const TLS_MODULE = /^core\/(net\/src\/tls\/|server\/src\/(tls\/|config\/cipher-suites))/;
-const TLS_EXCEPTION = "features/backup/src/destination/s3-client.ts";
 const TLS_IMPORT = /(?<!import type [^;]*)"node:(?:tls|https|http2)"|(?<![.#\w])fetch\(/;
 
 const BANNED_IN_PURE = [
@@ -115,7 +114,7 @@ function* productFindings({ path, text, isPure, isBrowser }) {
   for (const [pattern, what] of isPure ? BANNED_IN_PURE : []) {
     if (pattern.test(text)) yield `a pure file uses ${what}`;
   }
-  if (!isBrowser && !TLS_MODULE.test(path) && path !== TLS_EXCEPTION && TLS_IMPORT.test(text)) {
+  if (!isBrowser && !TLS_MODULE.test(path) && TLS_IMPORT.test(text)) {
     yield "connect with connectTls or HttpClient of @kvorum/net, which apply Go's certificate rules";
   }
   const [internal] = NODE_INTERNAL.exec(text.replaceAll("._tcp", "")) ?? [];

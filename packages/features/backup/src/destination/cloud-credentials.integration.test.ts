@@ -19,11 +19,13 @@ const JSON_BODY = JSON.stringify({ ...KEYS, Token: "session", Expiration: "2999-
 
 async function mock(t: TestContext, respond: (url: string) => [status: number, body: string]) {
   const requests: { line: string; headers: IncomingHttpHeaders; body: string }[] = [];
-  const server = createServer(async (request, response) => {
+  const server = createServer((request, response) => {
     const { method, url, headers } = request;
-    requests.push({ line: `${method} ${url}`, headers, body: await text(request) });
-    const [status, body] = respond(url!);
-    response.writeHead(status).end(body);
+    void text(request).then((received) => {
+      requests.push({ line: `${method} ${url}`, headers, body: received });
+      const [status, body] = respond(url!);
+      response.writeHead(status).end(body);
+    });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const directory = TemporaryDirectory.create({ name: "token" });
