@@ -4,11 +4,11 @@
 // failed. Incorrect responses never count toward the measured performance.
 
 import { join } from "node:path";
-import { installAndBuild, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { installAndBuild, run, unsetExtraCaCertificates } from "./setup.mjs";
 import { root } from "./workspaces.mjs";
 
 await installAndBuild();
-setExtraAuthoritiesAside();
+unsetExtraCaCertificates();
 run(process.execPath, [
   join(root, "packages/testing/bench/dist/main.js"),
   ...process.argv.slice(2),

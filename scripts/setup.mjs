@@ -37,7 +37,7 @@ export function output(command, args, options = {}) {
  * reads those certificates at every startup, which then takes several times as long. The path is
  * saved in KVORUM_REGISTRY_CA_CERTS for tests that need to reach a registry.
  */
-export function setExtraAuthoritiesAside() {
+export function unsetExtraCaCertificates() {
   const { NODE_EXTRA_CA_CERTS: path } = process.env;
   if (path === undefined) return;
   process.env.KVORUM_REGISTRY_CA_CERTS = path;

@@ -13,7 +13,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { installAndBuild, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { installAndBuild, run, unsetExtraCaCertificates } from "./setup.mjs";
 import { BACKGROUND, isIntegrationTest, LONGEST, testFile } from "./test-plan.mjs";
 import { SelectionError, selectTests, USAGE } from "./test-selection.mjs";
 import { outputOf, root, workspaceOf } from "./workspaces.mjs";
@@ -46,7 +46,7 @@ const unit = all.filter((file) => !integration.includes(file));
 // Unit tests need neither the bundles nor the type declarations.
 const bundles = runsChecks || integration.length > 0;
 await installAndBuild({ bundles, types: bundles ? "check" : "skip" });
-setExtraAuthoritiesAside();
+unsetExtraCaCertificates();
 if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
 
 /** Timeout for a test and for a whole file. The slowest file takes about three minutes. */

@@ -5,7 +5,7 @@
 
 export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";
-export { findCommand, firstPositional, type Lookup, suggestions } from "./command-lookup.ts";
+export { findCommand, firstPositional, suggestions } from "./command-lookup.ts";
 export { completionResponse } from "./completion.ts";
 export { completionScripts } from "./completion-scripts.ts";
 export { dispatch, type Tool } from "./dispatch.ts";
@@ -18,7 +18,7 @@ export {
   invalidInput,
 } from "./exit.ts";
 export { bool, int, text } from "./flag-kinds.ts";
-export { clampToCounter, FlagError, FlagSet, type FlagSpec, type FlagValue } from "./flags.ts";
+export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";
 export { helpFlag } from "./help-flag.ts";
 export { type JsonOptions, jsonBytes, jsonMembers, jsonMessage, jsonString } from "./json-text.ts";
@@ -33,6 +33,6 @@ export {
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
-export { type Cell, displayWidth, tableText } from "./table.ts";
+export { displayWidth, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
 export { unsupportedCommand } from "./unsupported-command.ts";

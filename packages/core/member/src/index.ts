@@ -3,17 +3,7 @@
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/self-removal.ts";
 export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
-export type {
-  KeyspaceSettled,
-  KeyspaceWriting,
-  Leading,
-  Leases,
-  Membership,
-  Proposing,
-  Reading,
-  Waiter,
-} from "./common/interfaces.ts";
-export type { MemberMetrics } from "./common/member-metrics.ts";
+export type { KeyspaceWriting, Leases, Waiter } from "./common/interfaces.ts";
 export {
   type AutoCompactionPolicy,
   type Bootstrap,
@@ -32,7 +22,6 @@ export { databaseSizeFields } from "./disk/defragmentation.ts";
 export { minLeaseTtlSeconds } from "./disk/disk.ts";
 export type { AppliedListener } from "./log/applied-log.ts";
 export { RequestIds } from "./log/request-ids.ts";
-export type { Maintenance } from "./maintenance.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";
 export { peerServices } from "./peer-services.ts";
 export type { AppendStatistics, AppendTraffic } from "./peers/append-statistics.ts";

@@ -43,13 +43,6 @@ import { forwardTransfer, startTransfer } from "./transfer.ts";
  */
 export type StepRejection = "dropped" | "local-message" | "peer-not-found" | "malformed";
 
-export const rejectionTexts: { readonly [Rejection in StepRejection]: string } = {
-  dropped: "raft proposal dropped",
-  "local-message": "raft: cannot step raft local message",
-  "peer-not-found": "raft: cannot step as peer not found",
-  malformed: "raft: cannot step a malformed message",
-};
-
 /** Processes a message that has passed the checks in raw-node.ts. */
 export function step(core: Core, message: Message): StepRejection | null {
   if (message.term !== 0 && message.term !== core.term) {

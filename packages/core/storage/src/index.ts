@@ -5,16 +5,13 @@ export type {
   Backend,
   BackendView,
   BuiltStore,
-  ImportResult,
   LentFile,
   RevisionsView,
   ScanRange,
-  StoreCopy,
   Visit,
 } from "./backend/backend-port.ts";
 export {
   type BucketName,
-  bucketNames,
   isRevisionKey,
   readUint64,
   revisionKey,
@@ -23,15 +20,15 @@ export {
 export { type CommitPart, type CommitThread, ReceivedBatch } from "./backend/commit-parts.ts";
 export { EditedView } from "./backend/edited-view.ts";
 export { RunningStore } from "./backend/live-store-reader.ts";
-export { LmdbBackend, type LmdbBackendOptions } from "./backend/lmdb-backend.ts";
+export { LmdbBackend } from "./backend/lmdb-backend.ts";
 export { checkLmdbFile } from "./backend/lmdb-file.ts";
 export { LmdbRevisions } from "./backend/lmdb-revisions.ts";
 export { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";
 export { metaKeys } from "./backend/meta-keys.ts";
 export { MAX_KEY_BYTES as MAX_BBOLT_KEY_BYTES } from "./bbolt/page.ts";
-export { BboltReader, type Bucket as BboltBucket } from "./bbolt/reader.ts";
-export { type BboltSummary, validateBbolt } from "./bbolt/validator.ts";
+export { BboltReader } from "./bbolt/reader.ts";
+export { validateBbolt } from "./bbolt/validator.ts";
 export { BboltWriter } from "./bbolt/writer.ts";
 export { fastCrc32c } from "./checksum.ts";
 export {
@@ -53,40 +50,23 @@ export {
 } from "./import-export/engine.ts";
 export {
   buildInMemory,
-  buildStore,
   databaseChecksums,
   differingBuckets,
   exportedBuckets,
-  type ImportOptions,
   importBbolt,
 } from "./import-export/exchange.ts";
 export { exportedView } from "./import-export/exported-view.ts";
 export { memoryEngine } from "./import-export/memory-engine.ts";
-export {
-  finishTakeOver,
-  type TakeOverOptions,
-  takeOverDatabase,
-} from "./import-export/take-over.ts";
+export { finishTakeOver, takeOverDatabase } from "./import-export/take-over.ts";
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
 export { BlockChecksums } from "./snapshot/block-checksums.ts";
-export {
-  decodeSnapshotFile,
-  readSnapshotFile,
-  SnapshotFiles,
-  type SnapshotName,
-  type StartSnapshot,
-} from "./snapshot/snapshot-files.ts";
+export { SnapshotFiles, type StartSnapshot } from "./snapshot/snapshot-files.ts";
 export { CommittedLogReader, MissingEntryError } from "./wal/committed-log-reader.ts";
 export { lastIndexOfRunningLog } from "./wal/live-wal-reader.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";
 export { isVacantLogDirectory } from "./wal/log-directory.ts";
-export type { LogContents, SnapshotMarker, SnapshotRecords } from "./wal/log-reader.ts";
+export type { LogContents, SnapshotMarker } from "./wal/log-reader.ts";
 export { type LogRetention, purgeSegments } from "./wal/purge-segments.ts";
 export type { Repair } from "./wal/repair.ts";
-export {
-  type OpenedWal,
-  Wal,
-  type WalBatch,
-  type WalOptions,
-} from "./wal/wal.ts";
+export { Wal } from "./wal/wal.ts";

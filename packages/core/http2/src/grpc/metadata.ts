@@ -14,10 +14,3 @@ export function decodeBinaryMetadata(value: string): Uint8Array | null {
   if (!/^[A-Za-z0-9+/]*$/.test(unpadded) || unpadded.length % 4 === 1) return null;
   return plainView(Buffer.from(unpadded, "base64"));
 }
-
-/** Encodes a `-bin` value as base64 without padding. */
-export function encodeBinaryMetadata(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    .toString("base64")
-    .replace(/=+$/, "");
-}

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeBinaryMetadata, encodeBinaryMetadata } from "./metadata.ts";
+import { decodeBinaryMetadata } from "./metadata.ts";
 import {
   decodeGrpcMessage,
   encodeGrpcMessage,
@@ -60,8 +60,7 @@ test("encodeGrpcTimeout() never rounds down and uses at most eight digits", () =
 test("binary metadata round-trips through base64, padded or not", () => {
   for (let length = 0; length < 10; length++) {
     const bytes = Uint8Array.from({ length }, (_, i) => 255 - i);
-    const value = encodeBinaryMetadata(bytes);
-    assert.ok(!value.includes("="));
+    const value = Buffer.from(bytes).toString("base64").replace(/=+$/, "");
     assert.deepEqual(decodeBinaryMetadata(value), bytes);
     assert.deepEqual(decodeBinaryMetadata(Buffer.from(bytes).toString("base64")), bytes);
   }

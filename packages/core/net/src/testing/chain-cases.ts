@@ -294,7 +294,9 @@ const constraints: readonly MatrixCase[] = [
           "email:example.test",
         ],
       },
-      ...["DNS:A.Example.test", "URI:spiffe://a.example.test/etcd", "email:ops@example.test"],
+      "DNS:A.Example.test",
+      "URI:spiffe://a.example.test/etcd",
+      "email:ops@example.test",
     ),
   ),
   row(
@@ -354,7 +356,8 @@ const constraints: readonly MatrixCase[] = [
     viaIntermediate({
       middle: {
         add: [
-          ...[policies(POLICY_A), requireExplicitPolicy()],
+          policies(POLICY_A),
+          requireExplicitPolicy(),
           extension("551d21", sequence(sequence(oid(POLICY_A), oid(POLICY_B)))),
         ],
       },

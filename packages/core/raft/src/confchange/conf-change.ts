@@ -7,9 +7,7 @@ import { AssertionError } from "@kvorum/base";
 import { DecodeError, raftpb } from "@kvorum/proto";
 import {
   type ConfChange,
-  type ConfChangeSingle,
   ConfChangeTransition,
-  ConfChangeType,
   type ConfChangeV2,
   createEntry,
   type Entry,
@@ -87,18 +85,4 @@ export function decodeConfChange(entry: Entry): AnyConfChange {
       `entry ${entry.Term}/${entry.Index} holds no conf change: ${error.message}`,
     );
   }
-}
-
-const operationLetters: { readonly [type: number]: string } = {
-  [ConfChangeType.ConfChangeAddNode]: "v",
-  [ConfChangeType.ConfChangeAddLearnerNode]: "l",
-  [ConfChangeType.ConfChangeRemoveNode]: "r",
-  [ConfChangeType.ConfChangeUpdateNode]: "u",
-};
-
-/** The short form of a list of changes, such as `v1 l4 r2`; ids are decimal. */
-export function renderOperations(changes: readonly ConfChangeSingle[]): string {
-  return changes
-    .map((change) => `${operationLetters[change.type] ?? "unknown"}${change.nodeId}`)
-    .join(" ");
 }

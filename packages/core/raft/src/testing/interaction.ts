@@ -32,7 +32,7 @@ import {
 } from "../messages.ts";
 import { RawNode } from "../raw-node.ts";
 import { roleNames } from "../roles.ts";
-import { rejectionTexts, type StepRejection } from "../step.ts";
+import type { StepRejection } from "../step.ts";
 import { ClusterInvariants } from "./cluster-invariants.ts";
 import { DurableStateChecker, LocalInvariants } from "./local-invariants.ts";
 import { parseOperations } from "./operations.ts";
@@ -45,6 +45,13 @@ import {
   renderSnapshot,
 } from "./render.ts";
 import { type Directive, parseBoolean, parseId, parseInteger, ScriptError } from "./script.ts";
+
+const rejectionTexts: { readonly [Rejection in StepRejection]: string } = {
+  dropped: "raft proposal dropped",
+  "local-message": "raft: cannot step raft local message",
+  "peer-not-found": "raft: cannot step as peer not found",
+  malformed: "raft: cannot step a malformed message",
+};
 
 const ELECTION_TICKS = 3;
 const HEARTBEAT_TICKS = 1;

@@ -1,14 +1,11 @@
 /** Formats messages, entries and Readys as strings. docs/spec/raft-scripts.md 6 and 7. */
 
 import { quoteBytes } from "@kvorum/base";
-import {
-  decodeConfChange,
-  isConfChangeEntry,
-  renderOperations,
-  toConfChangeV2,
-} from "../confchange/conf-change.ts";
+import { decodeConfChange, isConfChangeEntry, toConfChangeV2 } from "../confchange/conf-change.ts";
 import { messageTypeName } from "../events.ts";
 import {
+  type ConfChangeSingle,
+  ConfChangeType,
   type Entry,
   EntryType,
   type HardState,
@@ -129,4 +126,18 @@ export function renderSnapshot(snapshot: Snapshot): string {
 /** Formats one line per member, in ascending ID order. */
 export function renderProgressMap(members: readonly Progress[]): string {
   return renderLines(members, (progress) => `${progress.id}: ${renderProgress(progress)}`);
+}
+
+const operationLetters: { readonly [type: number]: string } = {
+  [ConfChangeType.ConfChangeAddNode]: "v",
+  [ConfChangeType.ConfChangeAddLearnerNode]: "l",
+  [ConfChangeType.ConfChangeRemoveNode]: "r",
+  [ConfChangeType.ConfChangeUpdateNode]: "u",
+};
+
+/** The short form of a list of changes, such as `v1 l4 r2`; ids are decimal. */
+function renderOperations(changes: readonly ConfChangeSingle[]): string {
+  return changes
+    .map((change) => `${operationLetters[change.type] ?? "unknown"}${change.nodeId}`)
+    .join(" ");
 }

@@ -121,7 +121,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     });
     this.#incomplete = {
       remoteAddress: exchange.remoteAddress,
-      giveWay: () =>
+      evict: () =>
         this.#breakOff(GrpcStatus.ResourceExhausted, "server holds too many incomplete requests"),
     };
     route.started++;

@@ -45,7 +45,7 @@ export class BodyReading {
     };
     const incomplete = {
       remoteAddress: exchange.remoteAddress,
-      giveWay: () => {
+      evict: () => {
         if (finish() !== null) evicted();
       },
     };

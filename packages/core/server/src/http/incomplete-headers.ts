@@ -33,7 +33,7 @@ export class IncompleteHeaders {
    * @param evict - must close the connection
    */
   add(socket: Socket, evict: () => void): void {
-    const share = { remoteAddress: socket.remoteAddress ?? "", giveWay: evict };
+    const share = { remoteAddress: socket.remoteAddress ?? "", evict };
     let bookedBytes = 0;
     const book = (bytes: number): void => {
       if (bytes === bookedBytes) return;

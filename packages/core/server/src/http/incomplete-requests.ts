@@ -8,7 +8,7 @@ export interface IncompleteRequest {
   /** Identifies the client that sent the request. */
   readonly remoteAddress: string;
   /** Rejects the request when it is evicted. */
-  readonly giveWay: () => void;
+  readonly evict: () => void;
 }
 
 type Shares = Map<IncompleteRequest, number>;
@@ -37,7 +37,7 @@ export class IncompleteRequests {
       const shares = this.#greediest();
       const leaving = shares.has(request) ? request : largestOf(shares);
       this.#set(leaving, 0);
-      leaving.giveWay();
+      leaving.evict();
     }
   }
 

@@ -180,10 +180,8 @@ test("ClientListener replaces a Unix socket only if a killed process left it beh
     return listener;
   };
   const killed = spawnSync(process.execPath, [
-    ...[
-      "-e",
-      'net.createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))',
-    ],
+    "-e",
+    'net.createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))',
     path,
   ]);
   assert.equal(killed.signal, "SIGKILL");

@@ -11,7 +11,7 @@ import { MAX_KEY_BYTES } from "../bbolt/page.ts";
 import { BboltWriter } from "../bbolt/writer.ts";
 import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
-import { BYTES_PER_SLICE, exportedBuckets, giveWay, PAIRS_PER_SLICE } from "./exchange.ts";
+import { BYTES_PER_SLICE, exportedBuckets, PAIRS_PER_SLICE, yieldOrAbort } from "./exchange.ts";
 import { exportedView } from "./exported-view.ts";
 
 /** An export syncs after this many bytes, to keep the final sync short. */
@@ -40,7 +40,7 @@ export async function exportBbolt(
     const writer = new BboltWriter({ file });
     for (const _ of addBuckets(writer, options)) {
       if (writer.unsyncedBytes > BYTES_PER_SYNC) await writer.sync();
-      await giveWay(options);
+      await yieldOrAbort(options);
     }
     const sizeBytes = await writer.finish();
     options.signal?.throwIfAborted();
@@ -83,7 +83,7 @@ export class BboltStream {
    */
   static async open(options: ExportOptions): Promise<BboltStream> {
     const layout = new BboltEncoder(null);
-    for (const _ of addBuckets(layout, options)) await giveWay(options);
+    for (const _ of addBuckets(layout, options)) await yieldOrAbort(options);
     options.signal?.throwIfAborted();
     const metaPages = layout.end();
     return new BboltStream(options, metaPages, layout.sizeBytes);

@@ -19,7 +19,7 @@ import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
 import { writeStoreReadme } from "../backend/store-readme.ts";
 import type { FileSystem } from "../file-system.ts";
-import { buildStore, giveWay } from "./exchange.ts";
+import { buildStore, yieldOrAbort } from "./exchange.ts";
 
 export interface BackendEngine {
   /** Opens the store in the member/snap directory, or creates an empty one. */
@@ -95,7 +95,7 @@ export function lmdbEngine(ports: {
 
 function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
   const verify = async (file: ReadableFile, signal: AbortSignal | undefined): Promise<void> => {
-    for (const _slice of verifyLmdbFile(file, "records")) await giveWay({ timers, signal });
+    for (const _slice of verifyLmdbFile(file, "records")) await yieldOrAbort({ timers, signal });
   };
   return {
     format: LMDB_COPY_FORMAT,

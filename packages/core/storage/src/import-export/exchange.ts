@@ -81,7 +81,7 @@ export async function buildStore(options: ImportOptions): Promise<BuiltStore> {
   try {
     const reader = new BboltReader(file);
     const validation = validateBbolt(reader);
-    while (validation.next().done !== true) await giveWay(options);
+    while (validation.next().done !== true) await yieldOrAbort(options);
     fileSystem.removeTree(building);
     fileSystem.makeDirectory(building);
     const { amend } = options;
@@ -145,7 +145,7 @@ export async function buildInMemory(options: {
   try {
     const reader = new BboltReader(file);
     const validation = validateBbolt(reader);
-    while (validation.next().done !== true) await giveWay(options);
+    while (validation.next().done !== true) await yieldOrAbort(options);
     const result = await copyInto(backend, reader, options);
     return { ...result, content: backend, install: () => {}, discard: () => {} };
   } finally {
@@ -192,7 +192,7 @@ async function copyInto(
       const isFull =
         backend.pendingOperations >= PAIRS_PER_COMMIT || backend.pendingBytes >= BYTES_PER_COMMIT;
       if (isFull) await durable(backend);
-      else await giveWay(options);
+      else await yieldOrAbort(options);
     }
     checksums.set(name, checksum);
   }
@@ -254,7 +254,7 @@ async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
       return true;
     });
     start = next;
-    await giveWay({ timers });
+    await yieldOrAbort({ timers });
   }
   return checksum;
 }
@@ -299,7 +299,7 @@ function durable(backend: Backend): Promise<void> {
 }
 
 /** Yields to the event loop, then rejects with the signal's reason if it has been aborted. */
-export async function giveWay(options: {
+export async function yieldOrAbort(options: {
   readonly timers: Timers;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {

@@ -2,7 +2,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concatBytes, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, mvccpb } from "@kvorum/proto";
-import { encodeEventField, fragmentEvents } from "./event-encoding.ts";
+import {
+  type EventParts,
+  fragmentEvents,
+  sizeEventField,
+  writeEventField,
+} from "./event-encoding.ts";
+
+/** Encodes a single event into a new buffer. */
+function encodeEventField(event: EventParts): Uint8Array {
+  const bytes = new Uint8Array(sizeEventField(event));
+  assert(writeEventField(bytes, 0, event) === bytes.length, "size of an encoded event");
+  return bytes;
+}
 
 const record = mvccpb.encodeKeyValue({
   key: utf8ToBytes("foo"),

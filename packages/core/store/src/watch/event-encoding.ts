@@ -81,13 +81,6 @@ export function writeEventField(target: Uint8Array, position: number, event: Eve
   return position;
 }
 
-/** Encodes a single event into a new buffer. */
-export function encodeEventField(event: EventParts): Uint8Array {
-  const bytes = new Uint8Array(sizeEventField(event));
-  assert(writeEventField(bytes, 0, event) === bytes.length, "size of an encoded event");
-  return bytes;
-}
-
 /**
  * Greedily splits the events of an oversized response into fragments of at least one event each.
  * Returns null if the response is below the threshold or has a single event. Every fragment repeats

@@ -101,7 +101,7 @@ export class ResponseOutput {
   }
 
   /** Evicts this response. The budget calls this method when it needs the response's memory. */
-  giveWay(): void {
+  evict(): void {
     this.#isEvicted = true;
     // A response that has not started fails at its next `hold`, with a problem document.
     if (this.#exchange.hasBegun) this.#exchange.destroy();

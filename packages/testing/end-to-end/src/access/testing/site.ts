@@ -73,13 +73,12 @@ export async function startSite(t: TestContext, { hasProbePort = false } = {}): 
     `--listen-consul-urls=${urlOf(consul)},${urlOf(secureConsul)}`,
     `--audit-log-path=${join(directory, "audit.log")}`,
     `--backup-url=file://${join(directory, "backups")}`,
-    ...[
-      "--enable-catalog",
-      "--enable-pprof",
-      "--usage-tracking",
-      "--auto-defrag",
-      "--example-watch-prefix=app/",
-    ],
+
+    "--enable-catalog",
+    "--enable-pprof",
+    "--usage-tracking",
+    "--auto-defrag",
+    "--example-watch-prefix=app/",
   ];
   const disabled: string[] = [];
   const watched = extensions.map(
