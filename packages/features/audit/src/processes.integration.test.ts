@@ -20,7 +20,7 @@ const TIMEOUTS = { timeoutMs: 120_000, connectTimeoutMs: 120_000 };
 const go = referenceServer();
 
 test("--audit-applied logs the writes that a Go member served, with their user", {
-  skip: go === null && "needs Go etcd",
+  skip: go === null && "not on PATH: etcd",
 }, async (t) => {
   using directory = TemporaryDirectory.create({ name: "audit" });
   const path = join(directory.path, "audit.log");

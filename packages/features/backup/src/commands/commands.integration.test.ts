@@ -395,7 +395,7 @@ test("backups resume after the destination fails and the archiver is killed", {
 });
 
 test("a learner backs up a Go cluster without archiving its passwords", {
-  skip: referenceServer() === null && "no Go etcd",
+  skip: referenceServer() === null && "not on PATH: etcd",
 }, async (t) => {
   const archive = temporary(t);
   const cluster = await Cluster.start({ programs: [referenceServer()!] });

@@ -165,7 +165,7 @@ async function runScenario(t: TestContext, url: string, server: Seaweed | null):
 
   await t.test(
     "Go etcd restores an export",
-    { skip: referenceServer() === null && "no Go etcd" },
+    { skip: referenceServer() === null && "not on PATH: etcd" },
     async () => {
       const path = join(work.path, "export.db");
       const exported = await backupJson("export", path, ...from, `--revision=${revision}`);

@@ -1,3 +1,4 @@
+import { parseSize } from "@kvorum/base";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
@@ -7,7 +8,7 @@ import { decide } from "@kvorum/testkit/features";
 import type { ArchiverCalls, BackupSettings } from "../writer/protocol.ts";
 import { Backups } from "./backups.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
-import { type Flags, parseSize } from "./flags.ts";
+import type { Flags } from "./flags.ts";
 import { MAX_MARKS } from "./limits.ts";
 import { TimeMarks } from "./time-marks.ts";
 

@@ -1,5 +1,6 @@
 /** Drives a member's backups: decides whether it is the writer, and tracks the state of the archive. */
 
+import { parseSize } from "@kvorum/base";
 import { pause } from "@kvorum/client";
 import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
 import type { ChainSummary } from "../archive/summary.ts";
@@ -15,7 +16,7 @@ import {
 } from "../writer/status.ts";
 import { ArchiverLink, type StartArchiver } from "./archiver-link.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
-import { type Flags, parseSize } from "./flags.ts";
+import type { Flags } from "./flags.ts";
 import {
   CLOCK_SAMPLE_MS,
   MIN_TAKEOVER_MS,

@@ -1,3 +1,4 @@
+import { parseSize } from "@kvorum/base";
 import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
 
 const GROUP = "Continuous backup";
@@ -28,15 +29,6 @@ export const flags = {
 };
 
 export type Flags = typeof flags;
-
-/** Parses a size such as `512MiB`, `2GB` or `1000000`. Returns null if it is invalid. */
-export function parseSize(text: string): number | null {
-  const match = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(i?))?B?$/i.exec(text);
-  if (match === null) return null;
-  const [, amount, unit = "", binary] = match;
-  const exponent = unit === "" ? 0 : "KMGT".indexOf(unit.toUpperCase()) + 1;
-  return Number(amount) * (binary ? 1024 : 1000) ** exponent;
-}
 
 export function validate({
   config,
