@@ -1,6 +1,6 @@
-import { parseSize } from "@kvorum/base";
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseSize } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";

@@ -14,10 +14,24 @@ function fixture() {
 
 test("a caller without a name is its address without the port", () => {
   const { table } = fixture();
-  const names = ["192.0.2.1:5", "[::ffff:192.0.2.1]:6", "[2001:db8::1]:7", "::1", "192.0.2.2", "", "/run/a.sock"].map(
-    (address) => table.callerOf(null, address).name,
-  );
-  assert.deepEqual(names, ["192.0.2.1", "192.0.2.1", "2001:db8::1", "::1", "192.0.2.2", "local", "local"]);
+  const names = [
+    "192.0.2.1:5",
+    "[::ffff:192.0.2.1]:6",
+    "[2001:db8::1]:7",
+    "::1",
+    "192.0.2.2",
+    "",
+    "/run/a.sock",
+  ].map((address) => table.callerOf(null, address).name);
+  assert.deepEqual(names, [
+    "192.0.2.1",
+    "192.0.2.1",
+    "2001:db8::1",
+    "::1",
+    "192.0.2.2",
+    "local",
+    "local",
+  ]);
 });
 
 test("the table stays bounded and keeps named and active callers apart, and the totals right", () => {
