@@ -3,6 +3,8 @@
 /** Items in a page of a range or a history. */
 export const DEFAULT_PAGE_ITEMS = 100;
 export const MAX_PAGE_ITEMS = 10_000;
+/** Items in a page of a timeline or of deletions, which are sorted in memory. */
+export const MAX_SORTED_PAGE_ITEMS = 1000;
 /** A page is cut off only after it reaches this size, so it always has at least one item. */
 export const MAX_PAGE_BYTES = 4 << 20;
 
@@ -62,8 +64,8 @@ export const REMOTE_STATUS_TIMEOUT_MS = 2000;
 /** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */
 export const MAX_LEASE_PAGE_ITEMS = 100;
 /**
- * In a page of lease details or lock queues, the maximum number of keys per lease or waiters per
- * queue.
+ * In a page of lease details, deletions or lock queues, the maximum number of keys or waiters per
+ * item.
  */
 export const MAX_SAMPLE_ITEMS = 20;
 /** Waiter values longer than this are omitted from a page of lock queues. */

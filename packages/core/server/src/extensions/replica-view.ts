@@ -105,13 +105,14 @@ export class ReplicaView {
    */
   readonly keys: Pick<
     KeyBrowser,
-    "seek" | "read" | "changeBefore" | "newestChange" | "measure" | "countLive" | "valueBytes"
+    "seek" | "read" | "changeBefore" | "newestChange" | "latestChanges" | "measure" | "countLive" | "valueBytes"
   > = {
     measure: (after, visit) => this.#browse((keys) => keys.measure(after, visit)),
     countLive: (range) => this.#browse((keys) => keys.countLive(range)),
     valueBytes: (key) => this.#browse((keys) => keys.valueBytes(key)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
     newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
+    latestChanges: (range, bounds) => this.#browse((keys) => keys.latestChanges(range, bounds)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
     changeBefore: (key, revision) => this.#browse((keys) => keys.changeBefore(key, revision)),
   };

@@ -18,6 +18,12 @@ export interface KeyChange {
   readonly entry: mvccpb.KeyValue | null;
 }
 
+export interface LatestChange {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  readonly isDeletion: boolean;
+}
+
 /** A call to `measure` stops after this many revisions or bytes. */
 const MEASURED_REVISIONS = 256;
 const MEASURED_BYTES = 1024 * 1024;
@@ -67,6 +73,29 @@ export class KeyBrowser {
       if (exists || index.foundMain > compactRevision) newest = Math.max(newest, index.foundMain);
     }
     return { revision: newest, next: null };
+  }
+
+  /**
+   * Reports the latest change at or below `revision` of each of the first keys of `range`, if that
+   * change is newer than both `after` and the last compaction. No value is read. `next` is the key to
+   * continue from, or null at the end of the range.
+   */
+  latestChanges(
+    range: KeyRange,
+    { revision, after }: { readonly revision: number; readonly after: number },
+  ): { changes: LatestChange[]; next: Uint8Array | null } {
+    const { index, compactRevision } = this.#mvcc;
+    const cursor = index.cursor(range);
+    const changes: LatestChange[] = [];
+    for (let count = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
+      if (count === MAX_KEYS_PER_STEP) return { changes, next: index.keyBytes(id) };
+      index.foundMain = 0;
+      const isDeletion = !index.findAt(id, revision);
+      const changedAt = index.foundMain;
+      if (changedAt > Math.max(after, compactRevision))
+        changes.push({ key: index.keyBytes(id), revision: changedAt, isDeletion });
+    }
+    return { changes, next: null };
   }
 
   /**

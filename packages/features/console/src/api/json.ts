@@ -5,7 +5,7 @@
 
 import { fromBase64, isUtf8, toBase64 } from "../text/bytes.ts";
 
-const BASE64_FIELD = /^(key|value|from|to|prefix|prefixes|name)Base64$/;
+const BASE64_FIELD = /^(key|keys|value|from|to|prefix|prefixes|name)Base64$/;
 
 /**
  * Parses a response, and decodes fields such as `keyBase64` and `valueBase64` into the

@@ -21,6 +21,7 @@ import { openApiDocument } from "./openapi.ts";
 import * as range from "./range.ts";
 import * as session from "./session.ts";
 import { getStats } from "./stats.ts";
+import * as timeline from "./timeline.ts";
 import { transaction } from "./transaction.ts";
 import { getV2Keys } from "./v2-keys.ts";
 import * as watch from "./watch.ts";
@@ -62,6 +63,7 @@ export const builtInRoutes: readonly Route[] = [
   keys.getKey, keys.putKey, keys.deleteKey,
   range.getRange, range.deleteRange,
   getHistory,
+  timeline.getTimeline, timeline.listDeletions, timeline.listDeletedKeys,
   getV2Keys,
   transaction,
   leases.createLease, leases.listLeases, leases.getLease, leases.renew, leases.revoke,

@@ -24,6 +24,7 @@ import {
 } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { readPage } from "../data/listing.ts";
+import { decodeCursor, encodeCursor } from "../http/cursor.ts";
 import { DEFAULT_PAGE_ITEMS, MAX_PAGE_ITEMS } from "../limits.ts";
 
 const selection = {
@@ -72,7 +73,7 @@ export const getRange = route({
   },
   async handle({ query, exchange, calls, output }) {
     const cursor = query.cursor && decodeCursor(query.cursor);
-    const start = cursor?.start ?? ALL_KEYS.start;
+    const start = cursor?.key ?? ALL_KEYS.start;
     const selected = select(query);
     let intervals = selected === null ? [] : [selected];
     if (selected !== null && query.permitted === true) {
@@ -99,6 +100,7 @@ export const getRange = route({
       const headers = nextCursor === null ? {} : { Link: nextLink(exchange.target, nextCursor) };
       return jsonReply(200, withLists(members, { entries }), headers);
     } catch (error) {
+      // Revision 0 continues at the current revision.
       throw isProblem(error, "Compacted") ? error.with({ cursor: encodeCursor(0, start) }) : error;
     }
   },
@@ -165,21 +167,6 @@ export const deleteRange = route({
     return jsonReply(200, { revision: calls.revision, deleted });
   },
 });
-
-/**
- * A cursor grants no access, because each page is authorized separately. Revision 0 means the
- * current revision.
- */
-function encodeCursor(revision: number, start: Uint8Array): string {
-  return `${revision}.${Buffer.from(start).toString("base64url")}`;
-}
-
-function decodeCursor(cursor: Uint8Array): { revision: number; start: Uint8Array } {
-  const [, revision, start] =
-    /^(\d{1,15})\.([\w-]+)$/.exec(Buffer.from(cursor).toString("latin1")) ?? [];
-  if (start === undefined) throw badRequest("cursor must be the cursor of an earlier page");
-  return { revision: Number(revision), start: Buffer.from(start, "base64url") };
-}
 
 /** A reference relative to the request, so that it also works behind a proxy that adds a path prefix. */
 function nextLink(target: string, cursor: string): string {

@@ -1,5 +1,6 @@
 import { X } from "lucide";
 import { useResource } from "../../api/hooks.ts";
+import { canWrite } from "../../api/session.ts";
 import type { Change } from "../../api/types.ts";
 import { href } from "../../navigation/router.ts";
 import { Button } from "../../ui/button.tsx";
@@ -7,10 +8,12 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { ancestorsOf, delimiter } from "../keys/data/location.ts";
 import { readHistory } from "../keys/data/store.ts";
+import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
 import { ValueDiff } from "../keys/value/value-diff.tsx";
 
-export function ChangeDetail({ change, onClose }: { change: Change; onClose(): void }) {
+export function ChangeDetail(props: { change: Change; prefix: string; onClose(): void }) {
+  const { change, onClose } = props;
   const { key, revision } = change;
   const values = useResource(
     async (signal) => {
@@ -38,6 +41,11 @@ export function ChangeDetail({ change, onClose }: { change: Change; onClose(): v
         <a class="button small" href={href("keys", { prefix, revision: revision - 1 })}>
           Keys before this change
         </a>
+        {change.type === "delete" && canWrite(key) && (
+          <Button isSmall onClick={() => restoreDeleted({ prefix: props.prefix, deletedAt: revision })}>
+            Undo the deletion
+          </Button>
+        )}
       </div>
       <Loaded resource={values}>
         {([after, before]) => <ValueDiff name={key} before={before} after={after} />}

@@ -157,6 +157,37 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.deepEqual(await stored("bulk/"), original);
   });
 
+  test("a deletion is found and undone after other writes, without overwriting a key", async (t) => {
+    const original = { ...numbered("undo/", 1100), "undo/zeros": "\0".repeat(600_000) };
+    await fixture.put(original);
+    const { lease } = await fixture.api<{ lease: string }>("POST", "leases?ttl=1h");
+    await fixture.api("PUT", `keys/undo/leased?lease=${lease}`, "leased");
+    await fixture.api("DELETE", "range?prefix=undo/");
+    await fixture.api("DELETE", `leases/${lease}`);
+    await fixture.put({ ...numbered("unrelated/", 600), "undo/1000": "newer" });
+    const page = await fixture.open(t, "changes?prefix=undo/");
+    await shows(page, /^500 changes$/);
+    await button(page, "Load older changes").click();
+    await shows(page, /^1,000 changes$/);
+    await page.getByRole("tab", { name: "Recently deleted" }).click();
+    await button(page, "Restore").click();
+    await shows(page, "Restores 1,101 keys");
+    await assertAccessible(page);
+    await page.getByRole("dialog").getByRole("button", { name: "Restore" }).click();
+    await shows(page, "Skipped 1 key with an expired lease");
+    await shows(page, "Restores 1 key.");
+    await page.getByLabel("as permanent keys").check();
+    await submit(page, "Restore");
+    await shows(page, "No deleted keys to restore");
+    const { entries } = await fixture.api<RangePage>("GET", "range?prefix=undo/&limit=2000");
+    assert.deepEqual(Object.fromEntries(entries.map(({ key, value }) => [key, value])), {
+      ...original,
+      "undo/1000": "newer",
+      "undo/leased": "leased",
+    });
+    await fixture.api("DELETE", "range?prefix=un");
+  });
+
   test("binary keys and values survive an export, an import and a hex edit", async (t) => {
     const original = { "bin/\udcff\0": "\udc80\0\r\n", "bin/../ü +%": "\ufefftext" };
     await fixture.put(original);
@@ -240,8 +271,10 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, "hunter2");
     await page.getByRole("link", { name: "/", exact: true }).click();
     await choose(page, "Prefix actions", "Delete prefix");
-    await shows(page, "Kubernetes objects are read-only");
+    await shows(page, "This changes Kubernetes objects directly");
     assert.ok(await button(page, "Delete 1 key").isDisabled());
+    await page.getByLabel("Type kubernetes to confirm").fill("kubernetes");
+    assert.ok(await button(page, "Delete 1 key").isEnabled());
     await page.keyboard.press("Escape");
     await page.getByRole("tab", { name: "v2 keys" }).click();
     for (const name of ["dir", "old"]) await page.getByRole("link", { name }).click();

@@ -1,6 +1,6 @@
 import "./keys.css";
 import "./value/value.css";
-import { ChartBar, FolderTree, History, Plus, SeparatorVertical, Upload } from "lucide";
+import { ArchiveRestore, ChartBar, FolderTree, History, Plus, SeparatorVertical, Upload } from "lucide";
 import { useState } from "preact/hooks";
 import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
@@ -71,6 +71,11 @@ export function Page() {
       title: "Show space by prefix",
       icon: ChartBar,
       run: () => navigate(keysHref({ prefix: "" })),
+    },
+    isV3 && {
+      title: "Show recently deleted keys",
+      icon: ArchiveRestore,
+      run: () => navigate(href("changes", { tab: "deleted" })),
     },
     isV3 && { title: "Change the delimiter", icon: SeparatorVertical, run: changeDelimiter },
   ];

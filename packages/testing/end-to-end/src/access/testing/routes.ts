@@ -57,6 +57,7 @@ const HTTP_REQUESTS: Readonly<Record<string, { query?: string; body?: object; na
   "DELETE /api/v1/keys": { query: "?key=other" },
   "DELETE /api/v1/range": { query: "?prefix=other" },
   "GET /api/v1/history": { query: "?key=private" },
+  "GET /api/v1/deleted-keys": { query: "?deletedAt=2" },
   "POST /api/v1/txn": { body: { do: [{ get: "private" }] } },
   "POST /api/v1/leases": { query: "?ttl=60" },
   "POST /api/v1/locks/{name}": { query: "?wait=0s" },

@@ -64,6 +64,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
     ...http("/", "GET v2/stats/self", "GET v2/auth/users", "GET v2/auth/enable", "PUT config/local/log", "GET new"),
     ...http("/api/v1/", "GET,PUT,DELETE keys", "GET,PUT,DELETE keys/{key}", "GET,DELETE range", "POST txn"),
     ...http("/api/v1/", "GET history", "GET history/{key}", "GET v2-keys", "GET watch", "GET changes"),
+    ...http("/api/v1/", "GET timeline", "GET deletions", "GET deleted-keys"),
     ...http("/api/v1/", "GET leases", "GET,POST,DELETE locks", "GET,POST,DELETE locks/{name}"),
     ...http("/api/v1/", "POST rpc/{method}", "GET snapshot", "GET audit", "GET doctor", "GET callers"),
     ...http("/api/v1/", "GET,POST backups", "GET backups/status", "PUT,DELETE nodes/{node}/drain"),

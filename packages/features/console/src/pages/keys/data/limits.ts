@@ -27,3 +27,5 @@ export const BULK_BYTES = 64 << 20;
 /** The maximum size of one transaction. The size is halved if it exceeds the member's limits. */
 export const BATCH_ITEMS = 64;
 export const BATCH_BYTES = 512 << 10;
+/** Keys per request when a deletion is undone. Only one page is held in memory. */
+export const RESTORE_PAGE_KEYS = 1000;

@@ -40,15 +40,20 @@ export function useLiveResource<Data>(
   return resource;
 }
 
+/** Reads keys or their history. */
+export function read<Result>(path: string, query: Query, signal?: AbortSignal): Promise<Result> {
+  return get(path, query, signal);
+}
+
 /** Lists only the keys that the user may read. */
 export function list(query: Query, signal?: AbortSignal): Promise<RangePage> {
-  return get("range", { permitted: true, ...query }, signal);
+  return read("range", { permitted: true, ...query }, signal);
 }
 
 /** Returns null if the key does not exist. */
 export async function readKey(key: string, revision?: number, signal?: AbortSignal) {
   try {
-    return await get<FullEntry>("keys", { key, revision, format: "json" }, signal);
+    return await read<FullEntry>("keys", { key, revision, format: "json" }, signal);
   } catch (error) {
     if (isProblem(error, "KeyNotFound")) return null;
     throw error;
@@ -62,7 +67,7 @@ export interface HistoryPage {
 }
 
 export function readHistory(key: string, query: Query, signal?: AbortSignal): Promise<HistoryPage> {
-  return get("history", { key, ...query }, signal);
+  return read("history", { key, ...query }, signal);
 }
 
 /** The oldest revision that has not been compacted, and the current one. */

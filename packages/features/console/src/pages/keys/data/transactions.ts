@@ -3,6 +3,7 @@
 import { call, get } from "../../../api/client.ts";
 import { bytesField } from "../../../api/json.ts";
 import { isProblem } from "../../../api/problem.ts";
+import { toBase64 } from "../../../text/bytes.ts";
 import { formatCount } from "../../../text/format.ts";
 import { BATCH_BYTES, BATCH_ITEMS } from "./limits.ts";
 import { byKey, type Existing, invert, type Plan, type PlannedChange, type Step } from "./plans.ts";
@@ -72,7 +73,11 @@ function conditionOf({ key, before }: PlannedChange) {
 function operationOf({ key, after }: PlannedChange) {
   if (after === null) return bytesField("delete", key);
   const lease = after.lease === null ? {} : { lease: after.lease };
-  return { ...bytesField("put", key), ...bytesField("value", after.value), ...lease };
+  // As JSON escapes, control characters could make a value exceed the limit on the body size.
+  const value = /[^\t\n\r -\uffff]/.test(after.value)
+    ? { valueBase64: toBase64(after.value) }
+    : bytesField("value", after.value);
+  return { ...bytesField("put", key), ...value, ...lease };
 }
 
 export async function isLeaseAlive(id: string, signal?: AbortSignal): Promise<boolean> {
@@ -85,6 +90,16 @@ export async function isLeaseAlive(id: string, signal?: AbortSignal): Promise<bo
   }
 }
 
+type OptionalLease = string | null | undefined;
+
+export async function expiredLeases(leases: readonly OptionalLease[], signal?: AbortSignal) {
+  const expired = new Set<OptionalLease>();
+  for (const lease of new Set(leases)) {
+    if (lease && !(await isLeaseAlive(lease, signal))) expired.add(lease);
+  }
+  return expired;
+}
+
 /**
  * Omits the steps whose lease has expired. Restoring a lock or a registration without its lease
  * would make it permanent.
@@ -93,10 +108,10 @@ export async function withoutExpiredLeases(
   steps: readonly Step[],
   signal: AbortSignal,
 ): Promise<Plan> {
-  const expired = new Set<string | null | undefined>();
-  for (const lease of new Set(steps.flat().map(({ after }) => after?.lease))) {
-    if (lease && !(await isLeaseAlive(lease, signal))) expired.add(lease);
-  }
+  const expired = await expiredLeases(
+    steps.flat().map(({ after }) => after?.lease),
+    signal,
+  );
   const kept = steps.filter((step) => !step.some(({ after }) => expired.has(after?.lease)));
   const skipped = formatCount(steps.length - kept.length, "key");
   return {

@@ -2,19 +2,20 @@ import { call } from "../../../api/client.ts";
 import { useResource } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
 import { navigate } from "../../../navigation/router.ts";
-import { formatCount, formatNumber } from "../../../text/format.ts";
+import { formatCount } from "../../../text/format.ts";
 import { FormDialog, openDialog } from "../../../ui/dialog.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
-import { Loaded, Notice } from "../../../ui/states.tsx";
+import { Loaded } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
-import { BULK_KEYS } from "../data/limits.ts";
 import { keysHref } from "../data/location.ts";
 import { deleteStep } from "../data/plans.ts";
 import { list, noteWrite } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
 import { isKubernetesValue, KUBERNETES_PREFIX } from "../value/kubernetes.ts";
-import { KUBERNETES_READ_ONLY, openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";
-import { restorePrefix } from "./restore.tsx";
+import { openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";
+import { restoreDeleted } from "./restore-deleted.tsx";
+import { KeyPreview } from "./key-preview.tsx";
+import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 
 export function deleteKey(key: string): void {
   openPlanDialog({
@@ -48,7 +49,7 @@ async function readSample(prefix: string, signal: AbortSignal) {
 function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): void }) {
   const sample = useResource((signal) => readSample(prefix, signal), []);
   const { count = 0, hasKubernetes = false, revision: unchangedSince } = sample.data ?? {};
-  const canUndo = count <= BULK_KEYS;
+  const guard = useKubernetesGuard(hasKubernetes);
   const remove = async () => {
     try {
       const query = { prefix, unchangedSince };
@@ -58,14 +59,8 @@ function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): vo
         { query },
       );
       noteWrite(revision);
-      const action = {
-        label: "Undo",
-        run: () => restorePrefix(prefix, revision - 1, { keepsNewer: true }),
-      };
-      toast(
-        `Deleted ${formatCount(deleted, "key")} at revision ${revision}`,
-        canUndo ? { action } : {},
-      );
+      const action = { label: "Undo", run: () => restoreDeleted({ prefix, deletedAt: revision }) };
+      toast(`Deleted ${formatCount(deleted, "key")} at revision ${revision}`, { action });
       navigate(keysHref({}));
     } catch (error) {
       if (!isProblem(error, "PreconditionFailed")) throw error;
@@ -81,7 +76,7 @@ function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): vo
       isWide
       isDanger
       submitLabel={count === 0 ? "Delete" : `Delete ${formatCount(count, "key")}`}
-      canSubmit={count > 0 && !hasKubernetes}
+      canSubmit={count > 0 && guard.isSatisfied}
       action={remove}
       onClose={onClose}
     >
@@ -89,26 +84,15 @@ function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): vo
         {({ entries }) => (
           <>
             <p class="muted">
-              {canUndo
-                ? "The keys can be restored from the history until it is compacted."
-                : `The console can restore at most ${formatNumber(BULK_KEYS)} keys at a time.`}
+              {count === 0
+                ? "No key has this prefix."
+                : "Until the history is compacted, you can restore the keys under Changes, Recently deleted."}
             </p>
-            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it */}
-            <div class="preview" tabIndex={0}>
-              {entries.map(({ key }) => (
-                <p key={key} class="mono">
-                  <SafeText text={key} />
-                </p>
-              ))}
-              {count === 0 && <p class="muted">No key has this prefix.</p>}
-              {count > entries.length && (
-                <p class="muted">and {formatNumber(count - entries.length)} more</p>
-              )}
-            </div>
+            {count > 0 && <KeyPreview entries={entries} count={count} />}
           </>
         )}
       </Loaded>
-      {hasKubernetes && <Notice tone="warning" title={KUBERNETES_READ_ONLY} />}
+      {guard.fields}
     </FormDialog>
   );
 }

@@ -19,10 +19,9 @@ import { applySteps, withoutExpiredLeases } from "../data/transactions.ts";
 import { KIND_TONES } from "../value/change-badge.tsx";
 import { isKubernetesValue } from "../value/kubernetes.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
+import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 
 export const PREVIEW_ROWS = 100;
-export const KUBERNETES_READ_ONLY =
-  "Kubernetes objects are read-only in the console. Change them with kubectl.";
 
 export interface PlanDialogProps {
   title: ComponentChildren;
@@ -51,11 +50,11 @@ function undo(steps: readonly Step[]): void {
 /** Returns the reason why the changes must not be applied, or null if they may be applied. */
 function obstacleTo(changes: readonly PlannedChange[]): string | null {
   const denied = changes.find(({ key }) => !canWrite(key));
-  if (denied) return `You have no permission to write ${denied.key}`;
-  const isKubernetes = ({ key, before, after }: PlannedChange) =>
-    [before, after].some((content) => content && isKubernetesValue(key, content.value));
-  return changes.some(isKubernetes) ? KUBERNETES_READ_ONLY : null;
+  return denied ? `You have no permission to write ${denied.key}` : null;
 }
+
+const isKubernetes = ({ key, before, after }: PlannedChange) =>
+  [before, after].some((content) => content && isKubernetesValue(key, content.value));
 
 export function PlanDialog(props: PlanDialogProps & { onClose(): void }) {
   const [attempt, setAttempt] = useState(0);
@@ -63,6 +62,7 @@ export function PlanDialog(props: PlanDialogProps & { onClose(): void }) {
   const steps = plan.data?.steps ?? [];
   const changes = useMemo(() => steps.flat(), [plan.data]);
   const obstacle = useMemo(() => obstacleTo(changes), [changes]);
+  const guard = useKubernetesGuard(useMemo(() => changes.some(isKubernetes), [changes]));
   const [progress, setProgress] = useState<number | null>(null);
   const isStopping = useRef(false);
   const apply = async () => {
@@ -99,13 +99,14 @@ export function PlanDialog(props: PlanDialogProps & { onClose(): void }) {
       isWide
       onClose={props.onClose}
       submitLabel={props.submitLabel}
-      canSubmit={changes.length > 0 && obstacle === null}
+      canSubmit={changes.length > 0 && obstacle === null && guard.isSatisfied}
       isDanger={changes.length > 0 && changes.every(({ after }) => after === null)}
       action={apply}
     >
       {props.children}
       <Loaded resource={plan}>{(data) => data && <Preview plan={data} changes={changes} />}</Loaded>
       {obstacle && <Notice tone="warning" title={<SafeText text={obstacle} />} />}
+      {guard.fields}
       {progress !== null && steps.length > BATCH_ITEMS && (
         <div class="row">
           <span class="grow">

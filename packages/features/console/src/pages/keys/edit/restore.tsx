@@ -28,8 +28,7 @@ export function restoreKey(key: string, revision: number): void {
   });
 }
 
-/** @param options.keepsNewer - if true, only missing keys are recreated. This undoes a deletion. */
-export function restorePrefix(prefix: string, revision: number, { keepsNewer = false } = {}): void {
+export function restorePrefix(prefix: string, revision: number): void {
   openPlanDialog({
     title: (
       <SafeText text={`Restore ${prefix || "all keys"} to revision ${revision}`} maxLength={200} />
@@ -38,10 +37,7 @@ export function restorePrefix(prefix: string, revision: number, { keepsNewer = f
     async plan(signal) {
       const { entries: past } = await readAll(prefix, revision, signal);
       const existing = byKey((await readAll(prefix, undefined, signal)).entries);
-      const steps = restoreSteps(past, existing).filter(
-        ([change]) => !keepsNewer || change!.before === null,
-      );
-      return await withoutExpiredLeases(steps, signal);
+      return await withoutExpiredLeases(restoreSteps(past, existing), signal);
     },
     onApplied: () => navigate(href("keys", { prefix })),
   });

@@ -1,0 +1,98 @@
+/** Lists the deletions that can still be undone. */
+
+import { ArchiveRestore, RefreshCw, RotateCcw } from "lucide";
+import { useState } from "preact/hooks";
+import { useResource } from "../../api/hooks.ts";
+import { canWrite } from "../../api/session.ts";
+import { href } from "../../navigation/router.ts";
+import { formatNumber } from "../../text/format.ts";
+import { Button } from "../../ui/button.tsx";
+import { PageHeader } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded } from "../../ui/states.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { type Deletion, listDeletions } from "../keys/data/deletions.ts";
+import { writtenRevision } from "../keys/data/store.ts";
+import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
+import { PrefixField, ViewTabs } from "./controls.tsx";
+
+const PAGE_DELETIONS = 50;
+const SHOWN_KEYS = 3;
+
+export function DeletedView({ prefix }: { prefix: string }) {
+  // The start of each page that the user has opened. One page is shown at a time.
+  const [pages, setPages] = useState<readonly number[]>([]);
+  const query = { prefix, limit: PAGE_DELETIONS, before: pages.at(-1) };
+  const page = useResource(
+    (signal) => listDeletions(query, signal),
+    [pages, writtenRevision.value],
+  );
+  return (
+    <>
+      <PageHeader
+        title="Changes"
+        description="Deleted keys can be restored until their history is compacted."
+        actions={<Button icon={RefreshCw} label="Refresh" onClick={page.reload} />}
+      />
+      <ViewTabs selected="deleted" />
+      <div class="row feed-filters">
+        <PrefixField prefix={prefix} />
+      </div>
+      <Loaded resource={page}>
+        {({ deletions, before, compactedAt }) => (
+          <>
+            <Table
+              label="Deletions"
+              rows={deletions}
+              rowKey={({ revision }) => revision}
+              columns={columnsFor(prefix)}
+              empty={<EmptyState icon={ArchiveRestore} title="No deleted keys to restore" />}
+            />
+            <div class="row">
+              {pages.length > 0 && (
+                <Button onClick={() => setPages(pages.slice(0, -1))}>Newer</Button>
+              )}
+              {before !== null && (
+                <Button onClick={() => setPages([...pages, before])}>Older</Button>
+              )}
+              {before === null && compactedAt > 0 && (
+                <p class="muted small">History before revision {compactedAt} has been compacted.</p>
+              )}
+            </div>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function columnsFor(prefix: string): Column<Deletion>[] {
+  const restore = ({ revision, keys }: Deletion) =>
+    keys.every(canWrite) && (
+      <Button
+        isSmall
+        icon={RotateCcw}
+        onClick={() => restoreDeleted({ prefix, deletedAt: revision })}
+      >
+        Restore
+      </Button>
+    );
+  return [
+    { header: "Revision", cell: ({ revision }) => revision },
+    { header: "Keys", cell: (deletion) => <DeletedKeys {...deletion} /> },
+    { header: "Actions", isActions: true, cell: restore },
+  ];
+}
+
+function DeletedKeys({ keys, count }: Deletion) {
+  return (
+    <div class="deleted-keys">
+      {keys.slice(0, SHOWN_KEYS).map((key) => (
+        <a key={key} class="mono" href={href("keys", { key, tab: "history" })}>
+          <SafeText text={key} maxLength={200} />
+        </a>
+      ))}
+      {count > SHOWN_KEYS && <span class="muted">and {formatNumber(count - SHOWN_KEYS)} more</span>}
+    </div>
+  );
+}

@@ -1,0 +1,174 @@
+/**
+ * Finds past changes and deletions in the key index. The cost depends on the number of selected keys,
+ * and not on the number of writes to other keys. Only the values of the returned page are read.
+ */
+
+import {
+  ALL_KEYS,
+  type Calls,
+  checkReadable,
+  deletionJson,
+  type EntryOptions,
+  entryJson,
+  type Interval,
+  intersect,
+} from "@kvorum/feature-kit";
+import { MAX_PAGE_BYTES, MAX_SAMPLE_ITEMS } from "../limits.ts";
+
+export interface Selection {
+  /** Sorted and disjoint. The caller must have authorized them with `openView`. */
+  readonly intervals: readonly Interval[];
+  readonly limit: number;
+}
+
+/** Identifies a change. Changes are ordered by revision, and then by key. */
+export interface Position {
+  readonly revision: number;
+  readonly key: Uint8Array;
+}
+
+/** The keys that were deleted at one revision and have not been created again. */
+export interface Deletion {
+  readonly revision: number;
+  count: number;
+  /** The first few keys. */
+  readonly keys: Uint8Array[];
+}
+
+const byPosition = (a: Position, b: Position): number =>
+  a.revision - b.revision || Buffer.compare(a.key, b.key);
+
+/**
+ * Yields, in chunks, the latest change of each key of `intervals` within `range`. The caller may
+ * raise `bounds.after` between chunks.
+ */
+function* latestChanges(
+  calls: Calls,
+  intervals: readonly Interval[],
+  range: Interval,
+  bounds: { readonly revision: number; readonly after: number },
+) {
+  for (const interval of intervals) {
+    for (let rest = intersect(interval, range); rest !== null; ) {
+      calls.throwIfCanceled();
+      const { changes, next } = calls.host.replica.keys.latestChanges(rest, bounds);
+      yield changes;
+      rest = next && { start: next, end: rest.end };
+    }
+  }
+}
+
+/** Returns the `count` keys whose latest change before `before` is the newest, oldest first. */
+function* newestKeys(
+  calls: Calls,
+  intervals: readonly Interval[],
+  before: Position,
+  count: number,
+): Generator<void, Position[]> {
+  let newest: Position[] = [];
+  for (const [range, revision] of [
+    [{ start: ALL_KEYS.start, end: before.key }, before.revision],
+    [{ start: before.key, end: null }, before.revision - 1],
+  ] as const) {
+    const bounds = { revision, after: 0 };
+    for (const changes of latestChanges(calls, intervals, range, bounds)) {
+      if (changes.length > 0) newest = newest.concat(changes).sort(byPosition).slice(-count);
+      if (newest.length === count) bounds.after = newest[0]!.revision - 1;
+      yield;
+    }
+  }
+  return newest;
+}
+
+/** Returns the changes before `before` as serialized JSON, newest first. */
+export function* readTimeline(
+  calls: Calls,
+  page: Selection & EntryOptions & { readonly before: Position },
+): Generator<void, { changes: string[]; next: Position | null }> {
+  const { replica } = calls.host;
+  // The newest N changes belong to at most N keys. One more shows whether there is another page.
+  const queue = yield* newestKeys(calls, page.intervals, page.before, page.limit + 1);
+  const changes: string[] = [];
+  let [last, bytes] = [page.before, 0];
+  while ((queue.at(-1)?.revision ?? 0) > Math.max(0, replica.compactRevision)) {
+    if (changes.length === page.limit || bytes >= MAX_PAGE_BYTES) return { changes, next: last };
+    last = queue.pop()!;
+    const { key, revision } = last;
+    const entry = replica.keys.read(key, revision);
+    const json =
+      entry === null ? deletionJson(key, revision) : { type: "put", ...entryJson(entry, page) };
+    changes.push(JSON.stringify(json));
+    bytes += changes.at(-1)!.length;
+    const previous = replica.keys.changeBefore(key, revision);
+    if (previous !== null) {
+      const position = { key, revision: previous.revision };
+      queue.splice(queue.findLastIndex((one) => byPosition(one, position) < 0) + 1, 0, position);
+    }
+    yield;
+  }
+  return { changes, next: null };
+}
+
+/** Groups the keys that are absent at `revision` by the revision of their deletion, newest first. */
+export function* readDeletions(
+  calls: Calls,
+  page: Selection & { readonly revision: number; readonly before: number },
+): Generator<void, { deletions: Deletion[]; next: number | null }> {
+  const groups = new Map<number, Deletion>();
+  const bounds = { revision: page.revision, after: 0 };
+  for (const changes of latestChanges(calls, page.intervals, ALL_KEYS, bounds)) {
+    for (const { key, revision, isDeletion } of changes) {
+      if (!isDeletion || revision >= page.before) continue;
+      const group = groups.get(revision) ?? { revision, count: 0, keys: [] };
+      groups.set(revision, group);
+      if (group.count++ < MAX_SAMPLE_ITEMS) group.keys.push(key);
+    }
+    if (groups.size > page.limit) {
+      const dropped = [...groups.keys()].sort((a, b) => b - a).slice(page.limit);
+      for (const revision of dropped) groups.delete(revision);
+      bounds.after = dropped[0]!;
+    }
+    yield;
+  }
+  const { compactRevision } = calls.host.replica;
+  const deletions = [...groups.values()]
+    .filter(({ revision }) => revision > compactRevision)
+    .sort((a, b) => b.revision - a.revision);
+  const hasMore = bounds.after > Math.max(0, compactRevision);
+  return { deletions, next: hasMore ? deletions.at(-1)!.revision : null };
+}
+
+/**
+ * Returns the last entries of the keys that were deleted at `deletedAt` and are still absent at
+ * `revision`, as serialized JSON.
+ * @throws Problem Compacted
+ */
+export function* readDeletedEntries(
+  calls: Calls,
+  page: Selection & {
+    readonly revision: number;
+    readonly deletedAt: number;
+    readonly start: Uint8Array;
+  },
+): Generator<void, { entries: string[]; next: Uint8Array | null }> {
+  const { deletedAt, revision, start } = page;
+  const entries: string[] = [];
+  let bytes = 0;
+  const bounds = { revision, after: deletedAt - 1 };
+  for (const changes of latestChanges(calls, page.intervals, { start, end: null }, bounds)) {
+    for (const { key, isDeletion, revision: changedAt } of changes) {
+      if (!isDeletion || changedAt !== deletedAt) continue;
+      if (entries.length === page.limit || bytes >= MAX_PAGE_BYTES) return { entries, next: key };
+      checkReadable(calls, deletedAt - 1);
+      const entry = calls.host.replica.keys.read(key, deletedAt - 1);
+      // There is no entry if one transaction created and deleted it.
+      if (entry === null) continue;
+      entries.push(JSON.stringify(entryJson(entry)));
+      bytes += entries.at(-1)!.length;
+      yield;
+    }
+    yield;
+  }
+  checkReadable(calls, deletedAt - 1);
+  return { entries, next: null };
+}
