@@ -42,7 +42,7 @@ export async function request(
     const token = options.isAnonymous ? null : currentToken();
     const result = await send(method, path, options, token);
     if (!(result instanceof Problem)) return result;
-    if (result.status === 401 && !options.isAnonymous) {
+    if (result.needsSignIn && !options.isAnonymous) {
       if (token !== null && (await isAuthDisabled())) setToken(null);
       await nextToken(token);
     } else if (result.isTransient && !result.mayHaveHappened && delays.length > 0) {
@@ -59,7 +59,8 @@ async function send(method: string, path: string, options: RequestOptions, token
   try {
     const response = await fetch(API_ROOT + path + queryString(query), {
       method,
-      headers: { ...options.headers, ...(token !== null && { Authorization: `Bearer ${token}` }) },
+      // The Authorization header is left to the browser, for the password of a reverse proxy.
+      headers: { ...options.headers, "Kvorum-Token": token ?? "none" },
       body: json === undefined ? body : JSON.stringify(json),
       signal,
     });

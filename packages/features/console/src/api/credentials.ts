@@ -1,8 +1,32 @@
-/** The Bearer token. It is held only in memory, so reloading the page signs the user out. */
+/**
+ * The auth token. It is kept in sessionStorage, so it survives a reload and is discarded when the tab
+ * closes. Unlike a cookie, it is never sent automatically.
+ */
 
 import { signal } from "@preact/signals";
 
-let token: string | null = null;
+/** Includes the path, because one reverse proxy can serve the consoles of several clusters. */
+const storageKey = () => `kvorum.token ${new URL(".", location.href).pathname}`;
+
+function loadToken(): string | null {
+  try {
+    return sessionStorage.getItem(storageKey());
+  } catch {
+    // The browser blocks storage, so there is no earlier token.
+    return null;
+  }
+}
+
+export function storeToken(value: string | null): void {
+  try {
+    if (value === null) sessionStorage.removeItem(storageKey());
+    else sessionStorage.setItem(storageKey(), value);
+  } catch (error) {
+    console.warn("cannot store the token, so a reload will sign you out", error);
+  }
+}
+
+let token = loadToken();
 let waiting: (() => void)[] = [];
 
 /** True from a 401 response until the user has signed in. */
@@ -13,6 +37,7 @@ export const currentToken = (): string | null => token;
 /** Sets the token, and resumes the requests that are waiting in `nextToken`. */
 export function setToken(value: string | null): void {
   token = value;
+  storeToken(value);
   needsSignIn.value = false;
   for (const resume of waiting) resume();
   waiting = [];

@@ -28,6 +28,11 @@ export class Problem extends Error {
     return [0, 429, 502, 503, 504].includes(this.status);
   }
 
+  /** Whether the member rejected the credentials. A 401 from a reverse proxy does not qualify. */
+  get needsSignIn(): boolean {
+    return this.status === 401 && this.code !== "Http";
+  }
+
   get mayHaveHappened(): boolean {
     return this.document.outcome === "may have happened";
   }
@@ -56,7 +61,9 @@ export function networkProblem(isRead: boolean): Problem {
 export async function problemOf(response: Response, isRead: boolean): Promise<Problem> {
   const { status, headers } = response;
   if (headers.get("Content-Type") === "application/problem+json") {
-    return new Problem(await response.json());
+    // The member sends its 401 as a 403, so that the browser keeps the password of a reverse proxy.
+    const isChallenge = headers.has("WWW-Authenticate");
+    return new Problem({ ...(await response.json()), ...(isChallenge && { status: 401 }) });
   }
   return new Problem({
     code: "Http",

@@ -3,7 +3,7 @@
 import { signal } from "@preact/signals";
 import { compareKeys, prefixEnd } from "../text/bytes.ts";
 import { call, get } from "./client.ts";
-import { setToken } from "./credentials.ts";
+import { setToken, storeToken } from "./credentials.ts";
 import type { Me } from "./types.ts";
 
 /**
@@ -41,8 +41,11 @@ export async function signIn(user: string, password: string): Promise<void> {
   await refreshSession();
 }
 
-/** Signs out by reloading the page, which discards the token and all data that was read with it. */
-export const signOut = (): void => location.reload();
+/** Discards the token, and reloads the page to discard all data that was read with it. */
+export function signOut(): void {
+  storeToken(null);
+  location.reload();
+}
 
 /**
  * Whether the user may write `key`. The console uses these checks only to hide controls; the member

@@ -39,7 +39,7 @@ export async function watch(
     } catch (error) {
       if (signal.aborted) return;
       // After a 401 in the stream, the next request prompts for a sign-in.
-      if (!(error instanceof Problem && (error.isTransient || error.status === 401))) throw error;
+      if (!(error instanceof Problem && (error.isTransient || error.needsSignIn))) throw error;
     }
     handlers.onConnection?.(false);
     await sleep(RECONNECT_DELAY_MS, signal);

@@ -20,6 +20,15 @@ export function start(host: ExtensionHost): void {
     // Use a raw route, so that the responses do not get etcd's CORS headers.
     { isRaw: true, access: "anyone" },
   );
+  // The server's own redirect is absolute, and would drop the path prefix of a reverse proxy.
+  host.serveHttp(
+    "/console",
+    (exchange) => {
+      exchange.setHeader("Location", "console/");
+      exchange.respond(301, "");
+    },
+    { isRaw: true, access: "anyone" },
+  );
   void host.ready.then(() => {
     for (const url of consoleUrls(host.config)) host.log.info("serving the web console", { url });
   });

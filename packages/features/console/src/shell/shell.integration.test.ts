@@ -62,7 +62,7 @@ describe("console shell", { skip: skipWithoutBrowser }, () => {
     await page.getByText("Page not found").waitFor();
   });
 
-  test("a deep link asks for a sign-in, and the token is not stored", async (t) => {
+  test("a deep link asks for a sign-in, which lasts until the tab closes or the user signs out", async (t) => {
     await fixture.enableAuth();
     const page = await fixture.open(t, "keys?key=app/checkout/replicas", { viewport: PHONE });
     await page.getByLabel("User name").fill(ALICE.name);
@@ -71,13 +71,14 @@ describe("console shell", { skip: skipWithoutBrowser }, () => {
     await page.getByText("Wrong user name or password").waitFor();
     await assertAccessible(page);
     await signIn(page, ALICE);
+    await page.reload();
     await page.getByRole("heading", { name: "replicas" }).waitFor();
     const stored = await page.evaluate(() => [
       document.cookie,
       sessionStorage.length,
       ...Object.keys(localStorage),
     ]);
-    assert.deepEqual(stored, ["", 0, "kvorum.theme"]);
+    assert.deepEqual(stored, ["", 1, "kvorum.theme"]);
     await page.getByRole("button", { name: "Menu" }).click();
     const allowed = pages.filter(({ needsRoot }) => !needsRoot).map(({ title }) => title);
     const links = await page
@@ -90,6 +91,7 @@ describe("console shell", { skip: skipWithoutBrowser }, () => {
     for (const title of allowed) await visit(page, title);
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByRole("dialog", { name: "Sign in" }).waitFor();
+    assert.equal(await page.evaluate(() => sessionStorage.length), 0);
   });
 
   test("with auth, every page and an open edit survive the loss of the leader", async (t) => {

@@ -13,18 +13,23 @@ export const PHONE = { width: 390, height: 800 };
 /** Generous, because tests also run on loaded machines. */
 const ACTION_TIMEOUT_MS = 45_000;
 
+/** Leads to 127.0.0.1. Unlike that address, it is not a secure context, like most internal hosts. */
+export const NAMED_HOST = "console.kvorum.test";
+
 export function launchBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: findProgram("chromium")!,
     chromiumSandbox: process.getuid?.() !== 0,
     // Playwright's defaults already turn off updates, sync and other background traffic.
-    args: ["--disable-gpu", "--disable-quic"],
+    args: ["--disable-gpu", "--disable-quic", `--host-resolver-rules=MAP ${NAMED_HOST} 127.0.0.1`],
   });
 }
 
 export interface TabOptions {
   readonly viewport?: { width: number; height: number };
   readonly colorScheme?: "light" | "dark";
+  /** The password of a reverse proxy. */
+  readonly httpCredentials?: { username: string; password: string };
   /** Signs in with these credentials. */
   readonly user?: { readonly name: string; readonly password: string };
 }
@@ -36,8 +41,8 @@ export interface Tab {
 }
 
 export async function openTab(browser: Browser, url: string, options: TabOptions): Promise<Tab> {
-  const { viewport = DESKTOP, colorScheme = "light", user } = options;
-  const page = await browser.newPage({ viewport, colorScheme, reducedMotion: "reduce" });
+  const { viewport = DESKTOP, colorScheme = "light", user, ...context } = options;
+  const page = await browser.newPage({ viewport, colorScheme, reducedMotion: "reduce", ...context });
   page.setDefaultTimeout(ACTION_TIMEOUT_MS);
   const faults: string[] = [];
   page.on("pageerror", (error) => faults.push(error.stack ?? error.message));

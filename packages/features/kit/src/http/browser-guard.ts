@@ -7,6 +7,7 @@
 import { isIP } from "node:net";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
 import { Problem } from "../problems.ts";
+import { TOKEN_HEADER } from "./credentials.ts";
 
 /** Suffixes that no attacker can register in public DNS. */
 const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
@@ -58,10 +59,16 @@ export class BrowserGuard {
     this.#checkHost(exchange, host);
     if (isNamedOrigin || exchange.method === "GET" || exchange.method === "HEAD") return;
     const site = exchange.header("sec-fetch-site");
+    const originHost = origin?.toLowerCase().replace(/^https?:\/\//, "") ?? host;
+    // Over plain HTTP, browsers send no Sec-Fetch-Site, and a reverse proxy may have replaced Host.
+    // A page on another origin cannot send the token header, because its preflight request fails.
+    // That leaves DNS rebinding, so the page's host name is checked like a Host header.
+    if (site === undefined && exchange.header(TOKEN_HEADER) !== undefined) {
+      this.#checkHost(exchange, originHost);
+      return;
+    }
     const isSameOrigin =
-      site === undefined
-        ? origin === undefined || origin.toLowerCase().replace(/^https?:\/\//, "") === host
-        : site === "same-origin" || site === "none";
+      site === undefined ? originHost === host : site === "same-origin" || site === "none";
     if (!isSameOrigin) {
       throw new Problem(
         "ForeignOrigin",

@@ -11,11 +11,21 @@ import type { Caller } from "../calls/calls.ts";
 import { Problem } from "../problems.ts";
 
 /**
- * Identifies the sender by the Authorization header or the client certificate.
+ * Carries a token when a reverse proxy uses the Authorization header for its own password. The value
+ * `none` identifies such a client before it has a token.
+ */
+export const TOKEN_HEADER = "kvorum-token";
+
+/**
+ * Identifies the sender by the token header, the Authorization header or the client certificate.
  * @throws Problem if auth is on and the request has no valid credentials.
  */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
-  const credentials = httpCredentials(exchange, host.config.clientTls.clientCertAuth);
+  const token = exchange.header(TOKEN_HEADER) || "none";
+  const credentials: Credentials =
+    token === "none"
+      ? httpCredentials(exchange, host.config.clientTls.clientCertAuth)
+      : { kind: "token", token };
   if (host.replica.isAuthEnabled) {
     if (credentials.kind === "none") throw new Problem("UserEmpty");
     if (credentials.kind === "malformed") {

@@ -4,6 +4,9 @@ import type { Problem, ResponseOutput } from "@kvorum/feature-kit";
 import type { HttpExchange } from "@kvorum/server-core/extension";
 import { RECONNECT_DELAY_MS } from "../limits.ts";
 
+/** Event streams are always UTF-8, but some HTTP clients decode a text type without a charset as Latin-1. */
+export const EVENT_STREAM_TYPE = "text/event-stream; charset=utf-8";
+
 export function beginEventStream(
   exchange: HttpExchange,
   output: ResponseOutput,
@@ -11,7 +14,7 @@ export function beginEventStream(
 ): void {
   // Keeps nginx from buffering the stream.
   exchange.setHeader("X-Accel-Buffering", "no");
-  output.begin("text/event-stream", revision);
+  output.begin(EVENT_STREAM_TYPE, revision);
   // Resend the client's last event ID, because the HTML standard starts each stream with an empty
   // ID. Otherwise, a strict client would lose its position if the stream failed before sending its
   // first ID.

@@ -14,6 +14,7 @@ import {
   Router,
   type Served,
   setSafetyHeaders,
+  TOKEN_HEADER,
   withHorizon,
 } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
@@ -34,7 +35,7 @@ export interface PlainProtocolOptions {
 export class PlainProtocol implements HttpProtocol<Reply | null> {
   readonly name = "plain-api";
   readonly corsHeaders = {
-    allowed: "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID",
+    allowed: "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Kvorum-Token",
     exposed:
       "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease",
   };
@@ -107,17 +108,19 @@ export class PlainProtocol implements HttpProtocol<Reply | null> {
     } else if (exchange.hasBegun) {
       exchange.destroy();
     } else {
-      const { status } = problem;
+      // A 401 would make a browser discard the password of a reverse proxy, and prompt for it again.
+      const hidesChallenge = problem.status === 401 && exchange.header(TOKEN_HEADER) !== undefined;
+      const status = hidesChallenge ? 403 : problem.status;
       if (calls !== null && calls.revision > 0 && !operation?.isEventStream)
         exchange.setHeader("Kvorum-Revision", String(calls.revision));
       // Do not offer Basic authentication, because browsers would prompt for a password and then
       // resend it automatically.
-      if (status === 401) exchange.setHeader("WWW-Authenticate", "Bearer");
+      if (problem.status === 401) exchange.setHeader("WWW-Authenticate", "Bearer");
       if (status === 429 || status === 503) exchange.setHeader("Retry-After", "1");
       send(request, {
         status,
         contentType: PROBLEM_TYPE,
-        body: `${JSON.stringify(problem)}\n`,
+        body: `${JSON.stringify({ ...problem.toJSON(), status })}\n`,
         headers: problem.options.headers ?? {},
       });
     }

@@ -26,12 +26,14 @@ const operators: { readonly [is: string]: pb.Compare["result"] } = {
   ">": pb.CompareResult.GREATER,
 };
 
-const rangeSchema = schema.strictObject(
-  {},
-  { ...schema.bytes("prefix"), ...schema.bytes("from"), ...schema.bytes("to") },
-);
+const rangeSchema = schema.ref("KeyRange");
 
+/** Every object has a name, because client generators derive their class names from it. */
 export const transactionSchemas = {
+  KeyRange: schema.strictObject(
+    {},
+    { ...schema.bytes("prefix"), ...schema.bytes("from"), ...schema.bytes("to") },
+  ),
   Transaction: schema.strictObject(
     {},
     {
@@ -50,28 +52,33 @@ export const transactionSchemas = {
       createRevision: schema.integer,
       version: schema.integer,
       lease: schema.lease,
-      is: { enum: Object.keys(operators) },
+      is: {
+        type: "string",
+        enum: Object.keys(operators),
+        "x-enum-varnames": ["EQUAL", "NOT_EQUAL", "LESS", "GREATER"],
+      },
     },
   ),
   Operation: {
-    anyOf: [
-      schema.strictObject({}, schema.bytes("get")),
-      schema.strictObject({ getAll: rangeSchema }),
-      schema.strictObject(
-        {},
-        {
-          ...schema.bytes("put"),
-          ...schema.bytes("value"),
-          lease: { anyOf: [schema.lease, { const: "keep" }] },
-        },
-      ),
-      schema.strictObject(
-        {},
-        { delete: { anyOf: [schema.string, rangeSchema] }, deleteBase64: schema.base64 },
-      ),
-      schema.strictObject({ transaction: schema.ref("Transaction") }),
-    ],
+    anyOf: ["Get", "GetAll", "Put", "Delete", "Transaction"].map((name) =>
+      schema.ref(`${name}Operation`),
+    ),
   },
+  GetOperation: schema.strictObject({}, schema.bytes("get")),
+  GetAllOperation: schema.strictObject({ getAll: rangeSchema }),
+  PutOperation: schema.strictObject(
+    {},
+    {
+      ...schema.bytes("put"),
+      ...schema.bytes("value"),
+      lease: { anyOf: [schema.lease, { const: "keep" }] },
+    },
+  ),
+  DeleteOperation: schema.strictObject(
+    {},
+    { delete: { anyOf: [schema.string, rangeSchema] }, deleteBase64: schema.base64 },
+  ),
+  TransactionOperation: schema.strictObject({ transaction: schema.ref("Transaction") }),
 };
 
 export const transaction = route({

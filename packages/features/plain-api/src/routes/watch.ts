@@ -23,7 +23,7 @@ import {
 } from "@kvorum/feature-kit";
 import { ChangeFeed, type FeedItem, resumeProblem } from "../data/change-feed.ts";
 import { type PageRequest, readPage } from "../data/listing.ts";
-import { beginEventStream, event } from "../http/event-stream.ts";
+import { beginEventStream, EVENT_STREAM_TYPE, event } from "../http/event-stream.ts";
 import {
   MAX_EVENT_BYTES,
   MAX_PAGE_BYTES,
@@ -89,7 +89,7 @@ export const watch = route({
     const problem = resumeFrom === undefined ? null : resumeProblem(calls, resumeFrom, current);
     if (problem !== null && query.snapshot !== true) throw problem;
     if (exchange.method === "HEAD")
-      return { status: 200, contentType: "text/event-stream", body: "" };
+      return { status: 200, contentType: EVENT_STREAM_TYPE, body: "" };
     beginEventStream(exchange, output, current);
     const canResume = resumeFrom !== undefined && problem === null;
     const after = canResume ? resumeFrom : current;

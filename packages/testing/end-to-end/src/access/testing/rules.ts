@@ -23,7 +23,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
   anyone: [
     ...grpc("Auth", "AuthStatus Authenticate"),
     ...grpc("Health", "Check List Watch"),
-    ...http("/", "GET version", "GET metrics", "GET debug/vars", "GET debug/pprof/", "GET console/", "GET v2"),
+    ...http("/", "GET version", "GET metrics", "GET debug/vars", "GET debug/pprof/", "GET console", "GET console/", "GET v2"),
     ...http("/api/v1/", "POST login", "GET openapi.json", "GET problems/{code}"),
     ...http("/v1/agent/", "GET self", "GET services", "GET checks", "GET members", "GET service/{name}"),
     ...http("/v1/agent/health/service/", "GET id/{name}", "GET name/{name}"),

@@ -2,7 +2,7 @@
 
 import { call, get } from "../../../api/client.ts";
 import { bytesField } from "../../../api/json.ts";
-import { isProblem } from "../../../api/problem.ts";
+import { isProblem, Problem } from "../../../api/problem.ts";
 import { toBase64 } from "../../../text/bytes.ts";
 import { formatCount } from "../../../text/format.ts";
 import { BATCH_BYTES, BATCH_ITEMS } from "./limits.ts";
@@ -24,7 +24,8 @@ async function inBatches<Item>(
       await send(batch);
       done += batch.length;
     } catch (error) {
-      const isTooLarge = isProblem(error, "TooManyOps", "RequestTooLarge", "ResponseTooLarge");
+      // A 413 may also come from a reverse proxy.
+      const isTooLarge = isProblem(error, "TooManyOps") || (error instanceof Problem && error.status === 413);
       if (!isTooLarge || batch.length === 1) throw error;
       maxItems = batch.length >> 1;
     }
