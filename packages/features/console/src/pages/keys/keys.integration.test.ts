@@ -69,6 +69,20 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     assert.equal((await fixture.api<Entry>("GET", "keys/crud/a?format=json")).lease, lease);
   });
 
+  test("replacing valid JSON with invalid text needs a confirmation", async (t) => {
+    await fixture.put({ syntax: '{"port":80}' });
+    const page = await fixture.open(t, "keys?key=syntax");
+    await button(page, "Edit").click();
+    await button(page, "Save").waitFor();
+    await editor(page).fill('{"port":80');
+    await page.keyboard.press("Control+s");
+    await shows(page, "Save invalid JSON?");
+    assert.deepEqual(await stored("syntax"), { syntax: '{"port":80}' });
+    await submit(page, "Save anyway");
+    await shows(page, "Saved at revision");
+    assert.deepEqual(await stored("syntax"), { syntax: '{"port":80' });
+  });
+
   test("a conflicting edit shows a diff, and can be merged or forced", async (t) => {
     await fixture.put({ conflict: "a\nb\nc\nd\n" });
     const page = await fixture.open(t, "keys?key=conflict");
@@ -198,9 +212,9 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await fixture.api("DELETE", "range?prefix=bin/");
     await choose(page, "More actions", "Import keys");
     const file = { name: "keys.json", mimeType: "application/json" };
-    await page.getByLabel("JSON file").setInputFiles({ ...file, buffer: Buffer.from("{") });
+    await page.getByLabel("File to import").setInputFiles({ ...file, buffer: Buffer.from("{") });
     await shows(page, "The file is not valid JSON");
-    await page.getByLabel("JSON file").setInputFiles({ ...file, buffer });
+    await page.getByLabel("File to import").setInputFiles({ ...file, buffer });
     await submit(page, "Import");
     assert.deepEqual(await stored("bin/"), original);
     await row(page, /xff/).click();
@@ -257,7 +271,7 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await displays(".feed-extra");
   });
 
-  test("a Kubernetes secret is read-only and masked, and v2 keys have a tab", async (t) => {
+  test("a Kubernetes secret is masked and protected by a confirmation, and v2 keys have a tab", async (t) => {
     const key = "/registry/secrets/default/db";
     await fixture.put({
       [key]: kubernetesObject("Secret", "db", { tier: "backend" }, { password: "hunter2" }),
@@ -266,7 +280,6 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     const page = await fixture.open(t, `keys?key=${key}`);
     await shows(page, "tier=backend");
     assert.doesNotMatch(await page.content(), /hunter2/);
-    assert.equal(await button(page, "Edit").count(), 0);
     await button(page, "Reveal").click();
     await shows(page, "hunter2");
     await page.getByRole("link", { name: "/", exact: true }).click();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatExport, parseImport } from "./exchange-file.ts";
+import { formatExport } from "./export-file.ts";
+import { parseImport } from "./import-file.ts";
 import { byKey, copySteps, invert, kindOf, restoreSteps } from "./plans.ts";
 import { Usage } from "./usage.ts";
 
@@ -12,8 +13,8 @@ const entry = (key: string, value: string, lease: string | null = null) => ({
   createRevision: 5,
   version: 1,
 });
-const imported = (file: string | Buffer) =>
-  parseImport(Buffer.from(file)).map(({ key, value }) => [key, value]);
+const imported = (file: string | Buffer, name = "keys.json") =>
+  parseImport(Buffer.from(file), name).map(({ key, value }) => [key, value]);
 
 test("an export is imported unchanged, also after an editor has changed its encoding", () => {
   const pairs = [
@@ -50,7 +51,9 @@ test("a file that cannot be imported exactly is rejected with the cause", () => 
     ["", /not valid JSON/],
     [Buffer.from('[{"key":"é","value":""}]', "latin1"), /not valid UTF-8/],
     ["null", /must have the form/],
-    ['{"a":"b"}', /must have the form/],
+    ['{"a":{"b":"c"}}', /value of "a" must be a string/],
+    ['{"a":null}', /value of "a" must be a string/],
+    ['{"a":1,"a":2}', /Entry 2 repeats/],
     ['{"entries":[],"cursor":"x"}', /only one page/],
     ['[{"key":"a","size":3}]', /Entry 1 needs a string in "value"/],
     ['[{"key":"a","value":1}]', /Entry 1 needs a string in "value"/],
@@ -61,6 +64,37 @@ test("a file that cannot be imported exactly is rejected with the cause", () => 
     ['[{"key":"a","value":""},{"keyBase64":"YQ==","value":""}]', /Entry 2 repeats/],
   ];
   for (const [file, message] of cases) assert.throws(() => imported(file), message);
+});
+
+test("flat JSON and YAML keep their scalars as they are written", () => {
+  const pairs = [["id", "18446744073709551615"], ["version", "1.10"], ["on", "true"], ["a/b", '"x": y\n'], ["empty", ""]];
+  const json = '{"id": 18446744073709551615, "version":1.10,"on":true, "a/b":"\\"x\\": y\\n","empty":""}';
+  const yaml = '\ufeffid: 18446744073709551615\r\nversion: 1.10\r\non: true\r\na/b: |\r\n  "x": y\r\nempty:\r\n';
+  assert.deepEqual(imported(json), pairs);
+  assert.deepEqual(imported(yaml, "keys.YML"), pairs);
+  assert.throws(() => imported("a:\n  b: c", "k.yaml"), /value of "a" must be a string/);
+  assert.throws(() => imported("a: 1\n---\nb: 2", "k.yaml"), /not valid YAML/);
+});
+
+test("CSV is read as spreadsheets save it", () => {
+  const pairs = [["é", '1,5;"x"\ny'], ["b", ""]];
+  const cell = '"1,5;""x""\ny"';
+  for (const file of [
+    `\ufeffKey,Value\r\né,${cell}\r\nb,\r\n,\r\n`,
+    `é;${cell};\rb;;`,
+    `sep=;\nnote;value;key\nn;${cell};é\n\n;"";b\n`,
+    Buffer.from(`\ufeffé\t${cell}\r\nb\t\r\n`, "utf16le"),
+  ]) {
+    assert.deepEqual(imported(file, "keys.csv"), pairs);
+  }
+  assert.deepEqual(imported("a;1,5\nb;2", "keys.txt"), [["a", "1,5"], ["b", "2"]]);
+  const cases: [string | Buffer, RegExp][] = [
+    ["a,1\nb,1,5", /Row 2 must have 2 columns, but has 3/],
+    ['a,1\nb,"1', /Row 2 has an unclosed/],
+    [Buffer.from("é,1", "latin1"), /choose CSV UTF-8/],
+    ["PK\x03\x04", /workbook/],
+  ];
+  for (const [file, message] of cases) assert.throws(() => imported(file, "keys.csv"), message);
 });
 
 test("a restore changes only what differs, and keeps the leases of existing keys", () => {

@@ -52,7 +52,7 @@ export function KeyDetail({ name: key }: { name: string }) {
   const tab = route.value.params["tab"] === "history" ? "history" : "value";
   const draft = revision === undefined ? drafts.value.get(key) : undefined;
   const isKubernetes = Boolean(entry && isKubernetesValue(key, entry.value));
-  const isWritable = canWrite(key) && !isKubernetes;
+  const isWritable = canWrite(key);
   const isPresent = Boolean(entry) && revision === undefined;
   const canEdit = isPresent && isWritable && draft === undefined;
   const edit = () => {
@@ -67,7 +67,6 @@ export function KeyDetail({ name: key }: { name: string }) {
       run: () => download(fileNameOf(key), [toBytes(entry!.value)]),
     },
     isPresent &&
-      !isKubernetes &&
       canWriteAny() && { title: "Copy to another key", icon: CopyPlus, run: copy(false) },
     me().authEnabled &&
       me().isRoot && {

@@ -6,10 +6,14 @@ import { useAction } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
 import { toBytes } from "../../../text/bytes.ts";
 import { Button } from "../../../ui/button.tsx";
-import { Dialog } from "../../../ui/dialog.tsx";
+import { Dialog, FormDialog } from "../../../ui/dialog.tsx";
+import { SafeText } from "../../../ui/safe-text.tsx";
 import { ErrorState, Notice } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
 import { type FullEntry, noteWrite, readKey } from "../data/store.ts";
+import { isKubernetesValue } from "../value/kubernetes.ts";
+import { type BrokenSyntax, brokenSyntax } from "../value/syntax-check.ts";
+import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 import { merge } from "../value/line-diff.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
 import { inputOf, ValueInput, valueOfInput } from "../value/value-input.tsx";
@@ -48,11 +52,18 @@ export function DraftEditor({ draft, current }: { draft: Draft; current: FullEnt
     discard();
     toast(`Saved at revision ${revision}`);
   });
+  const [review, setReview] = useState<{ broken: BrokenSyntax | null } | null>(null);
+  const isKubernetes = isKubernetesValue(key, base.value);
+  const requestSave = useAction(async () => {
+    const broken = await brokenSyntax(key, base.value, value!);
+    if (broken !== null || isKubernetes) setReview({ broken });
+    else save.run(base);
+  });
   const canSave = value !== null && value !== base.value;
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.key !== "s" || !(event.ctrlKey || event.metaKey)) return;
     event.preventDefault();
-    if (canSave) save.run(base);
+    if (canSave && review === null && conflict === null) requestSave.run();
   };
   const actions = (
     <div class="row">
@@ -61,8 +72,8 @@ export function DraftEditor({ draft, current }: { draft: Draft; current: FullEnt
         variant="primary"
         title="Ctrl+S"
         disabled={!canSave}
-        isPending={save.isPending}
-        onClick={() => save.run(base)}
+        isPending={save.isPending || requestSave.isPending}
+        onClick={() => requestSave.run()}
       >
         Save
       </Button>
@@ -86,8 +97,16 @@ export function DraftEditor({ draft, current }: { draft: Draft; current: FullEnt
           This key has been {current ? "changed" : "deleted"} since you started editing.
         </Notice>
       )}
+      {review !== null && (
+        <ReviewDialog
+          broken={review.broken}
+          isKubernetes={isKubernetes}
+          onConfirm={() => save.run(base)}
+          onClose={() => setReview(null)}
+        />
+      )}
       {conflict === null ? (
-        <ErrorState error={save.error} />
+        <ErrorState error={requestSave.error ?? save.error} />
       ) : (
         <ConflictDialog
           base={base}
@@ -101,6 +120,34 @@ export function DraftEditor({ draft, current }: { draft: Draft; current: FullEnt
         />
       )}
     </div>
+  );
+}
+
+/** Asks before a save that breaks the value's syntax or changes a Kubernetes object. */
+function ReviewDialog(props: {
+  broken: BrokenSyntax | null;
+  isKubernetes: boolean;
+  onConfirm(): void;
+  onClose(): void;
+}) {
+  const { broken } = props;
+  const guard = useKubernetesGuard(props.isKubernetes);
+  return (
+    <FormDialog
+      title={broken ? `Save invalid ${broken.format}?` : "Save this object?"}
+      isDanger
+      submitLabel="Save anyway"
+      canSubmit={guard.isSatisfied}
+      action={async () => props.onConfirm()}
+      onClose={props.onClose}
+    >
+      {broken && (
+        <Notice tone="warning" title={`The stored value is valid ${broken.format}, and yours is not`}>
+          <SafeText text={broken.message} />
+        </Notice>
+      )}
+      {guard.fields}
+    </FormDialog>
   );
 }
 

@@ -1,14 +1,16 @@
 import { useState } from "preact/hooks";
 import { formatCount } from "../../../text/format.ts";
+import { visible } from "../../../text/visible.ts";
 import { openDialog } from "../../../ui/dialog.tsx";
 import { Checkbox } from "../../../ui/fields.tsx";
 import { toast, toastError } from "../../../ui/toast.tsx";
 import { download } from "../../../ui/transfer.ts";
-import { formatExport, parseImport } from "../data/exchange-file.ts";
+import { formatExport } from "../data/export-file.ts";
 import { BULK_BYTES, BULK_KEYS } from "../data/limits.ts";
 import { type Plan, writeSteps } from "../data/plans.ts";
 import { readAll, tooLarge } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
+import { brokenSyntax } from "../value/syntax-check.ts";
 import { PlanDialog } from "./plan-dialog.tsx";
 
 /** A file name that is safe on every system. */
@@ -34,7 +36,8 @@ export function importKeys(): void {
 async function planImport(file: File, overwrites: boolean, signal: AbortSignal): Promise<Plan> {
   // An export is larger than its data, because of base64 and escapes.
   if (file.size > 3 * BULK_BYTES) throw tooLarge();
-  const entries = parseImport(new Uint8Array(await file.arrayBuffer()));
+  const { parseImport } = await import("../data/import-file.ts");
+  const entries = parseImport(new Uint8Array(await file.arrayBuffer()), file.name);
   if (entries.length > BULK_KEYS) throw tooLarge();
   const existing = await readKeys(
     entries.map(({ key }) => key),
@@ -46,7 +49,12 @@ async function planImport(file: File, overwrites: boolean, signal: AbortSignal):
   );
   const steps = all.filter(([change]) => overwrites || change!.before === null);
   const leased = entries.filter(({ key, hadLease }) => hadLease && !existing.has(key)).length;
+  const broken: string[] = [];
+  for (const { key, before, after } of steps.flat())
+    if (before && (await brokenSyntax(key, before.value, after!.value))) broken.push(key);
   const notes = [
+    broken.length > 0 &&
+      `Valid JSON or YAML will be replaced with invalid text in ${formatCount(broken.length, "key")}, such as ${visible(broken[0]!)}.`,
     all.length > steps.length &&
       `Skipping ${formatCount(all.length - steps.length, "existing key")} with a different value.`,
     leased > 0 &&
@@ -67,13 +75,14 @@ function ImportDialog({ onClose }: { onClose(): void }) {
       onClose={onClose}
     >
       <p class="muted">
-        Choose an export of this console, or the output of <code>etcdctl get -w json</code> or{" "}
+        Choose a flat JSON or YAML file, a CSV file with keys and values in two columns, an export of
+        this console, or the output of <code>etcdctl get -w json</code> or{" "}
         <code>consul kv export</code>.
       </p>
       <input
         type="file"
         class="file-input"
-        aria-label="JSON file"
+        aria-label="File to import"
         onChange={(event) => setFile(event.currentTarget.files?.[0])}
       />
       <Checkbox label="Overwrite existing keys" value={overwrites} onValue={setOverwrites} />

@@ -28,9 +28,13 @@ export const KUBERNETES_PREFIX = "/registry/";
 export const encryptionProvider = (value: string): string | undefined =>
   /^k8s:enc:(\w+):/.exec(value)?.[1];
 
+/** Whether an API server manages the value. A copy of an object under another key does not qualify. */
 export function isKubernetesValue(key: string, value: string): boolean {
   if (value.startsWith("k8s\0") || encryptionProvider(value) !== undefined) return true;
-  return parseKubernetes(key, value) !== null;
+  const object = parseKubernetes(key, value);
+  // With another --etcd-prefix, the key is still an absolute path that ends with the object's name.
+  const isObjectPath = key.startsWith("/") && key.endsWith(`/${object?.name}`);
+  return object !== null && (key.startsWith(KUBERNETES_PREFIX) || isObjectPath);
 }
 
 /** Returns null if the value is not a readable Kubernetes object. */

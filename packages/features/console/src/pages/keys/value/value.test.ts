@@ -5,6 +5,7 @@ import { kubernetesObject } from "../../../testing/kubernetes-objects.ts";
 import { detectFormat, fromHex, indentJson, toHex } from "./formats.ts";
 import { isKubernetesValue, parseKubernetes } from "./kubernetes.ts";
 import { diffValues, merge } from "./line-diff.ts";
+import { brokenSyntax } from "./syntax-check.ts";
 import { jsonToYaml, yamlError } from "./yaml.ts";
 
 test("the format of a value is detected", () => {
@@ -27,6 +28,20 @@ test("indenting JSON or showing it as YAML changes no value", () => {
   assert.equal(jsonToYaml(json), 'id: 18446744073709551615\n"1":\n  - "true"\n');
   assert.equal(yamlError("a: 1\n---\nb: 2"), null);
   assert.match(yamlError("a: 1\na: 2")!, /unique at line 2, column 1$/);
+});
+
+test("only a change from valid to invalid JSON or YAML is reported", async () => {
+  const cases = [
+    ["k", '{"a":1}', '{"a":1', "JSON"],
+    ["k", "[1]", "", "JSON"],
+    ["k.json", "1", "x", "JSON"],
+    ["k", "a: 1\nb: 2", "a: 1\n b: 2", "YAML"],
+    ["k.yaml", "{}", "a: 1", undefined],
+    ["k.yaml", "a: [", "a: [[", undefined],
+    ["k", "1", "x", undefined],
+  ] as const;
+  for (const [key, before, after, format] of cases)
+    assert.equal((await brokenSyntax(key, before, after))?.format, format, `${key} ${before}`);
 });
 
 test("hex input must consist of whole bytes", () => {
@@ -66,5 +81,8 @@ test("Kubernetes objects are recognized, but a stored manifest is not", () => {
   const manifest = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"w"}}';
   assert.equal(isKubernetesValue("/registry/example.com/widgets/w", manifest), true);
   assert.equal(isKubernetesValue("manifests/w", manifest), false);
+  const withUid = manifest.replace('"name"', '"uid":"1","name"');
+  assert.equal(isKubernetesValue("templates/w.json", withUid), false);
+  assert.equal(isKubernetesValue("/kubernetes.io/example.com/widgets/w", withUid), true);
   assert.equal(isKubernetesValue("k", "k8s:enc:aescbc:v1:key1:x"), true);
 });
