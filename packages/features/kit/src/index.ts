@@ -47,7 +47,7 @@ export {
 export { type ApiFeature, addApiFeature, featuresOf } from "./http/api-feature.ts";
 export { auditRequest } from "./http/auditing.ts";
 export { setSafetyHeaders } from "./http/browser-guard.ts";
-export { identify, identifyBy , TOKEN_HEADER } from "./http/credentials.ts";
+export { identify, identifyBy, TOKEN_HEADER } from "./http/credentials.ts";
 export {
   Dispatcher,
   type HttpProtocol,

@@ -79,7 +79,11 @@ test("past changes need read permission", async (t) => {
   const { revision } = (await api.send("DELETE /range?all=true")).json;
   await enableAuth(etcd);
   const headers = basic("alice", "secret");
-  for (const path of ["timeline?limit=9", "deletions?limit=9", `deleted-keys?deletedAt=${revision}`]) {
+  for (const path of [
+    "timeline?limit=9",
+    "deletions?limit=9",
+    `deleted-keys?deletedAt=${revision}`,
+  ]) {
     assert.equal((await api.send(`GET /${path}`, { headers })).status, 403);
     const text = JSON.stringify((await api.send(`GET /${path}&permitted=true`, { headers })).json);
     assert.match(text, /alice\/a/);

@@ -105,7 +105,14 @@ export class ReplicaView {
    */
   readonly keys: Pick<
     KeyBrowser,
-    "seek" | "read" | "changeBefore" | "newestChange" | "latestChanges" | "measure" | "countLive" | "valueBytes"
+    | "seek"
+    | "read"
+    | "changeBefore"
+    | "newestChange"
+    | "latestChanges"
+    | "measure"
+    | "countLive"
+    | "valueBytes"
   > = {
     measure: (after, visit) => this.#browse((keys) => keys.measure(after, visit)),
     countLive: (range) => this.#browse((keys) => keys.countLive(range)),

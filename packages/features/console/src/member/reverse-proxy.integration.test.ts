@@ -30,7 +30,10 @@ async function startNginx(t: TestContext, upstream: string): Promise<number> {
       }
     }`;
   writeFileSync(join(directory.path, "nginx.conf"), configuration);
-  writeFileSync(join(directory.path, "users"), `${PROXY_USER.username}:{PLAIN}${PROXY_USER.password}\n`);
+  writeFileSync(
+    join(directory.path, "users"),
+    `${PROXY_USER.username}:{PLAIN}${PROXY_USER.password}\n`,
+  );
   const flags = ["-p", directory.path, "-c", "nginx.conf", "-e", "stderr"];
   const nginx = spawn("nginx", flags, { stdio: ["ignore", "ignore", "inherit"] });
   const closed = once(nginx, "close");

@@ -42,7 +42,12 @@ export interface Tab {
 
 export async function openTab(browser: Browser, url: string, options: TabOptions): Promise<Tab> {
   const { viewport = DESKTOP, colorScheme = "light", user, ...context } = options;
-  const page = await browser.newPage({ viewport, colorScheme, reducedMotion: "reduce", ...context });
+  const page = await browser.newPage({
+    viewport,
+    colorScheme,
+    reducedMotion: "reduce",
+    ...context,
+  });
   page.setDefaultTimeout(ACTION_TIMEOUT_MS);
   const faults: string[] = [];
   page.on("pageerror", (error) => faults.push(error.stack ?? error.message));

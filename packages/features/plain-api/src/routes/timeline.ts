@@ -121,7 +121,10 @@ export const listDeletions = route({
       revision,
       compactedAt: compactedAt(calls),
       before: next,
-      deletions: deletions.map(({ keys, ...rest }) => ({ ...rest, ...bytesListField("keys", keys) })),
+      deletions: deletions.map(({ keys, ...rest }) => ({
+        ...rest,
+        ...bytesListField("keys", keys),
+      })),
     });
   },
 });

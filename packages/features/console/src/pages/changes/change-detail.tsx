@@ -42,7 +42,10 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
           Keys before this change
         </a>
         {change.type === "delete" && canWrite(key) && (
-          <Button isSmall onClick={() => restoreDeleted({ prefix: props.prefix, deletedAt: revision })}>
+          <Button
+            isSmall
+            onClick={() => restoreDeleted({ prefix: props.prefix, deletedAt: revision })}
+          >
             Undo the deletion
           </Button>
         )}

@@ -124,7 +124,13 @@ export function FeedView() {
             </EmptyState>
           )}
         </div>
-        {selected && <ChangeDetail change={selected.change} prefix={prefix} onClose={() => setSelected(null)} />}
+        {selected && (
+          <ChangeDetail
+            change={selected.change}
+            prefix={prefix}
+            onClose={() => setSelected(null)}
+          />
+        )}
       </div>
     </>
   );

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Change } from "../../api/types.ts";
 import { watch } from "../../api/watch.ts";
-import { type Query } from "../../text/bytes.ts";
+import type { Query } from "../../text/bytes.ts";
 import { read } from "../keys/data/store.ts";
 
 const MAX_ITEMS = 5000;
@@ -102,7 +102,8 @@ export function useFeed(prefix: string, isPaused: boolean): Feed {
         if (signal.aborted) return;
         const receivedAt = new Date();
         // One change more than the list holds makes `flush` record that there are older changes.
-        for (const change of changes.slice(-MAX_ITEMS - 1)) pending.push(itemOf(change, receivedAt));
+        for (const change of changes.slice(-MAX_ITEMS - 1))
+          pending.push(itemOf(change, receivedAt));
         feed.after = revision;
         // Limit the pending changes here, because browsers throttle the render timer in a
         // background tab.

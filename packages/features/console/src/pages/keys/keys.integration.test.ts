@@ -74,7 +74,8 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     const page = await fixture.open(t, "keys?key=syntax");
     await button(page, "Edit").click();
     await button(page, "Save").waitFor();
-    await editor(page).fill('{"port":80');
+    await editor(page).press("Control+End");
+    await page.keyboard.press("Backspace");
     await page.keyboard.press("Control+s");
     await shows(page, "Save invalid JSON?");
     assert.deepEqual(await stored("syntax"), { syntax: '{"port":80}' });

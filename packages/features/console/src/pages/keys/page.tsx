@@ -1,6 +1,14 @@
 import "./keys.css";
 import "./value/value.css";
-import { ArchiveRestore, ChartBar, FolderTree, History, Plus, SeparatorVertical, Upload } from "lucide";
+import {
+  ArchiveRestore,
+  ChartBar,
+  FolderTree,
+  History,
+  Plus,
+  SeparatorVertical,
+  Upload,
+} from "lucide";
 import { useState } from "preact/hooks";
 import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";

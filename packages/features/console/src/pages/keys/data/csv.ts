@@ -23,7 +23,10 @@ export function parseCsv(file: string): string[][] {
 
 /** Returns the first separator that is outside quotes and occurs in every row. */
 function detectSeparator(text: string): string {
-  const rows = text.replace(/"[^"]*"/g, "x").split(/[\r\n]+/).filter(Boolean);
+  const rows = text
+    .replace(/"[^"]*"/g, "x")
+    .split(/[\r\n]+/)
+    .filter(Boolean);
   const candidates = [...new Set(rows[0]?.match(/[,;\t]/g))];
   return candidates.find((one) => rows.every((row) => row.includes(one))) ?? candidates[0] ?? ",";
 }

@@ -67,9 +67,17 @@ test("a file that cannot be imported exactly is rejected with the cause", () => 
 });
 
 test("flat JSON and YAML keep their scalars as they are written", () => {
-  const pairs = [["id", "18446744073709551615"], ["version", "1.10"], ["on", "true"], ["a/b", '"x": y\n'], ["empty", ""]];
-  const json = '{"id": 18446744073709551615, "version":1.10,"on":true, "a/b":"\\"x\\": y\\n","empty":""}';
-  const yaml = '\ufeffid: 18446744073709551615\r\nversion: 1.10\r\non: true\r\na/b: |\r\n  "x": y\r\nempty:\r\n';
+  const pairs = [
+    ["id", "18446744073709551615"],
+    ["version", "1.10"],
+    ["on", "true"],
+    ["a/b", '"x": y\n'],
+    ["empty", ""],
+  ];
+  const json =
+    '{"id": 18446744073709551615, "version":1.10,"on":true, "a/b":"\\"x\\": y\\n","empty":""}';
+  const yaml =
+    '\ufeffid: 18446744073709551615\r\nversion: 1.10\r\non: true\r\na/b: |\r\n  "x": y\r\nempty:\r\n';
   assert.deepEqual(imported(json), pairs);
   assert.deepEqual(imported(yaml, "keys.YML"), pairs);
   assert.throws(() => imported("a:\n  b: c", "k.yaml"), /value of "a" must be a string/);
@@ -77,7 +85,10 @@ test("flat JSON and YAML keep their scalars as they are written", () => {
 });
 
 test("CSV is read as spreadsheets save it", () => {
-  const pairs = [["é", '1,5;"x"\ny'], ["b", ""]];
+  const pairs = [
+    ["é", '1,5;"x"\ny'],
+    ["b", ""],
+  ];
   const cell = '"1,5;""x""\ny"';
   for (const file of [
     `\ufeffKey,Value\r\né,${cell}\r\nb,\r\n,\r\n`,
@@ -87,7 +98,10 @@ test("CSV is read as spreadsheets save it", () => {
   ]) {
     assert.deepEqual(imported(file, "keys.csv"), pairs);
   }
-  assert.deepEqual(imported("a;1,5\nb;2", "keys.txt"), [["a", "1,5"], ["b", "2"]]);
+  assert.deepEqual(imported("a;1,5\nb;2", "keys.txt"), [
+    ["a", "1,5"],
+    ["b", "2"],
+  ]);
   const cases: [string | Buffer, RegExp][] = [
     ["a,1\nb,1,5", /Row 2 must have 2 columns, but has 3/],
     ['a,1\nb,"1', /Row 2 has an unclosed/],

@@ -12,4 +12,3 @@ export function formatExport(entries: readonly FullEntry[], revision: number): s
   );
   return `{"revision":${revision},"entries":[\n${lines.join(",\n")}\n]}\n`;
 }
-

@@ -58,7 +58,8 @@ function decodeText(bytes: Uint8Array): string {
 
 function itemsOf(text: string, fileName: string): Items {
   if (/\.ya?ml$/i.test(fileName)) return { items: yamlItems(text) };
-  const isTable = /\.[ct]sv$/i.test(fileName) || (/\.txt$/i.test(fileName) && !/^\s*[[{]/.test(text));
+  const isTable =
+    /\.[ct]sv$/i.test(fileName) || (/\.txt$/i.test(fileName) && !/^\s*[[{]/.test(text));
   return isTable ? { items: csvItems(text) } : jsonItems(text);
 }
 
@@ -106,7 +107,9 @@ function csvItems(text: string): Fields[] {
   const rows = parseCsv(text);
   const titles = (rows[0] ?? []).map((title) => title.trim().toLowerCase());
   if (titles.includes("key") && titles.includes("value")) rows[0] = [];
-  const [keyAt, valueAt] = rows[0]?.length ? [0, 1] : [titles.indexOf("key"), titles.indexOf("value")];
+  const [keyAt, valueAt] = rows[0]?.length
+    ? [0, 1]
+    : [titles.indexOf("key"), titles.indexOf("value")];
   const width = rows[0]?.length ? 2 : titles.length;
   return rows.flatMap((cells, index) => {
     if (cells.every((cell) => cell === "")) return [];

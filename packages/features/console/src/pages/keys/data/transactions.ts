@@ -25,7 +25,8 @@ async function inBatches<Item>(
       done += batch.length;
     } catch (error) {
       // A 413 may also come from a reverse proxy.
-      const isTooLarge = isProblem(error, "TooManyOps") || (error instanceof Problem && error.status === 413);
+      const isTooLarge =
+        isProblem(error, "TooManyOps") || (error instanceof Problem && error.status === 413);
       if (!isTooLarge || batch.length === 1) throw error;
       maxItems = batch.length >> 1;
     }

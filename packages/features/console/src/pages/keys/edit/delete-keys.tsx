@@ -12,10 +12,10 @@ import { deleteStep } from "../data/plans.ts";
 import { list, noteWrite } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
 import { isKubernetesValue, KUBERNETES_PREFIX } from "../value/kubernetes.ts";
-import { openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";
-import { restoreDeleted } from "./restore-deleted.tsx";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
+import { openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";
+import { restoreDeleted } from "./restore-deleted.tsx";
 
 export function deleteKey(key: string): void {
   openPlanDialog({

@@ -12,12 +12,12 @@ import { ErrorState, Notice } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
 import { type FullEntry, noteWrite, readKey } from "../data/store.ts";
 import { isKubernetesValue } from "../value/kubernetes.ts";
-import { type BrokenSyntax, brokenSyntax } from "../value/syntax-check.ts";
-import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 import { merge } from "../value/line-diff.ts";
+import { type BrokenSyntax, brokenSyntax } from "../value/syntax-check.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
 import { inputOf, ValueInput, valueOfInput } from "../value/value-input.tsx";
 import { type Draft, setDraft } from "./drafts.ts";
+import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 
 /** Returns the revision of the write, or null if the stored entry no longer matches `expected`. */
 async function compareAndSet(key: string, expected: FullEntry | null, value: string) {
@@ -142,7 +142,10 @@ function ReviewDialog(props: {
       onClose={props.onClose}
     >
       {broken && (
-        <Notice tone="warning" title={`The stored value is valid ${broken.format}, and yours is not`}>
+        <Notice
+          tone="warning"
+          title={`The stored value is valid ${broken.format}, and yours is not`}
+        >
           <SafeText text={broken.message} />
         </Notice>
       )}

@@ -75,8 +75,8 @@ function ImportDialog({ onClose }: { onClose(): void }) {
       onClose={onClose}
     >
       <p class="muted">
-        Choose a flat JSON or YAML file, a CSV file with keys and values in two columns, an export of
-        this console, or the output of <code>etcdctl get -w json</code> or{" "}
+        Choose a flat JSON or YAML file, a CSV file with keys and values in two columns, an export
+        of this console, or the output of <code>etcdctl get -w json</code> or{" "}
         <code>consul kv export</code>.
       </p>
       <input

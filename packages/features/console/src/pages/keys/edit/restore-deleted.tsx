@@ -62,7 +62,8 @@ function RestoreDialog({ deleted, onClose }: { deleted: DeletedKeys; onClose(): 
     setProgress(0);
     try {
       const skipped = await undoDeletion(deleted, { restoresExpired, onPage, onRestored });
-      if (skipped > 0) throw new Error(`Skipped ${formatCount(skipped, "key")} with an expired lease.`);
+      if (skipped > 0)
+        throw new Error(`Skipped ${formatCount(skipped, "key")} with an expired lease.`);
     } catch (error) {
       setAttempt(attempt + 1);
       throw error;
