@@ -10,6 +10,7 @@ const coreParts = core(
 const wholeCore = [...coreParts, "core/member", "core/server"];
 const clients = ["client/transport", "client/library"];
 const CATALOG = "features/discovery/catalog";
+const KUBERNETES_OBJECTS = "features/kubernetes/objects";
 const commandBase = [...core("base", "proto", "net", "http2"), "client/transport", "commands/kit"];
 
 /** A feature imports the kit, and never another feature. */
@@ -19,11 +20,12 @@ const feature = (...more) => ({
 const features = {
   "features/audit": feature(),
   "features/backup": feature("commands/etcdutl"),
-  "features/console": { ...feature(), browser: true },
+  "features/console": { ...feature(KUBERNETES_OBJECTS), browser: true },
   "features/discovery": feature(CATALOG),
   "features/doctor": feature("commands/etcdctl"),
   "features/example": feature(),
   "features/join": feature(),
+  "features/kubernetes": feature(KUBERNETES_OBJECTS),
   "features/limits": feature(),
   "features/plain-api": feature(),
   "features/pprof": feature(),
@@ -59,6 +61,7 @@ export const layers = {
   },
 
   [CATALOG]: { pure: true, imports: core("base") },
+  [KUBERNETES_OBJECTS]: { imports: [] },
   "features/kit": { imports: [...wholeCore, ...clients, "commands/kit", "commands/etcdctl"] },
   ...features,
   "features/registry": { imports: ["core/server", ...Object.keys(features)] },

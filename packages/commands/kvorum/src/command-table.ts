@@ -5,6 +5,7 @@ import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
 import { memberCommand } from "@kvorum/join/commands";
+import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
 
 const commands: readonly Command[] = [
@@ -13,6 +14,7 @@ const commands: readonly Command[] = [
   usageCommand,
   topCommand,
   memberCommand,
+  kubernetesCommand,
   launched("etcd", "Runs a member"),
   launched("etcdctl", "Sends requests to a cluster"),
   launched("etcdutl", "Works on data directories and snapshots offline"),

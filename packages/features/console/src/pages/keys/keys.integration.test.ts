@@ -295,6 +295,17 @@ describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
     await shows(page, "v2-value");
   });
 
+  test("a Kubernetes object and its history are shown as YAML", async (t) => {
+    const key = "/registry/configmaps/default/shop";
+    for (const mode of ["slow", "fast"])
+      await fixture.put({ [key]: kubernetesObject("ConfigMap", "shop", {}, { mode }) });
+    const page = await fixture.open(t, `keys?key=${key}`);
+    await page.getByRole("tab", { name: "YAML" }).click();
+    await page.locator(".cm-line", { hasText: "mode: fast" }).waitFor();
+    await page.getByRole("tab", { name: "History" }).click();
+    await page.locator(".diff-line.removed", { hasText: "mode: slow" }).waitFor();
+  });
+
   test("the feed misses nothing across a pause and a restart of its member", async (t) => {
     const page = await fixture.open(t, "changes?prefix=feed/");
     const keys = () => page.locator("[role=option] > :nth-child(3)").allTextContents();

@@ -39,6 +39,7 @@ export const views: readonly View[] = [
   { name: "rename", path: "keys?prefix=app/checkout/", prepare: renamePrefix },
   { name: "hex", path: "keys?key=app/search/bloom-filter" },
   { name: "kubernetes", path: "keys?key=/registry/secrets/default/checkout-db" },
+  { name: "manifest", path: "keys?key=/registry/pods/default/checkout-1" },
   { name: "search", path: "keys?search=checkout&values=true", prepare: (page) => page.getByRole("option").first().waitFor() },
   { name: "revision", path: "keys?prefix=flags/&revision=18" },
   { name: "v2", path: "keys?v2=/service/orders" },

@@ -1,27 +1,37 @@
 import { Copy } from "lucide";
 import { useMemo, useState } from "preact/hooks";
+import { useResource } from "../../../api/hooks.ts";
 import { isUtf8 } from "../../../text/bytes.ts";
 import { Button } from "../../../ui/button.tsx";
-import { Notice } from "../../../ui/states.tsx";
+import { Loaded, Notice } from "../../../ui/states.tsx";
 import { Tabs } from "../../../ui/tabs.tsx";
 import { copyText } from "../../../ui/transfer.ts";
 import type { FullEntry } from "../data/store.ts";
 import { Editor } from "../value/editor.tsx";
 import { detectFormat, displayText, type Format } from "../value/formats.ts";
-import { encryptionProvider, parseKubernetes } from "../value/kubernetes.ts";
+import { encryptionProvider, isKubernetesValue, parseKubernetes } from "../value/kubernetes.ts";
 import { KubernetesView } from "../value/kubernetes-view.tsx";
+import { kubernetesYaml } from "../value/kubernetes-yaml.ts";
 import { isSecret, Masked } from "../value/masked.tsx";
 import { useYaml } from "../value/use-yaml.ts";
 import { FORMAT_TABS } from "../value/value-input.tsx";
 
 /** Shows a value without changing it. */
-export function ValuePanel({ entry: { key, value } }: { entry: Pick<FullEntry, "key" | "value"> }) {
+export function ValuePanel({
+  entry: { key, value, revision },
+}: {
+  entry: Pick<FullEntry, "key" | "value"> & { revision?: number };
+}) {
   const object = useMemo(() => parseKubernetes(key, value), [value]);
-  const detected = useMemo(() => (object ? "object" : detectFormat(key, value)), [value]);
+  // The Object view shows the data of a Secret or a ConfigMap without base64.
+  const detected = useMemo(
+    () => (object === null ? detectFormat(key, value) : object.data.length > 0 ? "object" : "yaml"),
+    [value],
+  );
   const [chosen, setChosen] = useState<Format | "object" | null>(null);
   const view = chosen === null || (chosen === "object" && !object) ? detected : chosen;
   const hexWidth = innerWidth > 1200 ? 16 : 8;
-  const yaml = useYaml(view === "yaml" && detectFormat(key, value) === "json", value);
+  const yaml = useYaml(view === "yaml" && !object && detectFormat(key, value) === "json", value);
   const text = useMemo(
     () =>
       view === "object" ? "" : (yaml?.jsonToYaml(value) ?? displayText(value, view, hexWidth)),
@@ -56,9 +66,30 @@ export function ValuePanel({ entry: { key, value } }: { entry: Pick<FullEntry, "
         <KubernetesView object={object!} />
       ) : (
         <Masked isMasked={isSecret(key, value)}>
-          <Editor label="Value" text={text} format={view} />
+          {object && view === "yaml" ? (
+            <ObjectYaml
+              value={value}
+              revision={isKubernetesValue(key, value) ? revision : undefined}
+            />
+          ) : (
+            <Editor label="Value" text={text} format={view} />
+          )}
         </Masked>
       )}
     </div>
+  );
+}
+
+function ObjectYaml({ value, revision }: { value: string; revision: number | undefined }) {
+  const yaml = useResource(() => kubernetesYaml(value, { revision }), [value, revision]);
+  return (
+    <Loaded resource={yaml}>
+      {({ text, warning }) => (
+        <>
+          {warning && <Notice tone="warning">{warning}</Notice>}
+          <Editor label="Value" text={text} format="yaml" />
+        </>
+      )}
+    </Loaded>
   );
 }

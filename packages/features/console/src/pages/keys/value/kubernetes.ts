@@ -1,10 +1,11 @@
 /**
  * Reads the type and metadata of the objects that a Kubernetes API server stores. Built-in types
  * are stored as the prefix "k8s\0" followed by protobuf, and custom resources are stored as JSON.
- * The field numbers come from k8s.io/apimachinery (runtime.Unknown, ObjectMeta) and k8s.io/api
+ * The field numbers come from k8s.io/apimachinery (ObjectMeta) and k8s.io/api
  * (Secret, ConfigMap).
  */
 
+import { type Message, openEnvelope } from "@kvorum/kubernetes-objects/wire";
 import { fromBase64, fromBytes, toBytes } from "../../../text/bytes.ts";
 
 export type Pairs = readonly (readonly [name: string, value: string])[];
@@ -40,7 +41,7 @@ export function isKubernetesValue(key: string, value: string): boolean {
 /** Returns null if the value is not a readable Kubernetes object. */
 export function parseKubernetes(key: string, value: string): KubernetesObject | null {
   try {
-    if (value.startsWith("k8s\0")) return fromProtobuf(toBytes(value).subarray(4));
+    if (value.startsWith("k8s\0")) return fromProtobuf(toBytes(value));
     return value.startsWith("{") && value.includes('"apiVersion"') ? fromJson(key, value) : null;
   } catch {
     // A value that only resembles a Kubernetes object is displayed as an ordinary value.
@@ -73,11 +74,11 @@ const hasData = (apiVersion: string, kind: string): boolean =>
   apiVersion === "v1" && (kind === "Secret" || kind === "ConfigMap");
 
 function fromProtobuf(bytes: Uint8Array): KubernetesObject {
-  const envelope = new Message(bytes);
-  const [type, object] = [envelope.message(1), envelope.message(2)];
-  const [apiVersion, kind] = [type.text(1), type.text(2)];
-  const metadata = object.message(1);
-  const seconds = metadata.message(8).number(1);
+  const { apiVersion, kind, body } = openEnvelope(bytes)!;
+  const metadata = body.message(1);
+  const seconds = Number(metadata.message(8).integer(1));
+  const pairs = (entries: readonly Message[]): Pairs =>
+    entries.map((entry) => [entry.text(1), fromBytes(entry.bytes(2))]);
   return {
     apiVersion,
     kind,
@@ -85,58 +86,8 @@ function fromProtobuf(bytes: Uint8Array): KubernetesObject {
     namespace: metadata.text(3),
     uid: metadata.text(5),
     createdAt: seconds ? new Date(1000 * seconds).toISOString().replace(".000", "") : "",
-    labels: metadata.map(11),
-    annotations: metadata.map(12),
-    data: hasData(apiVersion, kind) ? object.map(2) : [],
+    labels: pairs(metadata.entries(11)),
+    annotations: pairs(metadata.entries(12)),
+    data: hasData(apiVersion, kind) ? pairs(body.entries(2)) : [],
   };
-}
-
-/** A decoded protobuf message. Supports only the two wire types that Kubernetes objects use. */
-class Message {
-  readonly #numbers = new Map<number, number>();
-  readonly #chunks: [field: number, bytes: Uint8Array][] = [];
-
-  /** @throws Error if the bytes are not a protobuf message with supported wire types. */
-  constructor(bytes: Uint8Array) {
-    let at = 0;
-    const varint = (): number => {
-      let result = 0;
-      for (let scale = 1; at < bytes.length; scale *= 128) {
-        const byte = bytes[at++]!;
-        result += (byte & 0x7f) * scale;
-        if (byte < 0x80) return result;
-      }
-      throw new Error("truncated varint");
-    };
-    while (at < bytes.length) {
-      const [tag, number] = [varint(), varint()];
-      if (tag % 8 === 0) this.#numbers.set(tag >> 3, number);
-      else if (tag % 8 === 2 && at + number <= bytes.length)
-        this.#chunks.push([tag >> 3, bytes.subarray(at, (at += number))]);
-      else throw new Error("unexpected field");
-    }
-  }
-
-  number(field: number): number {
-    return this.#numbers.get(field) ?? 0;
-  }
-
-  text(field: number): string {
-    return fromBytes(this.#bytes(field));
-  }
-
-  message(field: number): Message {
-    return new Message(this.#bytes(field));
-  }
-
-  map(field: number): Pairs {
-    const entries = this.#chunks
-      .filter(([one]) => one === field)
-      .map(([, bytes]) => new Message(bytes));
-    return entries.map((entry) => [entry.text(1), entry.text(2)]);
-  }
-
-  #bytes(field: number): Uint8Array {
-    return this.#chunks.find(([one]) => one === field)?.[1] ?? new Uint8Array(0);
-  }
 }

@@ -1,7 +1,11 @@
 import { useMemo, useState } from "preact/hooks";
+import { useResource } from "../../../api/hooks.ts";
 import { formatNumber } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
+import { ErrorState, Loading, Notice } from "../../../ui/states.tsx";
+import { parseKubernetes } from "./kubernetes.ts";
+import { comparableYaml } from "./kubernetes-yaml.ts";
 import { diffValues } from "./line-diff.ts";
 import { isSecret, Masked } from "./masked.tsx";
 
@@ -17,37 +21,54 @@ export interface ValueDiffProps {
 }
 
 export function ValueDiff({ name, before = "", after = "" }: ValueDiffProps) {
+  const isKubernetes = useMemo(
+    () =>
+      before + after !== "" &&
+      [before, after].every((value) => value === "" || parseKubernetes(name, value) !== null),
+    [name, before, after],
+  );
+  const { data: yaml, error } = useResource(
+    async () => (isKubernetes ? await comparableYaml(before, after) : null),
+    [name, before, after],
+  );
+  if (isKubernetes && yaml === undefined && error === undefined) return <Loading />;
+  return (
+    <Masked key={name} isMasked={isSecret(name, before) || isSecret(name, after)}>
+      <ErrorState error={error} />
+      {yaml?.warning && <Notice tone="warning">{yaml.warning}</Notice>}
+      <Lines before={yaml?.before ?? before} after={yaml?.after ?? after} />
+    </Masked>
+  );
+}
+
+function Lines({ before, after }: { before: string; after: string }) {
   const lines = useMemo(() => diffValues(before, after), [before, after]);
   const [limit, setLimit] = useState(LINES_PER_PAGE);
   return (
-    <Masked key={name} isMasked={isSecret(name, before) || isSecret(name, after)}>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it */}
-      <section class="diff mono" aria-label="Differences" tabIndex={0}>
-        {before === after && (
-          <p class="diff-gap">
-            {after === "" ? "The value is empty." : "The values are identical."}
-          </p>
-        )}
-        {lines.slice(0, limit).map(({ kind, text, oldNumber, newNumber }) =>
-          kind === "gap" ? (
-            <p class="diff-gap">{text}</p>
-          ) : (
-            <div class={`diff-line ${kind}`}>
-              <span class="wide-only">{oldNumber}</span>
-              <span class="wide-only">{newNumber}</span>
-              <span class="diff-sign">{SIGNS[kind]}</span>
-              <SafeText text={text} isMultiline maxLength={20_000} />
-            </div>
-          ),
-        )}
-        {lines.length > limit && (
-          <p class="diff-gap">
-            <Button isSmall onClick={() => setLimit(limit + LINES_PER_PAGE)}>
-              Show more of {formatNumber(lines.length)} lines
-            </Button>
-          </p>
-        )}
-      </section>
-    </Masked>
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
+    <section class="diff mono" aria-label="Differences" tabIndex={0}>
+      {before === after && (
+        <p class="diff-gap">{after === "" ? "The value is empty." : "The values are identical."}</p>
+      )}
+      {lines.slice(0, limit).map(({ kind, text, oldNumber, newNumber }) =>
+        kind === "gap" ? (
+          <p class="diff-gap">{text}</p>
+        ) : (
+          <div class={`diff-line ${kind}`}>
+            <span class="wide-only">{oldNumber}</span>
+            <span class="wide-only">{newNumber}</span>
+            <span class="diff-sign">{SIGNS[kind]}</span>
+            <SafeText text={text} isMultiline maxLength={20_000} />
+          </div>
+        ),
+      )}
+      {lines.length > limit && (
+        <p class="diff-gap">
+          <Button isSmall onClick={() => setLimit(limit + LINES_PER_PAGE)}>
+            Show more of {formatNumber(lines.length)} lines
+          </Button>
+        </p>
+      )}
+    </section>
   );
 }
