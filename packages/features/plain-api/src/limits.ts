@@ -70,3 +70,7 @@ export const MAX_LEASE_PAGE_ITEMS = 100;
 export const MAX_SAMPLE_ITEMS = 20;
 /** Waiter values longer than this are omitted from a page of lock queues. */
 export const MAX_SAMPLE_VALUE_BYTES = 1024;
+
+/** The history of statistics: one hour. It must fit the 8 KiB of a status section. */
+export const HISTORY_INTERVAL_MS = 30_000;
+export const HISTORY_SAMPLES = 120;

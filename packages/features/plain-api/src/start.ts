@@ -1,5 +1,6 @@
 import { API_PREFIX, Dispatcher, type PlainApiFlags, type Reply } from "@kvorum/feature-kit";
 import type { ExtensionHost, HttpExchange } from "@kvorum/server-core/extension";
+import { recordHistory } from "./data/stats-history.ts";
 import { PlainProtocol, rejectEarly } from "./http/protocol.ts";
 import { MAX_UNSENT_BYTES } from "./limits.ts";
 import { routesOf } from "./routes/index.ts";
@@ -7,6 +8,7 @@ import { routesOf } from "./routes/index.ts";
 /** @param maxUnsentBytes - lowered by tests. */
 export function start(host: ExtensionHost<PlainApiFlags>, maxUnsentBytes = MAX_UNSENT_BYTES): void {
   const isReadOnly = host.flags["plain-api-read-only"];
+  recordHistory(host);
   // The dispatcher is created on the first request, by which time every extension has added its
   // routes.
   let dispatcher: Dispatcher<Reply | null> | undefined;

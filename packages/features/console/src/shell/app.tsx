@@ -59,7 +59,8 @@ function Frame() {
           )}
           {connection === "no leader" && (
             <Notice tone="warning" title="This member has no leader">
-              Reads and writes fail until a majority of the members is connected.
+              Keys and their history come from this member's local copy, and may be stale. Writes
+              fail until a majority of the members is connected.
             </Notice>
           )}
           <CurrentPage key={me().user} />

@@ -111,5 +111,9 @@ describe("console shell", { skip: skipWithoutBrowser }, () => {
     assert.equal(await fixture.api("GET", "keys/app/checkout/replicas"), 12);
     await cluster.up.find((member) => member !== fixture.member)!.kill();
     await page.getByText("This member has no leader").waitFor();
+    await page.reload();
+    await page.getByText("Stale", { exact: true }).waitFor();
+    await page.locator(".cm-line", { hasText: "12" }).waitFor();
+    await page.getByRole("treeitem", { name: "replicas" }).waitFor();
   });
 });

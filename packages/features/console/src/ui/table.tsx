@@ -21,6 +21,8 @@ export interface TableProps<Row> {
   columns: readonly (Column<Row> | false)[];
   rows: readonly Row[];
   rowKey(row: Row): string | number;
+  /** At phone width, shows each row as a list of labeled values. For tables with many columns. */
+  isStacked?: boolean;
   /** Replaces the table if there are no rows. */
   empty?: ComponentChildren;
 }
@@ -53,7 +55,7 @@ export function Table<Row>(props: TableProps<Row>) {
   };
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
-    <div class="table" tabIndex={0}>
+    <div class={props.isStacked ? "table stacked" : "table"} tabIndex={0}>
       <table aria-label={props.label}>
         <thead>
           <tr>{columns.map(headerCell)}</tr>
@@ -62,7 +64,9 @@ export function Table<Row>(props: TableProps<Row>) {
           {rows.map((row) => (
             <tr key={props.rowKey(row)}>
               {columns.map((column) => (
-                <td class={classOf(column)}>{column.cell(row)}</td>
+                <td class={classOf(column)} data-label={column.header}>
+                  {props.isStacked ? <div>{column.cell(row)}</div> : column.cell(row)}
+                </td>
               ))}
             </tr>
           ))}

@@ -20,7 +20,7 @@ import * as locks from "./locks.ts";
 import { openApiDocument } from "./openapi.ts";
 import * as range from "./range.ts";
 import * as session from "./session.ts";
-import { getStats } from "./stats.ts";
+import { getStats, getStatsHistory } from "./stats.ts";
 import * as timeline from "./timeline.ts";
 import { transaction } from "./transaction.ts";
 import { getV2Keys } from "./v2-keys.ts";
@@ -70,7 +70,7 @@ export const builtInRoutes: readonly Route[] = [
   locks.acquire, locks.inspect, locks.release, locks.listQueues,
   watch.watch, watch.poll,
   session.login, session.me,
-  getCluster, getStats,
+  getCluster, getStats, getStatsHistory,
   administration.rpc, administration.snapshot,
   openApi, problemType,
 ];

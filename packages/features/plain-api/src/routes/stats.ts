@@ -1,17 +1,9 @@
-/** /stats: the metrics behind the console's charts, as JSON. */
+/** /stats and /stats/history: the metrics behind the console's charts, as JSON. */
 
 import { accessOf, jsonReply, jsonResponse, route, schema } from "@kvorum/feature-kit";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
-import type { Gauge, Histogram } from "@kvorum/telemetry";
-
-const REQUEST_DURATION = "etcd_server_request_duration_seconds";
-
-const gauges = {
-  keys: "etcd_debugging_mvcc_keys_total",
-  watchers: "etcd_debugging_mvcc_watcher_total",
-  dbSize: "etcd_mvcc_db_total_size_in_bytes",
-  dbSizeInUse: "etcd_mvcc_db_total_size_in_use_in_bytes",
-};
+import { readStats } from "../data/stats.ts";
+import { CLUSTER_HISTORY, SAMPLE_FIELDS } from "../data/stats-history.ts";
+import { HISTORY_INTERVAL_MS } from "../limits.ts";
 
 const number = { type: "number" };
 const durations = schema.object({
@@ -35,43 +27,57 @@ export const getStats = route({
         reads: durations,
         writes: durations,
         diskSyncs: durations,
-        ...Object.fromEntries(Object.keys(gauges).map((field) => [field, schema.integer])),
+        keys: schema.integer,
+        watchers: schema.integer,
+        dbSize: schema.integer,
+        dbSizeInUse: schema.integer,
       }),
     ),
   },
   audit: () => ({ verb: "read" }),
   async handle({ calls }) {
     await accessOf(calls);
-    const { clock, metrics } = calls.host;
-    const isRead = (labels: string): boolean => labels.includes('type="Range"');
-    const values = Object.entries(gauges).map(([field, name]) => [
-      field,
-      (metrics.series(name)[0]!.instrument as Gauge).value,
-    ]);
-    return jsonReply(200, {
-      timeMs: clock.monotonicMs(),
-      reads: total(metrics, REQUEST_DURATION, isRead),
-      writes: total(metrics, REQUEST_DURATION, (labels) => !isRead(labels)),
-      diskSyncs: total(metrics, "etcd_disk_wal_fsync_duration_seconds", () => true),
-      ...Object.fromEntries(values),
-    });
+    return jsonReply(200, readStats(calls.host));
   },
 });
 
-/** Adds up the selected series of a histogram family, which must have at least one series. */
-function total(
-  metrics: ExtensionHost["metrics"],
-  name: string,
-  isSelected: (labels: string) => boolean,
-): object {
-  const series = metrics.series(name) as readonly { labels: string; instrument: Histogram }[];
-  const selected = series.filter(({ labels }) => isSelected(labels));
-  const sum = (part: (histogram: Histogram) => number): number =>
-    selected.reduce((result, { instrument }) => result + part(instrument), 0);
-  const { bounds, counts } = series[0]!.instrument;
-  return {
-    seconds: sum((histogram) => histogram.sum),
-    bounds: [...bounds],
-    counts: Array.from(counts, (_, bucket) => sum((histogram) => histogram.counts[bucket]!)),
-  };
-}
+export const getStatsHistory = route({
+  id: "getStatsHistory",
+  method: "GET",
+  path: "/stats/history",
+  summary: "Report the last hour of every member's request rates, latencies and size",
+  isEssential: true,
+  query: {},
+  responses: {
+    200: jsonResponse(
+      "`samples` has one element for each interval, and the last is the present. A sample is null if the member has not reported that interval",
+      schema.object({
+        intervalSeconds: number,
+        members: schema.array(
+          schema.object({
+            id: schema.string,
+            name: schema.string,
+            samples: schema.array(
+              schema.nullable(
+                schema.object(
+                  Object.fromEntries(SAMPLE_FIELDS.map((name) => [name, schema.nullable(number)])),
+                ),
+              ),
+            ),
+          }),
+        ),
+      }),
+    ),
+  },
+  audit: () => ({ verb: "read" }),
+  async handle({ calls, output }) {
+    await accessOf(calls);
+    const { host } = calls;
+    const reports = await output.budget.remoteRequests.run(() => {
+      calls.throwIfCanceled();
+      return host.clusterStatus();
+    });
+    const members = host.provided(CLUSTER_HISTORY)[0]!.update(reports, host.clock.monotonicMs());
+    return jsonReply(200, { intervalSeconds: HISTORY_INTERVAL_MS / 1000, members });
+  },
+});

@@ -91,6 +91,7 @@ function Search() {
           >
             <Table
               label="Audit records"
+              isStacked
               rows={records}
               rowKey={({ ts, seq }) => `${ts} ${seq}`}
               columns={columns}

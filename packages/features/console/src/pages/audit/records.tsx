@@ -113,7 +113,6 @@ export const columns: readonly Column<AuditRecord>[] = [
   { header: "Result", cell: (record) => <Result record={record} /> },
   {
     header: "Record",
-    isSecondary: true,
     cell: (record) => (
       <details class="audit-record">
         <summary>JSON</summary>

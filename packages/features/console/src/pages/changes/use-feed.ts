@@ -1,8 +1,8 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { read } from "../../api/staleness.ts";
 import type { Change } from "../../api/types.ts";
 import { watch } from "../../api/watch.ts";
 import type { Query } from "../../text/bytes.ts";
-import { read } from "../keys/data/store.ts";
 
 const MAX_ITEMS = 5000;
 /** Past changes per request. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TemporaryDirectory } from "@kvorum/testkit";
-import { assertAccessible, settled, skipWithoutBrowser } from "../../testing/browser.ts";
+import { assertAccessible, PHONE, settled, skipWithoutBrowser } from "../../testing/browser.ts";
 import { ALICE, ConsoleCluster, ROOT } from "../../testing/console-cluster.ts";
 
 describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
@@ -54,6 +54,11 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     await page.getByLabel("Key prefix").fill("");
     await page.getByLabel("User", { exact: true }).fill("alice");
     await rows.filter({ hasText: /GET \/api\/v1\/doctor.*Denied/ }).waitFor();
+    await page.setViewportSize(PHONE);
+    assert.equal(
+      await page.locator(".table").evaluate((one) => one.scrollWidth - one.clientWidth),
+      0,
+    );
   });
 
   test("doctor shows a stopped member with its evidence, cause and fix", async (t) => {

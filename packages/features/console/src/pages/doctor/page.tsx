@@ -2,47 +2,18 @@
 
 import { Copy, RefreshCw, Stethoscope } from "lucide";
 import { useState } from "preact/hooks";
-import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { formatCount } from "../../text/format.ts";
-import { Badge, type Tone } from "../../ui/badge.tsx";
+import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { copyText } from "../../ui/transfer.ts";
+import { type Check, type Finding, runDoctor, TONES, WINDOW_SECONDS } from "./diagnosis.ts";
 import "./doctor.css";
-
-interface Finding {
-  readonly severity: "warning" | "critical";
-  readonly summary: string;
-  readonly evidence: string;
-  readonly cause: string;
-  readonly advice: string;
-  readonly commands: readonly string[];
-}
-
-interface Check {
-  readonly id: string;
-  readonly title: string;
-  readonly status: "ok" | "warning" | "critical" | "not checked";
-  readonly skipped: readonly string[];
-}
-
-interface Diagnosis {
-  readonly findings: readonly Finding[];
-  readonly checks: readonly Check[];
-}
-
-const WINDOW_SECONDS = 5;
-const TONES: { readonly [status in Check["status"]]: Tone } = {
-  ok: "success",
-  warning: "warning",
-  critical: "danger",
-  "not checked": "neutral",
-};
 
 const columns: readonly Column<Check>[] = [
   { header: "Check", cell: ({ title }) => title },
@@ -72,10 +43,7 @@ export function Page() {
 
 function Examination() {
   const [run, setRun] = useState(0);
-  const diagnosis = useResource(
-    (signal) => get<Diagnosis>("doctor", { window: `${WINDOW_SECONDS}s` }, signal),
-    [run],
-  );
+  const diagnosis = useResource(runDoctor, [run]);
   const isRunning = diagnosis.data === undefined && diagnosis.error === undefined;
   return (
     <>

@@ -13,9 +13,11 @@ import { useState } from "preact/hooks";
 import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import { canWriteAny, me } from "../../api/session.ts";
+import { isStale } from "../../api/staleness.ts";
 import { useCommands } from "../../navigation/commands.ts";
 import { href, navigate, route, setParams } from "../../navigation/router.ts";
 import { formatCount } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { FormDialog, openDialog } from "../../ui/dialog.tsx";
 import { TextField } from "../../ui/fields.tsx";
@@ -99,6 +101,11 @@ export function Page() {
     : "\u00a0";
   const actions = (
     <>
+      {isStale.value && (
+        <Badge tone="warning" hasDot>
+          Stale
+        </Badge>
+      )}
       {canBrowsePast && (
         <Button icon={History} label="Browse an earlier revision" onClick={browsePast}>
           <span class="wide-only">Earlier revision</span>

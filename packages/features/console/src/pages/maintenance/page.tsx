@@ -120,6 +120,7 @@ function Members({ members }: { members: readonly Member[] }) {
     <Card title="Members">
       <Table
         label="Members"
+        isStacked
         rows={members}
         rowKey={({ id }) => id}
         columns={[
@@ -174,6 +175,7 @@ function RecentActions({ members }: { members: readonly Member[] }) {
     >
       <Table
         label="Recent actions"
+        isStacked
         rows={rows}
         rowKey={({ action, member, time }) => `${member.id} ${time} ${action}`}
         columns={[

@@ -4,32 +4,35 @@ import "uplot/dist/uPlot.min.css";
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { Card } from "../../ui/layout.tsx";
-import type { Sample } from "./samples.ts";
+import { SafeText } from "../../ui/safe-text.tsx";
 
-export interface Line {
+export interface Line<Values> {
   readonly label: string;
-  value(values: NonNullable<Sample["values"]>): number | null;
+  value(values: Values): number | null;
 }
 
-export interface ChartProps {
+export interface ChartProps<Values> {
   title: string;
   description: string;
-  /** At most two lines, because the chart has only two colors. */
-  lines: readonly Line[];
-  samples: readonly Sample[];
+  /** The number of lines must not change while the chart is mounted. */
+  lines: readonly Line<Values>[];
+  /** `time` is in seconds since the epoch. Null values are a gap. */
+  samples: readonly { readonly time: number; readonly values: Values | null }[];
   format(value: number): string;
   /** The axis reaches at least this value, so that noise does not fill the chart. */
   minTop: number;
   isBytes?: boolean;
 }
 
+/** The number of colors in overview.css. */
+const COLORS = 7;
 const HEIGHT = 150;
 const MIN_SPAN_SECONDS = 30;
 const BYTE_STEPS = Array.from({ length: 45 }, (_, power) => 2 ** power);
 
 const clock = (time: number): string => new Date(1000 * time).toLocaleTimeString("en-GB");
 
-export function Chart(props: ChartProps) {
+export function Chart<Values>(props: ChartProps<Values>) {
   const { lines, samples, format } = props;
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
@@ -55,7 +58,9 @@ export function Chart(props: ChartProps) {
     };
   }, []);
   useEffect(() => {
-    const series = lines.map((line) => samples.map(({ values }) => values && line.value(values)));
+    const series = lines.map((line) =>
+      samples.map(({ values }) => (values ? line.value(values) : null)),
+    );
     plot.current!.setData([samples.map(({ time }) => time), ...series]);
   }, [samples]);
   const shown = samples.at(hovered ?? -1);
@@ -66,8 +71,8 @@ export function Chart(props: ChartProps) {
         return (
           <div key={line.label}>
             <dt>
-              <span class={`dot chart-color-${index}`} />
-              {line.label}
+              <span class={`dot chart-color-${index % COLORS}`} />
+              <SafeText text={line.label} maxLength={30} />
             </dt>
             <dd>{value === null ? "–" : format(value)}</dd>
           </div>
@@ -83,15 +88,16 @@ export function Chart(props: ChartProps) {
   );
 }
 
-function optionsOf(
-  { lines, format, minTop, isBytes }: ChartProps,
+function optionsOf<Values>(
+  { lines, format, minTop, isBytes }: ChartProps<Values>,
   element: HTMLElement,
   onHover: (index: number | null) => void,
 ): uPlot.Options {
   // A canvas cannot use CSS variables. The stylesheet therefore assigns the colors to ordinary
   // properties, and this code reads their computed values.
   const style = getComputedStyle(element);
-  const colors = [() => style.outlineColor, () => style.textDecorationColor];
+  const dots = element.closest(".card")!.querySelectorAll(".chart-legend .dot");
+  const colors = [...dots].map((dot) => () => getComputedStyle(dot).backgroundColor);
   const axis = {
     stroke: () => style.color,
     font: `11px ${style.fontFamily}`,
@@ -134,7 +140,8 @@ function optionsOf(
       {},
       ...lines.map((_line, index) => ({
         stroke: colors[index]!,
-        ...(index === 0 && { fill: () => colors[0]!().replace(")", ", 0.1)") }),
+        ...(index === 0 &&
+          lines.length <= 2 && { fill: () => colors[0]!().replace(")", ", 0.1)") }),
         width: 1.75,
         // No line is drawn for a value between two gaps, so draw it as a point.
         points: { show: false, size: 4, fill: colors[index]!, filter: isolatedPoints },

@@ -2,7 +2,7 @@ import { formatBytes, formatNumber } from "../../text/format.ts";
 import { Chart } from "./chart.tsx";
 import type { Sample } from "./samples.ts";
 
-const milliseconds = (ms: number): string =>
+export const milliseconds = (ms: number): string =>
   ms >= 1000 ? `${formatNumber(ms / 1000)} s` : `${Number(ms.toPrecision(ms < 100 ? 2 : 3))} ms`;
 
 export function Charts({ samples }: { samples: readonly Sample[] }) {

@@ -61,6 +61,8 @@ describe("cluster pages", { skip: skipWithoutBrowser }, () => {
     const page = await fixture.open(t, "overview");
     await page.getByText("Healthy").waitFor();
     assert.equal(await row(page, /Leader|Follower/).count(), 3);
+    await page.locator(".chart-legend", { hasText: /(m\d[\d.]+ KiB){3}/ }).waitFor();
+    await tab(page, "Live");
     await page.locator(".chart-legend", { hasText: /In use[\d.]+ KiB/ }).waitFor();
     const memberID = fixture.member.id.toString();
     await fixture.api("POST", "rpc/maintenance/alarm", {
@@ -249,6 +251,7 @@ describe("cluster pages", { skip: skipWithoutBrowser }, () => {
     await target.kill();
     await page.getByText(`${target.name} is unreachable`).waitFor();
     await page.getByText("Degraded").waitFor();
+    await page.locator(".overview-findings").getByText(`${target.name} does not respond`).waitFor();
     await row(page, /Leader/).waitFor();
     await page.getByRole("link", { name: "Leases and locks" }).click();
     await row(page, "app/own/").waitFor();

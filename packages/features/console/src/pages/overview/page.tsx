@@ -5,13 +5,17 @@ import { call } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import { canAdminister, me } from "../../api/session.ts";
 import { useCommands } from "../../navigation/commands.ts";
+import { route, setParams } from "../../navigation/router.ts";
 import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
 import { Button } from "../../ui/button.tsx";
 import { Card, PageHeader, Stat } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState, Loaded } from "../../ui/states.tsx";
+import { Tabs } from "../../ui/tabs.tsx";
 import { Charts } from "./charts.tsx";
 import { type Cluster, failureTolerance, type Member, nameOf, quorumOf } from "./cluster.ts";
+import { Findings } from "./findings.tsx";
+import { HistoryCharts } from "./history-charts.tsx";
 import { type ClusterView, compact, defragment, downloadSnapshot } from "./maintenance.tsx";
 import { Members } from "./members.tsx";
 import { addMember } from "./membership.tsx";
@@ -20,6 +24,10 @@ import { Warnings } from "./warnings.tsx";
 
 const CLUSTER_REFRESH_MS = 2000;
 const STATS_REFRESH_MS = 1000;
+const PERIODS = [
+  { id: "hour", title: "Last hour" },
+  { id: "live", title: "Live" },
+] as const;
 
 /**
  * The samples are stored outside the component, so that the charts keep their data when the user
@@ -43,6 +51,7 @@ export function Page() {
   });
   const stats = useResource(readStats, [], { refreshMs: STATS_REFRESH_MS });
   const view = report.data && { cluster: report.data, reload: report.reload };
+  const isLive = route.value.params["period"] === "live";
   const commands = view ? commandsOf(view) : [];
   useCommands(commands);
   return (
@@ -76,18 +85,36 @@ export function Page() {
             <>
               <Warnings {...view!} />
               <Figures cluster={cluster} local={local} stats={stats.data} />
+              {me().isRoot && me().features.includes("doctor") && (
+                <Findings state={healthOf(cluster)[0]} />
+              )}
               <Card title="Members" description={describeQuorum(cluster)} actions={add}>
                 <Members {...view!} />
               </Card>
-              <div class="overview-section">
-                <h2>Activity</h2>
-                <p class="muted">
-                  Live figures of <SafeText text={local ? nameOf(local) : cluster.member} />, for up
-                  to five minutes.
-                </p>
+              <div class="overview-section row">
+                <div class="grow">
+                  <h2>Activity</h2>
+                  <p class="muted">
+                    {isLive ? (
+                      <>
+                        Every second of <SafeText text={local ? nameOf(local) : cluster.member} />,
+                        for up to five minutes.
+                      </>
+                    ) : (
+                      "All members, for up to an hour."
+                    )}
+                  </p>
+                </div>
+                <Tabs
+                  label="Period"
+                  isSegmented
+                  tabs={PERIODS}
+                  selected={isLive ? "live" : "hour"}
+                  onSelect={(id) => setParams({ period: id === "live" ? id : undefined })}
+                />
               </div>
               {report.error === undefined && <ErrorState error={stats.error} />}
-              <Charts samples={samples.value} />
+              {isLive ? <Charts samples={samples.value} /> : <HistoryCharts />}
             </>
           );
         }}

@@ -1,5 +1,7 @@
 /** Turns successive readings of `GET /stats` into the points of the charts. */
 
+import { histogramQuantile } from "@kvorum/base/histogram-quantile";
+
 export interface Durations {
   readonly seconds: number;
   /**
@@ -70,17 +72,6 @@ function intervalOf(before: Durations, after: Durations, elapsedMs: number): Int
   return {
     perSecond: (1000 * total) / elapsedMs,
     mean: (1000 * (after.seconds - before.seconds)) / total,
-    p99: 1000 * valueAtRank(after.bounds, counts, 0.99 * total),
+    p99: 1000 * histogramQuantile(0.99, after.bounds, counts),
   };
-}
-
-/** Interpolates within a bucket, as Prometheus does. */
-function valueAtRank(bounds: readonly number[], counts: readonly number[], rank: number): number {
-  let below = 0;
-  for (const [bucket, upper] of bounds.entries()) {
-    const [count, lower] = [counts[bucket]!, bounds[bucket - 1] ?? 0];
-    if (below + count >= rank) return lower + ((upper - lower) * (rank - below)) / count;
-    below += count;
-  }
-  return bounds.at(-1)!;
 }

@@ -47,7 +47,7 @@ const ROUTES: Readonly<Record<Rule, readonly string[]>> = {
   ],
   user: [
     "GET /example/stats",
-    ...http("/api/v1/", "GET me", "GET cluster", "GET stats", "GET lock-queues", "GET maintenance"),
+    ...http("/api/v1/", "GET me", "GET cluster", "GET stats", "GET stats/history", "GET lock-queues", "GET maintenance"),
     ...http("/api/v1/", "POST leases", "GET,DELETE leases/{id}", "POST leases/{id}/renew"),
     ...http("/api/v1/", "GET services", "GET services/{service}", "GET nodes", "GET prometheus/targets"),
     ...http("/v1/session/", "GET list", "GET info/{name}", "GET node/{name}"),

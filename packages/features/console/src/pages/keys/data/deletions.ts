@@ -1,10 +1,11 @@
 /** Lists deletions, and undoes one page by page, so that its size is not limited. */
 
 import { isProblem } from "../../../api/problem.ts";
+import { read } from "../../../api/staleness.ts";
 import type { Query } from "../../../text/bytes.ts";
 import { RESTORE_PAGE_KEYS } from "./limits.ts";
 import { byKey, writeSteps } from "./plans.ts";
-import { type FullEntry, read } from "./store.ts";
+import type { FullEntry } from "./store.ts";
 import { applySteps, expiredLeases } from "./transactions.ts";
 
 /** How many times in a row a page is read again because a client has created one of its keys. */

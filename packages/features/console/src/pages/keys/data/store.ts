@@ -2,9 +2,9 @@
 
 import { signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { get } from "../../../api/client.ts";
 import { type Resource, useResource } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
+import { isStale, read } from "../../../api/staleness.ts";
 import type { Change, Entry, RangePage } from "../../../api/types.ts";
 import { byteLength, type Query } from "../../../text/bytes.ts";
 import { formatBytes, formatNumber } from "../../../text/format.ts";
@@ -37,12 +37,10 @@ export function useLiveResource<Data>(
     seen.current = storeRevision.value;
     resource.reload();
   }, [storeRevision.value, isLoading]);
+  useEffect(() => {
+    if (resource.error !== undefined) resource.reload();
+  }, [isStale.value]);
   return resource;
-}
-
-/** Reads keys or their history. */
-export function read<Result>(path: string, query: Query, signal?: AbortSignal): Promise<Result> {
-  return get(path, query, signal);
 }
 
 /** Lists only the keys that the user may read. */
