@@ -24,6 +24,7 @@ test("every GET route of the plain API and the Consul API's reads can be audited
   const queries: Record<string, string> = {
     "/keys": "?key=a",
     "/history": "?key=a",
+    "/deleted-keys": "?deletedAt=2",
     "/locks": "?name=a",
     "/watch": "?key=a",
     "/changes": "?key=a&after=0&wait=1ms",

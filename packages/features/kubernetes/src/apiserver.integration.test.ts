@@ -82,10 +82,19 @@ test(`the output equals kubectl's for ${manifests.length} kinds, and Secrets are
   );
   const get = (...words: string[]) =>
     runKvorum(["kubernetes", "get", `--endpoints=${url}`, ...words]);
-  const outputs = [];
-  for (const { key } of manifests)
-    outputs.push(await get(key, "--show-secrets", "--show-managed-fields"));
-  assert.equal(outputs.map(({ stdout, stderr }) => stderr + stdout).join("---\n"), created);
+  const documents = created.split(/^---\n/m);
+  assert.equal(documents.length, manifests.length);
+  for (const [index, { key, object }] of manifests.entries()) {
+    await t.test(object.kind, async () => {
+      const { stdout, stderr } = await get(key, "--show-secrets", "--show-managed-fields");
+      // A new claim is stored without a phase. The API server adds this default when it reads it.
+      const stored =
+        object.kind === "PersistentVolumeClaim"
+          ? documents[index]!.replace("status:\n  phase: Pending\n", "status: {}\n")
+          : documents[index]!;
+      assert.deepEqual((stderr + stdout).split("\n"), stored.split("\n"));
+    });
+  }
   assert.equal(
     (await get("/registry/deployments/", "--prefix")).stdout,
     await kubectl("get", "deployment", "sample", "--output=yaml"),

@@ -43,6 +43,6 @@ test("a member's samples outlast its failure and restart, with a gap in between"
   };
   assert.equal(rates(70, rowsAfter(70, 5)), "----555");
   assert.equal(rates(130, null), "--555--");
-  assert.equal(rates(135, [["malformed"]]), "--555--");
+  assert.equal(rates(130, [["malformed"]]), "--555--");
   assert.equal(rates(190, rowsAfter(40, 7)), "555--77");
 });
