@@ -64,7 +64,7 @@ export class AtomicView<Value> {
       checkOptions("put()", options, atomicPutSchema);
       const { lease } = options;
       try {
-        // Copy the value, because the callback may go on to modify it.
+        // Copy the value, because the callback may modify it later.
         const put = { put: key, value: this.#store.copy(value) };
         this.#write(key, lease == null ? put : { ...put, lease });
       } catch (error) {

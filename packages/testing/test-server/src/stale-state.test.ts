@@ -116,7 +116,7 @@ test("a watch may still start at a future revision", async () => {
   assert.equal((await first).value!.revision, 4);
 });
 
-test("every kind of holder is told when its key is deleted, and frees its lease", async () => {
+test("every kind of holder is notified when its key is deleted, and frees its lease", async () => {
   await using server = await startEtcd();
   const etcd = server.client({ timeoutMs: 60_000, namespace: "app/" });
   const lease = await etcd.lease(600);

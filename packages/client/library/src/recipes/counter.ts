@@ -13,7 +13,7 @@ const counterSchema: Schema = {
 
 /**
  * A number that many processes can add to. No addition is lost or applied twice. If a member fails
- * during `add()` and the counter has changed, the client cannot tell who changed it, so the call
+ * during `add()` and the counter has changed, the client cannot determine who changed it, so the call
  * rejects with the outcome `"may have happened"`. Retrying it may add the amount twice.
  */
 export class Counter {

@@ -216,7 +216,7 @@ export class Queue<Value = string> {
   async #add(name: string, value: Value, options: PushOptions): Promise<string> {
     checkOptions(name, options, pushSchema);
     const call = callOptions(options);
-    // Encode before the first await, because the caller may go on to modify the value.
+    // Encode before the first await, because the caller may modify the value later.
     const bytes = this.#items.encode(value);
     const priority = String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0");
     const delaySeconds = options.delaySeconds ?? 0;
