@@ -43,6 +43,7 @@ export {
 } from "./recipes/queue.ts";
 export type { QueueOptions } from "./recipes/queue-retries.ts";
 export { ReadWriteLock } from "./recipes/read-write-lock.ts";
+export type { ReceiptOptions } from "./recipes/receipts.ts";
 export { Schedule } from "./recipes/schedule.ts";
 export { Semaphore } from "./recipes/semaphore.ts";
 export type { ServiceCheck } from "./recipes/service-checks.ts";

@@ -79,6 +79,7 @@ function breakingClient(step: number, moment: Moment) {
 
 const keys = async () => (await observer.getAll({})).map(({ key }) => key);
 const hold = { ttlSeconds: 600 };
+const receipts = { receiptPrefix: "receipts/" };
 
 /** Acquires a free lock, then one that another client releases only once this one is waiting. */
 function locking(
@@ -114,7 +115,7 @@ function working(finish: (item: QueueItem<string>, queue: Queue) => Promise<bool
   };
 }
 
-/** For a write that cannot be retried: it is applied at most once, and a failure says so. */
+/** Checks that a write is applied once, or fails at one of the moments in `mayFail` and says so. */
 function atMostOnce(write: (etcd: Etcd) => Promise<unknown>, mayFail: Moment[]): Scenario {
   return async (etcd, moment) => {
     const error = await write(etcd).then(
@@ -191,6 +192,15 @@ const recipes: Record<string, Scenario> = {
     assert.ok(runs[0]! < runs[1]!);
     await observer.delete("name");
   },
+  "Counter with receipts": atMostOnce(
+    async (etcd) => assert.equal(await new Counter(etcd, "name", receipts).add(), 1),
+    [],
+  ),
+  "Topic with receipts": atMostOnce(async (etcd) => {
+    const revision = await new Topic(etcd, "name", receipts).publish("m");
+    assert.equal(revision, (await observer.entry("name"))?.revision);
+  }, []),
+  "Notice with receipts": atMostOnce((etcd) => new Notice(etcd, "name", receipts).give(), []),
   Counter: atMostOnce((etcd) => new Counter(etcd, "name").add(), ["after"]),
   Topic: atMostOnce((etcd) => new Topic(etcd, "name").publish("m"), ["before", "after"]),
   Notice: atMostOnce((etcd) => new Notice(etcd, "name").give(), ["before", "after"]),
@@ -218,6 +228,15 @@ for (const [name, run] of Object.entries(recipes)) {
     }
   });
 }
+
+test("concurrent additions with receipts are each applied once", async () => {
+  await server.reset();
+  const clients = [3, 4, 5, 6].map((step) => breakingClient(step, "after").etcd);
+  const add = (etcd: Etcd) => new Counter(etcd, "name", receipts).add();
+  const values = await Promise.all(clients.map(add));
+  for (const etcd of clients) etcd.close();
+  assert.deepEqual([values.toSorted((a, b) => a - b), await keys()], [[1, 2, 3, 4], ["name"]]);
+});
 
 test("a write that an unresponsive member holds is retried on another member", async () => {
   await using cluster = await startEtcd({ members: 3 });

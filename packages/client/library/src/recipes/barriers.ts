@@ -1,5 +1,6 @@
 /** Recipes that make processes wait for each other. */
 
+import type { Timers } from "@kvorum/base";
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
 import { waitForOwner } from "@kvorum/locks";
@@ -10,7 +11,9 @@ import type { Store } from "../store.ts";
 import { type HoldOptions, type LockHandle, withHoldingLease } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 import { nextChange } from "./next-change.ts";
+import type { ReceiptOptions } from "./receipts.ts";
 import { checkRecipe, misplacedHoldOptions } from "./schemas.ts";
+import { Topic, topicSchema } from "./topic.ts";
 import { withinTime } from "./within-time.ts";
 
 /** A barrier that blocks any number of waiters until its holder releases it or crashes. */
@@ -116,29 +119,26 @@ export interface Participation {
  * waiting later misses the notice.
  */
 export class Notice {
-  readonly #store: Store<string>;
-  readonly #key: Key;
+  readonly #topic: Topic;
+  readonly #timers: Timers;
 
   /** Creates a notice that is stored under the key `name`. */
-  constructor(store: Store<unknown>, name: Key);
-  constructor(store: Store<unknown>, name: Key, options?: unknown) {
-    checkRecipe("Notice", store, name, options);
-    this.#store = store.text();
-    this.#key = name;
+  constructor(store: Store<unknown>, name: Key, options?: ReceiptOptions) {
+    checkRecipe("Notice", store, name, options, topicSchema);
+    this.#topic = new Topic(store.text(), name, { ...options });
+    this.#timers = store.ports.timers;
   }
 
   /** Sends a notice with an optional text to all current waiters. */
   async give(text = "", options: CallOptions = {}): Promise<void> {
-    await this.#store.put(this.#key, text, options);
+    await this.#topic.publish(text, options);
   }
 
   /** Waits for the next notice and returns its text. */
   async next(options: WaitOptions = {}): Promise<string> {
     checkOptions("Notice.next()", options, callSchema);
-    return await withinTime(options, this.#store.ports.timers, async (limit) => {
-      for await (const change of this.#store.watch(this.#key, { only: "put", ...limit })) {
-        if (change.type === "put") return change.value;
-      }
+    return await withinTime(options, this.#timers, async (limit) => {
+      for await (const { message } of this.#topic.subscribe(limit)) return message;
       limit.signal?.throwIfAborted();
       throw new Error("the watch ended");
     });

@@ -1,10 +1,13 @@
 import { checkOptions, type Schema } from "@kvorum/base/options";
 import type { Key } from "../keys.ts";
-import type { CallOptions } from "../options.ts";
-import { signalRule, startRevisionRule } from "../schemas.ts";
+import { type CallOptions, callOptions } from "../options.ts";
+import { compoundSchema, signalRule, startRevisionRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
-import { checkRecipe } from "./schemas.ts";
+import { type ReceiptOptions, receiptRules, withReceipt } from "./receipts.ts";
+import { checkRecipe, misplacedHoldOptions } from "./schemas.ts";
 
+/** @internal */
+export const topicSchema: Schema = { options: receiptRules, mistakes: [misplacedHoldOptions] };
 const subscribeSchema: Schema = { options: { signal: signalRule, from: startRevisionRule } };
 
 /**
@@ -15,18 +18,25 @@ const subscribeSchema: Schema = { options: { signal: signalRule, from: startRevi
 export class Topic<Value = string> {
   readonly #store: Store<Value>;
   readonly #key: Key;
+  readonly #receiptPrefix: string | null;
 
   /** Creates a topic that is stored under the key `name`. Messages use the codec of `store`. */
-  constructor(store: Store<Value>, name: Key);
-  constructor(store: Store<Value>, name: Key, options?: unknown) {
-    checkRecipe("Topic", store, name, options);
+  constructor(store: Store<Value>, name: Key, options?: ReceiptOptions) {
+    checkRecipe("Topic", store, name, options, topicSchema);
+    this.#receiptPrefix = options?.receiptPrefix ?? null;
     this.#store = store;
     this.#key = name;
   }
 
   /** Publishes a message and returns its revision. */
   async publish(message: Value, options: CallOptions = {}): Promise<number> {
-    return (await this.#store.put(this.#key, message, options)).revision;
+    const prefix = this.#receiptPrefix;
+    if (prefix === null) return (await this.#store.put(this.#key, message, options)).revision;
+    checkOptions("Topic.publish()", options, compoundSchema);
+    const put = { put: this.#key, value: this.#store.encode(message) };
+    return (await withReceipt(this.#store.bytes(), prefix, callOptions(options), (once) =>
+      once(put),
+    ))!;
   }
 
   /**
