@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 test("boundToThisProcess() makes the kernel kill the child when its parent dies", {
   skip: existsSync("/usr/bin/setpriv") ? false : "no setpriv on this system",
@@ -16,12 +18,12 @@ test("boundToThisProcess() makes the kernel kill the child when its parent dies"
   `;
   const parent = spawn(process.execPath, ["--input-type=module", "-e", script]);
   const [line] = (await once(parent.stdout, "data")) as [Buffer];
-  const isRunning = (): boolean => {
-    const status = `/proc/${Number(line.toString())}/stat`;
-    // An exited process remains a zombie if nothing reaps it.
-    return existsSync(status) && !/\) [ZX] /.test(readFileSync(status, "latin1"));
-  };
-  assert.ok(isRunning());
+  const status = (): Promise<string> =>
+    readFile(`/proc/${Number(line.toString())}/stat`, "latin1").catch(() => "gone");
+  // The child is bound only once setpriv has started the program.
+  while (!/\(sleep\)|gone/.test(await status())) await setTimeout(5);
+  assert.match(await status(), /\(sleep\) [^ZX]/);
   parent.kill("SIGKILL");
-  while (isRunning()) await new Promise((resolve) => setImmediate(resolve));
+  // An exited process remains a zombie if nothing reaps it.
+  while (/\) [^ZX] /.test(await status())) await setTimeout(5);
 });
