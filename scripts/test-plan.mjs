@@ -29,6 +29,7 @@ export const QUICK = [
   "features/doctor/src/member/doctor-route",
   "features/example/src/example",
   "features/join/src/commands/remove",
+  "features/kubernetes/src/run",
   "features/limits/src/limits",
   "features/plain-api/src/keys",
   "features/pprof/src/pprof",

@@ -1,6 +1,6 @@
 /** Consensus as a pure state machine: messages and ticks in, effects out. */
 
-export { isConfChangeEntry } from "./confchange/conf-change.ts";
+export { decodeConfChange, isConfChangeEntry } from "./confchange/conf-change.ts";
 export type { ReadState } from "./core.ts";
 export {
   type EventSink,
