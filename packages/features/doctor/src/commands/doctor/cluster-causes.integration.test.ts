@@ -74,7 +74,7 @@ for (const [label, program] of [
         if (attempt === 10 || !ids.some((id) => id === "disk" || id === "writers")) return ids;
       }
     });
-    assert.deepEqual(unchecked, ["backups"]);
+    assert.deepEqual(unchecked, ["callers", "backups"]);
     etcd.close();
     await watching;
   });
