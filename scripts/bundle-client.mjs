@@ -3,7 +3,7 @@
 // modules, so that applications can bundle them and run them on other runtimes.
 
 import { createHash } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { commit, target } from "./bundle-options.mjs";
@@ -23,7 +23,7 @@ const options = {
   // traces stay readable.
   minify: true,
   keepNames: true,
-  lineLimit: 160,
+  lineLimit: 400,
   write: false,
   logLevel: "warning",
 };
@@ -41,6 +41,19 @@ function entryModule({ path, names, id }) {
     export const { ${names.join(", ")} } = shared;`;
 }
 
+/**
+ * Removes the statements with which `keepNames` names the generated protobuf functions. They are 5 %
+ * of the bundle, and esbuild cannot keep the names of some files only.
+ */
+function withoutCodecNames(code) {
+  const folder = join(packagesFolder, "core/proto/src/gen");
+  const generated = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
+  const names = new Set(generated.join("").match(/(?<=\bfunction )\w+/g));
+  return code.replace(/(?<=\}\n?)[\w$]+\(\s*[\w$]+,\s*"(\w+)"\);/g, (statement, name) =>
+    names.has(name) ? "" : statement,
+  );
+}
+
 export async function bundleClient() {
   const path = join(packagesFolder, CLIENT_MODULE);
   const plain = await build({ ...options, entryPoints: [path], format: "esm", metafile: true });
@@ -55,6 +68,6 @@ export async function bundleClient() {
   for (const { format, file, contents } of formats) {
     const stdin = { contents, resolveDir: root };
     const { outputFiles } = await build({ ...options, stdin, format });
-    writeFileSync(join(target, file), outputFiles[0].text);
+    writeFileSync(join(target, file), withoutCodecNames(outputFiles[0].text));
   }
 }
