@@ -35,3 +35,9 @@ export const LOG_LINES_PER_SECOND = 10;
 
 /** Prefixes, and caller rules, in one file. */
 export const MAX_RULES = 10_000;
+
+/**
+ * How many reads of a new caller pass a byte limit before the size of any response is known. The
+ * others wait for those responses.
+ */
+export const INITIAL_READS = 8;

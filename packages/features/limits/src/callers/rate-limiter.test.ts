@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import { MAX_CALLER_WAITERS, MAX_CALLER_WAITING_BYTES, MAX_WAIT_MS } from "../bounds.ts";
+import {
+  INITIAL_READS,
+  MAX_CALLER_WAITERS,
+  MAX_CALLER_WAITING_BYTES,
+  MAX_WAIT_MS,
+} from "../bounds.ts";
 import { type PacedRequest, RateLimiter } from "./rate-limiter.ts";
 
 function fixture(perSecond: number, bytesPerSecond = Infinity) {
@@ -58,11 +63,18 @@ test("a cost above the burst passes once, and is paid off before the next reques
 
 test("concurrent reads are charged the size of earlier responses in advance", () => {
   const { time, limiter, results, send } = fixture(Infinity, 1000);
-  limiter.chargeResponse(send(), 1000);
+  // The estimate becomes 500, the mean of this size and the initial 125.
+  limiter.chargeResponse(send(), 875);
   time.advance(1000);
   for (let i = 0; i < 5; i++) send();
   time.advance(MAX_WAIT_MS);
   assert.deepEqual(results, [0, 1000, 1000, 1500, 2000, "read-bytes-per-second"]);
+});
+
+test("only a few reads of a new caller pass before any response is counted", () => {
+  const { results, send } = fixture(Infinity, 1000);
+  for (let i = 0; i < 100; i++) send();
+  assert.equal(results.length, INITIAL_READS);
 });
 
 test("a caller's queue is bounded in requests and in bytes", () => {

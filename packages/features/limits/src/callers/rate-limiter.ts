@@ -6,6 +6,7 @@
 
 import type { Clock, Timers } from "@kvorum/base";
 import {
+  INITIAL_READS,
   MAX_CALLER_WAITERS,
   MAX_CALLER_WAITING_BYTES,
   MAX_WAIT_MS,
@@ -59,7 +60,7 @@ export class RateLimiter {
    * The size of recent responses. It is charged in advance, because otherwise any number of
    * concurrent large reads would pass before the first one is counted.
    */
-  #expectedBytes = 0;
+  #expectedBytes: number;
   /** The limit that made the most recent request wait. */
   #blocker: Excess | null = null;
 
@@ -71,6 +72,7 @@ export class RateLimiter {
     this.#pacing = pacing;
     this.#operations = meterOf(operations);
     this.#bytes = meterOf(bytes);
+    this.#expectedBytes = this.#bytes === null ? 0 : bytes!.perSecond / INITIAL_READS;
   }
 
   /** Whether a new limiter would behave the same. */
