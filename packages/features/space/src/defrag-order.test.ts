@@ -27,7 +27,7 @@ function clearance(
     const status: PublishedStatus = {
       id: String(id),
       version: "3.7.1",
-      kvorumVersion: "0.2.0",
+      kvorumVersion: "0.3.0",
       leaderId: "1",
       leaderSilenceMs: 0,
       isServing: true,

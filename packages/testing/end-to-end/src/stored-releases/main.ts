@@ -71,7 +71,7 @@ async function writeRelease(folder: string): Promise<void> {
 
 const [name, ...rest] = process.argv.slice(2);
 if (name === undefined || rest.length > 0 || !/^[\w.-]+$/.test(name) || /^\.+$/.test(name)) {
-  console.error("usage: main.js NAME, the release that the data is of, such as 0.2.0");
+  console.error("usage: main.js NAME, the release that the data is of, such as 0.3.0");
   process.exitCode = 2;
 } else {
   const folder = join(RELEASES_FOLDER, name);
