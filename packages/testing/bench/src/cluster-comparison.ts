@@ -11,7 +11,6 @@ import type { etcdserverpb } from "@kvorum/proto";
 import { Cluster, type ClusterMember, type ServerCommand } from "@kvorum/testkit";
 import type { CatchUpCase, ClusterCase } from "./bench-cases.ts";
 import {
-  benchFlags,
   type CaseOptions,
   type LoadTarget,
   type Measurement,
@@ -20,6 +19,7 @@ import {
 } from "./comparison.ts";
 import { runLoadProcess } from "./load-process.ts";
 import { LoadError } from "./load-run.ts";
+import { benchFlags } from "./server-flags.ts";
 
 export interface ClusterComparisonOptions extends CaseOptions {
   readonly servers: readonly ServerCommand[];
@@ -179,7 +179,7 @@ function startCluster(
 ): Promise<Cluster> {
   return Cluster.start({
     programs: Array.from({ length: MEMBERS }, () => command),
-    flags: [...benchFlags, ...options.flags],
+    flags: [...benchFlags(command), ...options.flags],
     parentDirectory: options.directory,
   });
 }

@@ -12,6 +12,7 @@ import type { LoadPlan, LoadResult, PrefillPlan } from "./load-plan.ts";
 import { runLoadProcess } from "./load-process.ts";
 import { LoadError } from "./load-run.ts";
 import { openFilesLimit, processUsage, totalCpuMs } from "./process-usage.ts";
+import { benchFlags } from "./server-flags.ts";
 
 export interface ComparisonOptions extends CaseOptions {
   readonly servers: readonly ServerCommand[];
@@ -53,9 +54,6 @@ export interface MemoryMeasurement {
   /** From spawn to the first successful health check on the filled store. */
   readonly startMs: number;
 }
-
-/** Flags added to the harness defaults, identical for every server. */
-export const benchFlags: readonly string[] = ["--quota-backend-bytes", "8589934592"];
 
 const KEY_BYTES = 16;
 const MEMORY_KEY_BYTES = 32;
@@ -293,7 +291,7 @@ export function prefillPlan(
 export function memberOptions(command: ServerCommand, directory: string | null): MemberOptions {
   return {
     command,
-    flags: benchFlags,
+    flags: benchFlags(command),
     parentDirectory: directory,
     startTimeoutMs: 120_000,
   };

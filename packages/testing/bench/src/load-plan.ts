@@ -37,6 +37,24 @@ export interface UnaryPlan extends LoadTarget {
   readonly indexing: boolean;
 }
 
+/** Returns a plan for one client on 5,000 keys, as the base for a scenario's plans. */
+export function smallLoad(target: Pick<UnaryPlan, "operation" | "port" | "seed">): UnaryPlan {
+  return {
+    ...target,
+    kind: "unary",
+    keyPrefix: "bench/",
+    keyBytes: 16,
+    keysCount: 5000,
+    valueBytes: 256,
+    connections: 1,
+    streams: 1,
+    warmUpMs: 0,
+    durationMs: 0,
+    pageKeys: 1,
+    indexing: true,
+  };
+}
+
 /** Writes every key once, in order, in transactions. */
 export interface PrefillPlan extends LoadTarget {
   readonly kind: "prefill";

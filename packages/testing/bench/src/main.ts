@@ -40,10 +40,10 @@ Compares Kvorum with the etcd on PATH, and its CPU time with that of the previou
   --previous COMMIT     also run the cases against this commit, which is built on first use
                         (default: ${PREVIOUS_RELEASE}, for the case "${CPU_CASE}" only)
   --rounds N            rounds of each case, with the servers in alternating order (default 3)
-  --seconds N           measured time per case and round (default 5)
+  --seconds N           measured time per case and round (default 2)
   --warm-up N           seconds of unmeasured load before each load case (default 1)
   --keys N              keys in the store of the load cases (default 100000)
-  --catch-up-entries N  entries that a member misses in the catch-up cases (default 500000)
+  --catch-up-entries N  entries that a member misses in the catch-up cases (default 100000)
   --memory-keys N       keys in the memory case (default 1000000)
   --h2load              add fixed-key cases that use nghttp2's h2load
   --directory PATH      parent of the data directories (default: the temporary directory)
@@ -145,12 +145,12 @@ async function measure(flags: Flags, { cases, servers, builds, log }: Plan): Pro
     log,
     rounds: count("rounds", 3, 1),
     warmUpMs: (quick ? 200 : 1000) * count("warm-up", 1, 1),
-    durationMs: 1000 * count("seconds", 5, 1),
+    durationMs: 1000 * count("seconds", 2, 1),
     keysCount: count("keys", 100_000, 10_000),
     watchPuts: quick ? 100 : 500,
     h2load: findProgram("h2load"),
   };
-  const entries = count("catch-up-entries", 500_000, 20_000);
+  const entries = count("catch-up-entries", 100_000, 20_000);
   const memoryKeys = count("memory-keys", 1_000_000, 20_000);
   const single = (...all: BenchCase[]) => all.filter((one) => cases.has(one.name));
   const cluster = (...all: ClusterCase[]) => all.filter((one) => cases.has(one.load.name));
@@ -168,7 +168,7 @@ async function measure(flags: Flags, { cases, servers, builds, log }: Plan): Pro
   const catchUps = await compareCatchUp({
     ...options,
     cases: catchUpCases.filter((one) => cases.has(one.name)),
-    rounds: count("rounds", 1, 1),
+    rounds: options.rounds,
     entries,
   });
   const memory = cases.has(MEMORY_CASE)

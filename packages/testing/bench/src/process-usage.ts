@@ -3,7 +3,7 @@
  * than Linux.
  */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 
 export interface ProcessUsage {
   /** Resident set size, including memory-mapped files. */
@@ -37,6 +37,33 @@ export function processUsage(pid: number): ProcessUsage | null {
 
 export function totalCpuMs(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + (processUsage(pid)?.cpuMs ?? 0), 0);
+}
+
+/**
+ * Returns a function that reports the CPU time of the processes since this call, in milliseconds.
+ * It reads the scheduler's nanosecond counters, because clock ticks are too coarse for an idle
+ * process. A thread that exits in between is not counted.
+ */
+export function startPreciseCpuMeter(pids: readonly number[]): () => number {
+  const before = threadTimesNs(pids);
+  return () =>
+    [...threadTimesNs(pids)].reduce((sum, [id, ns]) => sum + ns - (before.get(id) ?? 0), 0) / 1e6;
+}
+
+function threadTimesNs(pids: readonly number[]): Map<string, number> {
+  const times = new Map<string, number>();
+  for (const pid of pids) {
+    for (const id of readdirSync(`/proc/${pid}/task`)) {
+      try {
+        const schedstat = readFileSync(`/proc/${pid}/task/${id}/schedstat`, "latin1");
+        times.set(id, Number.parseInt(schedstat, 10));
+      } catch (error) {
+        const hasExited = !existsSync(`/proc/${pid}/task/${id}`);
+        if (!hasExited) throw error;
+      }
+    }
+  }
+  return times;
 }
 
 /** Returns the open-file limit of this process and its children. */

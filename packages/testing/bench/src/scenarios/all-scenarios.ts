@@ -10,16 +10,24 @@ import { callerScenarios } from "./first-callers.ts";
 import { floodScenario } from "./flood.ts";
 import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
+import { idleScenario } from "./idle.ts";
 import { kubeApiserverScenario } from "./kube-apiserver.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
 import { longWorkScenario } from "./long-work.ts";
+import { memberCountScenarios } from "./member-counts.ts";
+import { mutualTlsScenarios } from "./mutual-tls.ts";
 import { plainApiScenarios } from "./plain-api.ts";
 import type { Scenario } from "./scenario.ts";
+import { slowDiskScenarios } from "./slow-disk.ts";
 import { startScenario } from "./start.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
+  ...mutualTlsScenarios,
+  idleScenario,
+  ...slowDiskScenarios,
+  ...memberCountScenarios,
   startScenario,
   failoverScenario,
   ...callerScenarios,

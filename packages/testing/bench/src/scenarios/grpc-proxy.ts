@@ -6,11 +6,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { freePorts, isHealthy, kvorumServer, MemberProcess } from "@kvorum/testkit";
-import { benchFlags } from "../comparison.ts";
 import type { LoadResult, UnaryPlan, WatchPlan } from "../load-plan.ts";
 import { runLoadProcess } from "../load-process.ts";
 import { LoadError } from "../load-run.ts";
 import { processUsage } from "../process-usage.ts";
+import { benchFlags } from "../server-flags.ts";
 import type { Figure, Scenario, ScenarioSite } from "./scenario.ts";
 
 const START_LIMIT_MS = 30_000;
@@ -59,10 +59,11 @@ async function startProxy(
 
 /** Starts the backend member, which is the same for both proxies. */
 async function startMember(site: ScenarioSite): Promise<MemberProcess> {
-  const { command, directory } = site.options;
+  const { directory } = site.options;
+  const command = kvorumServer() ?? site.options.command;
   const member = await MemberProcess.start({
-    command: kvorumServer() ?? command,
-    flags: benchFlags,
+    command,
+    flags: benchFlags(command),
     parentDirectory: directory,
     startTimeoutMs: START_LIMIT_MS,
   });

@@ -11,10 +11,11 @@ import {
   MemberProcess,
   type ServerCommand,
 } from "@kvorum/testkit";
-import { benchFlags } from "../comparison.ts";
+import { LoadError } from "../load-run.ts";
+import { benchFlags } from "../server-flags.ts";
 import { BusyLoops } from "./busy-loops.ts";
 
-export type FigureUnit = "/s" | "ms" | "µs" | "MB" | "MB/s" | "count";
+export type FigureUnit = "/s" | "ms" | "µs" | "MB" | "MB/s" | "ms/s" | "%" | "count";
 
 export interface Figure {
   readonly name: string;
@@ -32,6 +33,27 @@ export function latencyFigures(
     { name: `${what}, p50`, value: p50Us / 1000, unit: "ms", better: "less" },
     { name: `${what}, p99`, value: p99Us / 1000, unit: "ms", better: "less" },
   ];
+}
+
+/** The figures of a closed-loop load. `cpuUs` is the members' CPU time per request. */
+export function loadFigures(
+  load: { readonly perSecond: number; readonly p50Us: number; readonly p99Us: number },
+  cpuUs: number,
+): Figure[] {
+  return [
+    { name: "throughput", value: load.perSecond, unit: "/s", better: "more" },
+    { name: "p50", value: load.p50Us / 1000, unit: "ms", better: "less" },
+    { name: "p99", value: load.p99Us / 1000, unit: "ms", better: "less" },
+    { name: "CPU", value: cpuUs, unit: "µs", better: "less" },
+  ];
+}
+
+/** @throws LoadError if a member has exited. */
+export function pidsOf(cluster: Cluster): number[] {
+  return cluster.members.map(({ pid, label }) => {
+    if (pid === null) throw new LoadError(`${label} died\n${cluster.logs()}`);
+    return pid;
+  });
 }
 
 export interface Scenario {
@@ -84,7 +106,7 @@ export class ScenarioSite {
     const { command, directory } = this.options;
     const member = await MemberProcess.start({
       command,
-      flags: [...benchFlags, ...flags],
+      flags: [...benchFlags(command), ...flags],
       parentDirectory: directory,
       startTimeoutMs: 120_000,
       ...options,
@@ -93,12 +115,16 @@ export class ScenarioSite {
     return member;
   }
 
-  /** Starts a three-member cluster with an empty store and waits until it is serving. */
-  async startCluster(flags: readonly string[] = []): Promise<Cluster> {
+  /** Starts a cluster with an empty store and waits until it is serving. */
+  async startCluster(
+    flags: readonly string[] = [],
+    { size = 3, hasTls = false } = {},
+  ): Promise<Cluster> {
     const { command, directory } = this.options;
     const cluster = await Cluster.start({
-      programs: [command, command, command],
-      flags: [...benchFlags, ...flags],
+      programs: Array.from({ length: size }, () => command),
+      hasTls,
+      flags: [...benchFlags(command), ...flags],
       parentDirectory: directory,
     });
     this.#disposals.push(() => cluster.dispose());

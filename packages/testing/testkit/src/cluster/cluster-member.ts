@@ -28,6 +28,11 @@ export interface MemberPlace {
   readonly launcher: readonly string[];
   /** The peer URL to advertise, or null to advertise the listen address. */
   readonly advertisedPeerUrl: string | null;
+  /**
+   * If set, the member also serves clients over TLS on this port, and its peer port uses TLS. The
+   * harness keeps using `clientPort`.
+   */
+  readonly tlsClientPort?: number;
 }
 
 /** The initial cluster configuration passed to a member at startup. */
@@ -98,7 +103,18 @@ export class ClusterMember {
 
   /** The peer URL advertised to other members. */
   get peerUrl(): string {
-    return this.place.advertisedPeerUrl ?? `http://${this.place.host}:${this.place.peerPort}`;
+    return this.place.advertisedPeerUrl ?? this.#listenPeerUrl;
+  }
+
+  /** The URL of the TLS client port, or null if the member has none. */
+  get tlsClientUrl(): string | null {
+    const { host, tlsClientPort } = this.place;
+    return tlsClientPort === undefined ? null : `https://${host}:${tlsClientPort}`;
+  }
+
+  get #listenPeerUrl(): string {
+    const { host, peerPort, tlsClientPort } = this.place;
+    return `${tlsClientPort === undefined ? "http" : "https"}://${host}:${peerPort}`;
   }
 
   get pid(): number | null {
@@ -128,20 +144,19 @@ export class ClusterMember {
   }
 
   get argv(): readonly string[] {
-    const { host, clientPort, peerPort, launcher } = this.place;
     return [
-      ...launcher,
+      ...this.place.launcher,
       ...this.command.argv,
       "--name",
       this.name,
       "--data-dir",
       this.dataDirectory,
       "--listen-client-urls",
-      `http://${host}:${clientPort}`,
+      [this.clientUrl, this.tlsClientUrl].filter((url) => url !== null).join(),
       "--advertise-client-urls",
       this.clientUrl,
       "--listen-peer-urls",
-      `http://${host}:${peerPort}`,
+      this.#listenPeerUrl,
       "--initial-advertise-peer-urls",
       this.peerUrl,
       "--initial-cluster",

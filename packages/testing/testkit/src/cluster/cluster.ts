@@ -36,6 +36,11 @@ export interface ClusterOptions {
    */
   readonly relaySeed?: number | null;
   readonly parentDirectory?: string | null;
+  /**
+   * Uses TLS between peers and adds a TLS client port to each member. `flags` must name the
+   * certificates. Only supported on loopback, without relays.
+   */
+  readonly hasTls?: boolean;
 }
 
 /** The state that all members agree on. */
@@ -62,12 +67,14 @@ export class Cluster {
   readonly #relaySeed: number | null;
   readonly #flags: readonly string[];
   readonly #parentDirectory: string | null;
+  readonly #hasTls: boolean;
 
   private constructor(options: ClusterOptions) {
     this.network = options.network ?? null;
     this.#relaySeed = options.relaySeed ?? null;
     this.#flags = options.flags ?? [];
     this.#parentDirectory = options.parentDirectory ?? null;
+    this.#hasTls = options.hasTls ?? false;
   }
 
   /** Starts a cluster and resolves when every member is serving. */
@@ -282,11 +289,12 @@ export class Cluster {
    */
   async place(index: number): Promise<MemberPlace> {
     if (this.network === null) {
-      const [clientPort, peerPort] = await freePorts(2);
+      const [clientPort, peerPort, tlsClientPort] = await freePorts(this.#hasTls ? 3 : 2);
       return {
         host: "127.0.0.1",
         clientPort: clientPort!,
         peerPort: peerPort!,
+        ...(tlsClientPort === undefined ? {} : { tlsClientPort }),
         launcher: [],
         advertisedPeerUrl: null,
       };

@@ -1,0 +1,42 @@
+/** Runs etcd's own load generator, `tools/benchmark`, which uses the Go client. */
+
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { LoadError } from "./load-run.ts";
+
+/** The name of the executable. `.ci/run` builds it from the test kit's peers/go-etcd/benchmark. */
+export const ETCD_BENCHMARK = "etcd-benchmark";
+
+/** The Go client retries forever if it cannot connect. */
+const TIMEOUT_MS = 120_000;
+
+export interface BenchmarkReport {
+  readonly perSecond: number;
+  readonly p50Us: number;
+  readonly p99Us: number;
+}
+
+/** @throws Error if the program fails or times out, or if any request fails. */
+export async function runEtcdBenchmark(args: readonly string[]): Promise<BenchmarkReport> {
+  const { stdout } = await promisify(execFile)(ETCD_BENCHMARK, [...args, "--precise"], {
+    timeout: TIMEOUT_MS,
+    maxBuffer: 1 << 26,
+  });
+  return parseReport(stdout);
+}
+
+/** @throws LoadError if the report lists failed requests, which the exit status does not show. */
+export function parseReport(output: string): BenchmarkReport {
+  const errorsAt = output.indexOf("Error distribution");
+  if (errorsAt >= 0) throw new LoadError(`${ETCD_BENCHMARK}: ${output.slice(errorsAt)}`);
+  const numberAfter = (label: string): number => {
+    const value = Number(new RegExp(`^ +${label}\\s+(\\S+)`, "m").exec(output)?.[1]);
+    if (value > 0) return value;
+    throw new LoadError(`no "${label}" in the output of ${ETCD_BENCHMARK}:\n${output}`);
+  };
+  return {
+    perSecond: numberAfter("Requests/sec:"),
+    p50Us: 1e6 * numberAfter("50% in"),
+    p99Us: 1e6 * numberAfter("99% in"),
+  };
+}

@@ -1,0 +1,74 @@
+/**
+ * Loads three members with etcd's own benchmark program, with mutual TLS on the client and peer
+ * ports. The clients connect to the leader. The program connects when it sends its first
+ * requests, so the figures include the TLS handshakes.
+ */
+
+import { OpensslCa, TemporaryDirectory } from "@kvorum/testkit";
+import { ETCD_BENCHMARK, runEtcdBenchmark } from "../etcd-benchmark.ts";
+import { totalCpuMs } from "../process-usage.ts";
+import { loadFigures, pidsOf, type Scenario } from "./scenario.ts";
+
+const CONNECTIONS = 100;
+const RANGE_KEY = "key";
+/** The warm-up's number of requests, as a share of the measured requests. */
+const WARM_UP_SHARE = 2 / 3;
+
+interface Load {
+  readonly args: readonly string[];
+  readonly clients: number;
+  /** The program has no time limit. It sends this many requests per second of `durationMs`. */
+  readonly nominalPerSecond: number;
+}
+
+function put(valueBytes: number): string[] {
+  return ["put", "--key-size=16", "--key-space-size=100000", `--val-size=${valueBytes}`];
+}
+
+function scenario(name: string, load: Load): Scenario {
+  return {
+    name: `mutual TLS ${name}`,
+    needs: ETCD_BENCHMARK,
+    async run(site) {
+      const { durationMs, isQuick } = site.options;
+      const directory = TemporaryDirectory.create({ name: "bench-tls" });
+      site.onDispose(async () => directory.remove());
+      const ca = new OpensslCa(directory.path);
+      const issue = (name: string) =>
+        ca.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
+      const [member, client] = [issue("member"), issue("client")];
+      const flags = ["--", "--peer-"].flatMap((prefix) => [
+        `${prefix}cert-file=${member.cert}`,
+        `${prefix}key-file=${member.key}`,
+        `${prefix}trusted-ca-file=${ca.cert}`,
+        `${prefix}client-cert-auth`,
+      ]);
+      const cluster = await site.startCluster(flags, { hasTls: true });
+      const leader = await cluster.leader();
+      const control = await leader.control();
+      await control.invoke("KV/Put", { key: Buffer.from(RANGE_KEY), value: Buffer.alloc(256) });
+      const send = (total: number) =>
+        runEtcdBenchmark([
+          ...load.args,
+          `--total=${total}`,
+          `--clients=${isQuick ? 10 : load.clients}`,
+          `--conns=${isQuick ? 2 : CONNECTIONS}`,
+          `--endpoints=${leader.tlsClientUrl}`,
+          `--cacert=${ca.cert}`,
+          `--cert=${client.cert}`,
+          `--key=${client.key}`,
+        ]);
+      const total = isQuick ? 200 : Math.round((load.nominalPerSecond * durationMs) / 1000);
+      if (!isQuick) await send(Math.round(WARM_UP_SHARE * total));
+      const beforeMs = totalCpuMs(pidsOf(cluster));
+      const report = await send(total);
+      return loadFigures(report, (1000 * (totalCpuMs(pidsOf(cluster)) - beforeMs)) / total);
+    },
+  };
+}
+
+export const mutualTlsScenarios: readonly Scenario[] = [
+  scenario("put 256 B", { args: put(256), clients: 1000, nominalPerSecond: 10_000 }),
+  scenario("put 8 KB", { args: put(8192), clients: 100, nominalPerSecond: 2500 }),
+  scenario("range", { args: ["range", RANGE_KEY], clients: 1000, nominalPerSecond: 15_000 }),
+];
