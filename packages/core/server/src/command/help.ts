@@ -1,5 +1,6 @@
 /** The --help output: a short usage message for stderr and the list of all flags for stdout. */
 
+import { featureGates } from "../config/feature-gates.ts";
 import type { FlagKind } from "../config/flag-kinds.ts";
 import { environmentName, type FlagSpec, type FlagTable, serverFlags } from "../config/flags.ts";
 import { formatDurationMs } from "../config/go-values.ts";
@@ -35,7 +36,10 @@ export function flagsText(extensionFlags: FlagTable = {}): string {
     );
     text += `${group}:\n${lines.join("")}\n`;
   }
-  return text;
+  const gates = Object.entries(featureGates).map(
+    ([name, { stage, enabled, help }]) => `  ${name}=${enabled} (${stage})\n    ${help}\n`,
+  );
+  return `${text}Feature gates:\n${gates.join("")}\n`;
 }
 
 export interface FlagDescription {

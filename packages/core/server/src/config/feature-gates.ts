@@ -8,18 +8,56 @@ import { parseBool, ValueError } from "@kvorum/base";
 interface Gate {
   readonly stage: "ALPHA" | "BETA";
   readonly enabled: boolean;
+  /** The description in --help and the manual. */
+  readonly help: string;
 }
 
 export const featureGates = {
-  CompactHashCheck: { stage: "ALPHA", enabled: false },
-  FastLeaseKeepAlive: { stage: "BETA", enabled: true },
-  InitialCorruptCheck: { stage: "ALPHA", enabled: false },
-  LeaseCheckpoint: { stage: "ALPHA", enabled: false },
-  LeaseCheckpointPersist: { stage: "ALPHA", enabled: false },
-  PriorityRequest: { stage: "ALPHA", enabled: false },
-  SetMemberLocalAddr: { stage: "ALPHA", enabled: false },
-  StopGRPCServiceOnDefrag: { stage: "ALPHA", enabled: false },
-  TxnModeWriteWithSharedBuffer: { stage: "BETA", enabled: true },
+  CompactHashCheck: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "The leader compares the members' hashes of each compacted revision, every --compact-hash-check-time, and raises CORRUPT if they differ.",
+  },
+  FastLeaseKeepAlive: {
+    stage: "BETA",
+    enabled: true,
+    help: "Renew an existing lease without waiting for committed entries to be applied.",
+  },
+  InitialCorruptCheck: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "At a restart, compare this member's hash with its peers' before serving clients, and exit if they differ.",
+  },
+  LeaseCheckpoint: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "Write the remaining TTL of long leases to the log every five minutes, so that a new leader does not restart it.",
+  },
+  LeaseCheckpointPersist: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "Store lease checkpoints even if the cluster version is below 3.6. Requires LeaseCheckpoint.",
+  },
+  PriorityRequest: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "Accept lease revocations while other writes are rejected because of overload.",
+  },
+  SetMemberLocalAddr: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "Connect to peers from the IP address in --initial-advertise-peer-urls.",
+  },
+  StopGRPCServiceOnDefrag: {
+    stage: "ALPHA",
+    enabled: false,
+    help: "Report NOT_SERVING to gRPC health checks during defragmentation.",
+  },
+  TxnModeWriteWithSharedBuffer: {
+    stage: "BETA",
+    enabled: true,
+    help: "Accepted for compatibility; has no effect.",
+  },
 } as const satisfies { readonly [name: string]: Gate };
 
 export type FeatureGate = keyof typeof featureGates;
