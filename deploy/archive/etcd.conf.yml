@@ -1,8 +1,9 @@
-# For `etcd --config-file etcd.conf.yml`: flags without their dashes. With a file, flags
-# and variables are ignored. `etcd --help` lists them all; these are the ones that a cluster needs.
+# For `etcd --config-file etcd.conf.yml`. Each key is a flag without its leading dashes; `etcd --help`
+# lists them all. With a file, flags and ETCD_* variables are ignored.
 name: infra0
 data-dir: /var/lib/etcd/default
 
+# In a cluster, replace 127.0.0.1 with an address that clients and the other members can reach.
 listen-client-urls: http://127.0.0.1:2379
 advertise-client-urls: http://127.0.0.1:2379
 listen-peer-urls: http://127.0.0.1:2380
@@ -19,14 +20,24 @@ quota-backend-bytes: 2147483648
 auto-compaction-mode: periodic
 auto-compaction-retention: 8h
 
-# For https URLs:
-# client-transport-security:
-#   cert-file: /etc/etcd/server.crt
-#   key-file: /etc/etcd/server.key
-#   trusted-ca-file: /etc/etcd/ca.crt
-#   client-cert-auth: true
-# peer-transport-security:
-#   cert-file: /etc/etcd/peer.crt
-#   key-file: /etc/etcd/peer.key
-#   trusted-ca-file: /etc/etcd/ca.crt
-#   client-cert-auth: true
+# Health checks and metrics on a separate port, without client certificates.
+#listen-metrics-urls: http://127.0.0.1:2381
+#feature-gates: InitialCorruptCheck=true,CompactHashCheck=true
+
+# For https URLs.
+#client-transport-security:
+#  cert-file: /etc/etcd/server.crt
+#  key-file: /etc/etcd/server.key
+#  trusted-ca-file: /etc/etcd/ca.crt
+#  client-cert-auth: true
+#peer-transport-security:
+#  cert-file: /etc/etcd/peer.crt
+#  key-file: /etc/etcd/peer.key
+#  trusted-ca-file: /etc/etcd/peer-ca.crt
+#  client-cert-auth: true
+
+# Settings that Kvorum adds to etcd's.
+#auto-defrag: true
+#auto-space-recovery: true
+#backup-url: file:///var/backups/etcd
+#audit-log-path: /var/lib/etcd/audit.log

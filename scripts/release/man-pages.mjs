@@ -3,23 +3,18 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
+import {
+  defaultText,
+  etcdctl,
+  etcdutl,
+  kvorum,
+  memberFlags,
+  proxies,
+  variableName,
+  visibleSubcommands,
+} from "../command-tables.mjs";
 import { root } from "../workspaces.mjs";
 import { releaseTime } from "./tar.mjs";
-
-const compiled = (path) => import(pathToFileURL(join(root, "packages", path)).href);
-const { defaultText } = await compiled("commands/kit/dist/help.js");
-const { extensions } = await compiled("features/registry/dist/index.js");
-const { flagsOf } = await compiled("core/server/dist/extensions/index.js");
-const { flagsByGroup } = await compiled("core/server/dist/command/help.js");
-const { root: proxies } = await compiled("commands/proxy/dist/command/command-table.js");
-const { root: etcdctl } = await compiled("commands/etcdctl/dist/command-table.js");
-const { globalFlags: etcdctlFlags } = await compiled("commands/etcdctl/dist/global-flags.js");
-const { variableName } = await compiled("commands/etcdctl/dist/environment.js");
-const { root: etcdutl } = await compiled("commands/etcdutl/dist/command-table.js");
-const { globalFlags: etcdutlFlags } = await compiled("commands/etcdutl/dist/global-flags.js");
-const { root: kvorum } = await compiled("commands/kvorum/dist/command-table.js");
-const { globalFlags: kvorumFlags } = await compiled("features/kit/dist/command/flags.js");
 
 const pages = { etcd: etcdPage, etcdctl: etcdctlPage, etcdutl: etcdutlPage, kvorum: kvorumPage };
 const folder = process.argv[2];
@@ -28,7 +23,7 @@ for (const [name, write] of Object.entries(pages)) {
 }
 
 function etcdPage() {
-  const flags = [...flagsByGroup(flagsOf(extensions))].flatMap(([group, described]) => [
+  const flags = [...memberFlags].flatMap(([group, described]) => [
     `.SS ${roff(group)}`,
     ...described.flatMap(({ name, defaultValue, meaning, variable }) =>
       entry(`--${name} '${defaultValue}'`, `${meaning} [${variable}]`),
@@ -65,10 +60,10 @@ function etcdctlPage() {
     section("SYNOPSIS"),
     ...synopsis(["etcdctl <command> [flags]"]),
     section("COMMANDS"),
-    ...commands(etcdctl, "etcdctl"),
+    ...commands(etcdctl.root, "etcdctl"),
     section("GLOBAL FLAGS"),
     "A flag takes precedence over its environment variable.",
-    ...etcdctlFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
+    ...etcdctl.globalFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
     section("EXIT STATUS"),
     ...exitCodes.flatMap(([code, meaning]) => entry(code, meaning)),
     ...seeAlso("etcd", "etcdutl"),
@@ -82,22 +77,22 @@ function etcdutlPage() {
     section("DESCRIPTION"),
     "Works offline. Stop a member before working on its data directory.",
     section("COMMANDS"),
-    ...commands(etcdutl, "etcdutl"),
+    ...commands(etcdutl.root, "etcdutl"),
     section("GLOBAL FLAGS"),
-    ...etcdutlFlags.flatMap((flag) => flagEntry(flag)),
+    ...etcdutl.globalFlags.flatMap((flag) => flagEntry(flag)),
     ...seeAlso("etcd", "etcdctl"),
   ]);
 }
 
 function kvorumPage() {
-  return page("kvorum", kvorum.summary, [
+  return page("kvorum", kvorum.root.summary, [
     section("SYNOPSIS"),
     ...synopsis(["kvorum <command> [flags]"]),
     section("COMMANDS"),
-    ...commands(kvorum, "kvorum"),
+    ...commands(kvorum.root, "kvorum"),
     section("GLOBAL FLAGS"),
     "These are the flags and environment variables of etcdctl. A flag takes precedence.",
-    ...kvorumFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
+    ...kvorum.globalFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
     ...seeAlso("etcd", "etcdctl", "etcdutl"),
   ]);
 }
@@ -111,20 +106,17 @@ function page(name, summary, lines) {
 
 /** Returns the roff lines for the subcommands of `command`, sorted by name, each with its flags. */
 function commands(command, name) {
-  return [...(command.subcommands ?? [])]
-    .filter(({ isHidden }) => isHidden !== true)
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap((sub) => {
-      const path = `${name} ${sub.name}`;
-      if (sub.subcommands !== undefined) {
-        const shared = (sub.groupFlags ?? []).flatMap((flag) => flagEntry(flag));
-        const heading = shared.length === 0 ? [] : [`.SS ${roff(path)}`, roff(sub.summary)];
-        return [...heading, ...shared, ...commands(sub, path)];
-      }
-      const usage = sub.positionals === undefined ? path : `${path} ${sub.positionals}`;
-      const flags = [...(sub.flags ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1));
-      return [`.SS ${roff(usage)}`, roff(sub.summary), ...flags.flatMap((f) => flagEntry(f))];
-    });
+  return visibleSubcommands(command).flatMap((sub) => {
+    const path = `${name} ${sub.name}`;
+    if (sub.subcommands !== undefined) {
+      const shared = (sub.groupFlags ?? []).flatMap((flag) => flagEntry(flag));
+      const heading = shared.length === 0 ? [] : [`.SS ${roff(path)}`, roff(sub.summary)];
+      return [...heading, ...shared, ...commands(sub, path)];
+    }
+    const usage = sub.positionals === undefined ? path : `${path} ${sub.positionals}`;
+    const flags = [...(sub.flags ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return [`.SS ${roff(usage)}`, roff(sub.summary), ...flags.flatMap((f) => flagEntry(f))];
+  });
 }
 
 function flagEntry(flag, remark = "") {

@@ -33,7 +33,7 @@ function settingsOf(environment: Environment, ...flags: readonly string[]): Serv
     sink: { write: (text) => void (log += text), flush(): void {}, close(): void {} },
   });
   assert.ok(decision.action === "start", log);
-  assert.doesNotMatch(log, /unrecognized|deprecated/);
+  assert.doesNotMatch(log, /unrecognized|deprecated|has no effect/);
   return decision.config;
 }
 

@@ -29,16 +29,17 @@ etcdctl() {
 /** Long timeouts, because members start slowly on a busy host. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
-/**
- * Runs the shell blocks of a page and returns their output. Any processes that they start are
- * killed afterwards.
- */
+/** Runs the shell blocks of a page and returns their output. */
 function runPage(options: { readonly page: string; readonly before: string }): string {
   const text = readFileSync(join(repositoryRoot, options.page), "utf8");
   const blocks = [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
   assert.ok(blocks.length > 0, options.page);
+  return runScript([options.before, LONG_TIMEOUTS, "set -x", ...blocks].join("\n"));
+}
+
+/** Returns the output of a script. Any processes that it starts are killed afterwards. */
+function runScript(script: string): string {
   using directory = TemporaryDirectory.create({ name: "manual" });
-  const script = [options.before, LONG_TIMEOUTS, "set -x", ...blocks].join("\n");
   const apart = ["--net", "--mount", "--pid", "--fork", "--mount-proc"];
   return execFileSync("unshare", [...apart, "bash", "-euo", "pipefail", "-c", script], {
     cwd: directory.path,
@@ -70,7 +71,11 @@ for (const [page, expected] of [
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
   ["docs/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
-  ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
+  ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\nOK\nteam-a\/color\nblue\n$/],
+  [
+    "docs/json-gateway.md",
+    /"value":"Ymx1ZQ==".*\},"count":"1".*"succeeded":true.*"TTL":"60".*"events":.*"deleted":"1"\}\n$/s,
+  ],
   [
     "docs/service-discovery.md",
     /yes +passing\nweb-1: check http is critical: .*connection refused\n$/,
@@ -82,7 +87,7 @@ for (const [page, expected] of [
   });
 }
 
-test("the generated reference pages are up to date", () => {
+test("the generated pages and blocks are up to date", () => {
   const script = join(repositoryRoot, "scripts/generate-docs.mjs");
   assert.equal(execFileSync(process.execPath, [script, "--check"], { encoding: "utf8" }), "");
 });
@@ -93,12 +98,42 @@ test("the backup manual's commands restore the data", { skip }, () => {
   assert.match(printed, /greeting\nhello\n$/);
 });
 
-test("the security manual's TLS walkthrough works", {
+test("the security manual's walkthrough of TLS, roles and JWT works", {
   skip: skip || skipWithout("openssl"),
 }, () => {
   const printed = runPage({ page: "docs/security.md", before: "ip link set lo up" });
   assert.match(printed, /^OK\nrejected without a certificate\n/);
-  assert.match(printed, /app\/mode\non\ndenied outside app\/\n$/);
+  assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
+});
+
+test("a member starts with every setting of the sample configuration file", {
+  skip: skip || skipWithout("openssl"),
+}, () => {
+  const sample = readFileSync(join(repositoryRoot, "deploy/archive/etcd.conf.yml"), "utf8");
+  const enabled = sample
+    .replace(/^#(?: \S.*)?/gm, "")
+    .replace(
+      /^((?:listen|advertise)-client|.*-peer-urls|initial-cluster:)(.*)http:/gm,
+      "$1$2https:",
+    )
+    .replace(/\/etc\/etcd\/[\w-]+/g, "tls")
+    .replaceAll("/var/", "$PWD/");
+  const printed = runScript(`
+ip link set lo up
+mkdir -p lib/etcd
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=infra0 \\
+  -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.crt
+cat > etcd.conf.yml <<END
+${enabled}
+END
+etcd --config-file etcd.conf.yml 2> etcd.log &
+export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=tls.crt ETCDCTL_CERT=tls.crt ETCDCTL_KEY=tls.key
+etcdctl put greeting hello
+curl -sS 127.0.0.1:2381/metrics | grep 'feature_enabled.*CompactHashCheck'
+kvorum backup now
+grep -E 'has no effect|deprecated' etcd.log || echo "no ignored settings"
+`);
+  assert.match(printed, /^OK\n.*CompactHashCheck.* 1\nArchived .*\nno ignored settings\n$/);
 });
 
 test("the README's commands work, including its cluster alongside a running member", {

@@ -1,0 +1,112 @@
+// The reference pages of the commands: docs/flags.md and docs/commands.
+
+import {
+  etcdctl,
+  etcdctlV2,
+  etcdutl,
+  kvorum,
+  memberFlags,
+  proxies,
+  visibleSubcommands,
+} from "../command-tables.mjs";
+import { describeFlag, flagTable } from "./flag-tables.mjs";
+import { blocks, escaped, NOTICE, table } from "./markdown.mjs";
+
+export function commandPages() {
+  return {
+    "docs/flags.md": flagsPage(),
+    "docs/commands/etcdctl.md": toolPage(
+      etcdctl,
+      `Sends requests to a cluster. Each global flag has an environment variable: \`--endpoints\` is \`ETCDCTL_ENDPOINTS\`.
+The flag takes precedence. The [v2 commands](etcdctl-v2.md) have a separate page.`,
+    ),
+    "docs/commands/etcdctl-v2.md": v2Page(),
+    "docs/commands/etcdutl.md": toolPage(
+      etcdutl,
+      "Works offline, on snapshot files and on the data directory of a stopped member.",
+    ),
+    "docs/commands/kvorum.md": toolPage(
+      kvorum,
+      "Runs the commands that Kvorum adds to etcd's. The global flags read etcdctl's `ETCDCTL_*` variables.",
+    ),
+  };
+}
+
+function flagsPage() {
+  const proxyCommands = visibleSubcommands(proxies).flatMap((proxy) =>
+    entries(proxy, `etcd ${proxy.name}`),
+  );
+  return blocks(
+    "# Flags",
+    NOTICE,
+    `These are the flags of \`etcd\`. A member also reads them from [environment variables or a file](configuration.md); the
+two proxy commands do not. [etcdctl](commands/etcdctl.md), [etcdutl](commands/etcdutl.md) and
+[kvorum](commands/kvorum.md) have separate pages.`,
+    ...[...memberFlags].map(([group, flags]) => blocks(`## ${group}`, flagTable(flags))),
+    ...proxyCommands.map(section),
+  );
+}
+
+function toolPage({ root, globalFlags }, introduction, title = root.name) {
+  const index = visibleSubcommands(root).map(({ name, summary }) => [
+    `[${name}](#${root.name}-${name})`,
+    escaped(summary),
+  ]);
+  return blocks(
+    `# ${title}`,
+    NOTICE,
+    introduction,
+    table(["Command", "Description"], index),
+    "## Global flags",
+    flagTable(globalFlags.map(describeFlag)),
+    ...entries(root, root.name).map(section),
+  );
+}
+
+/** Converts the v2 tables, which have their own types, to those of the command kit. */
+function v2Page() {
+  const flagOf = ({ name, aliases, initial = "", help }) => ({
+    name,
+    aliases,
+    defaultValue: initial,
+    usage: help,
+  });
+  const commandOf = ({ name, usage, help, options = [], subcommands }) => ({
+    name,
+    positionals: usage,
+    summary: help[0].toUpperCase() + help.slice(1),
+    flags: options.map(flagOf),
+    subcommands: subcommands?.map(commandOf),
+  });
+  const root = { name: "etcdctl", subcommands: etcdctlV2.commands.map(commandOf) };
+  return toolPage(
+    { root, globalFlags: etcdctlV2.globalOptions.map(flagOf) },
+    `\`etcdctl\` uses the [v2 API](../v2.md) if \`ETCDCTL_API=2\` is set, or if the command exists only on this page. Global
+flags go before the command.`,
+    "etcdctl for the v2 API",
+  );
+}
+
+/** Lists the commands below `parent`, depth first, each with its full name. */
+function entries(parent, parentName, depth = 1) {
+  return visibleSubcommands(parent).flatMap((command) => {
+    const name = `${parentName} ${command.name}`;
+    return [{ command, name, depth }, ...entries(command, name, depth + 1)];
+  });
+}
+
+function section({ command, name, depth }) {
+  const { summary, positionals, notes, flags = [], groupFlags = [] } = command;
+  return blocks(
+    `${"#".repeat(depth + 1)} ${name}`,
+    `${escaped(summary)}.${groupFlags.length === 0 ? "" : " Every subcommand takes these flags:"}`,
+    positionals ? `\`\`\`text\n${name} ${positionals}\n\`\`\`` : "",
+    flagTable([...groupFlags, ...flags].map(describeFlag)),
+    notes === undefined ? "" : formatNotes(notes),
+  );
+}
+
+/** Notes with indented lines, such as examples, keep their layout. */
+function formatNotes(notes) {
+  return /^[ \t]/m.test(notes) ? `\`\`\`text\n${notes}\n\`\`\`` : escaped(notes);
+}
