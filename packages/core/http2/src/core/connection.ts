@@ -21,6 +21,7 @@
  * and `Http2Stream` for stream payloads.
  */
 
+import { DelayedBdpAck } from "./bdp-ping.ts";
 import { plainView } from "./byte-copy.ts";
 import { FrameReader } from "./frame-reader.ts";
 import { type FrameHost, FrameRules } from "./frame-rules.ts";
@@ -100,6 +101,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   readonly #role: ConnectionRole;
   readonly #memory: MemoryAccount;
   readonly #keepAlive: KeepAlive;
+  readonly #bdpAck: DelayedBdpAck;
   readonly #rules: FrameRules;
   readonly #reader: FrameReader;
   readonly #glitches: TokenBucket;
@@ -126,6 +128,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       nowMs,
       onReady: (isResponse) => this.#host.outputReady(isResponse),
     });
+    this.#bdpAck = new DelayedBdpAck(options.wheel, this.writer);
     this.sending = new SendFlow({ limits, writer: this.writer, sink: this });
     this.#glitches = new TokenBucket({
       burst: limits.glitchBurst,
@@ -139,6 +142,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       nowMs,
       streams: this.streams,
       keepAlive: this.#keepAlive,
+      bdpAck: this.#bdpAck,
       writer: this.writer,
       sending: this.sending,
       credit: this.credit,
@@ -276,6 +280,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
 
   /** Takes the pending output. The caller owns the array and must return it to the pool. */
   takeOutput(): { bytes: Uint8Array; length: number } {
+    this.#bdpAck.send();
     return this.writer.take();
   }
 
@@ -510,6 +515,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   }
 
   #release(): void {
+    this.#bdpAck.cancel();
     for (const stream of this.streams.clear()) {
       stream.isGone = true;
       this.#role.onStreamClosed();

@@ -12,6 +12,7 @@ import { type FrameSink, readInt31, readUint32 } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";
+import { BDP_PING, type DelayedBdpAck } from "./bdp-ping.ts";
 import { DRAIN_PING, isPing, KEEPALIVE_PING, type KeepAlive } from "./keep-alive.ts";
 import type { Http2Limits } from "./limits.ts";
 import type { Http2Counters, LimitName } from "./observer.ts";
@@ -67,6 +68,7 @@ export interface FrameRulesOptions {
   readonly sending: SendFlow;
   readonly writer: FrameWriter;
   readonly keepAlive: KeepAlive;
+  readonly bdpAck: DelayedBdpAck;
   readonly nowMs: number;
 }
 
@@ -86,6 +88,7 @@ export class FrameRules implements FrameSink {
   readonly #sending: SendFlow;
   readonly #writer: FrameWriter;
   readonly #keepAlive: KeepAlive;
+  readonly #bdpAck: DelayedBdpAck;
   readonly #decoder: HpackDecoder;
 
   // Counters for abuse limits.
@@ -105,6 +108,7 @@ export class FrameRules implements FrameSink {
     this.#sending = sending;
     this.#writer = writer;
     this.#keepAlive = options.keepAlive;
+    this.#bdpAck = options.bdpAck;
     this.peerSettings = new PeerSettings({
       isServer: role.isServer,
       writer,
@@ -447,7 +451,10 @@ export class FrameRules implements FrameSink {
     }
     this.#counters.pingsReceived++;
     this.#host.controlReply();
-    this.#writer.ping(FLAG_ACK, buffer.subarray(start, end));
+    if (this.#host.isEnded) return;
+    this.#bdpAck.send();
+    if (this.#role.isServer && isPing(buffer, start, BDP_PING)) this.#bdpAck.delay(this.#host.nowMs);
+    else this.#writer.ping(FLAG_ACK, buffer.subarray(start, end));
     this.#role.onPing();
   }
 

@@ -12,7 +12,8 @@ export const DRAIN_PING: Uint8Array = Uint8Array.of(0x6b, 0x76, 0x6f, 0x72, 0x75
 
 /** Returns whether the eight bytes at `start` equal `payload`. */
 export function isPing(buffer: Uint8Array, start: number, payload: Uint8Array): boolean {
-  return payload.every((byte, i) => buffer[start + i] === byte);
+  for (let i = 0; i < payload.length; i++) if (buffer[start + i] !== payload[i]) return false;
+  return true;
 }
 
 export class KeepAlive {
