@@ -1,5 +1,5 @@
 /**
- * Child process for lmdb-failure.test.ts. Opens a store, waits for a line on stdin while the test
+ * Child process for lmdb-failure.integration.test.ts. Opens a store, waits for a line on stdin while the test
  * sets up fault injection, and commits until something fails. Reports events as JSON lines.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Child process for lmdb-failure.test.ts. Opens a store whose structure may be corrupt, reads all
+ * Child process for lmdb-failure.integration.test.ts. Opens a store whose structure may be corrupt, reads all
  * of it, and prints how many records it read and whether all were correct. It is a separate process
  * because LMDB may crash on such a file.
  */

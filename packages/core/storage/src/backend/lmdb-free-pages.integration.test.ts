@@ -1,7 +1,7 @@
 /**
  * LMDB's free list under random commits, compactions and long readers. The `lmdb` package has
  * rewritten this part of LMDB, so run these tests with many seeds before upgrading it:
- * `KVORUM_FREE_PAGE_SEEDS=200 npm test -- packages/core/storage/src/backend/lmdb-free-pages.test.ts`
+ * `KVORUM_FREE_PAGE_SEEDS=200 npm test -- packages/core/storage/src/backend/lmdb-free-pages.integration.test.ts`
  */
 
 import assert from "node:assert/strict";
