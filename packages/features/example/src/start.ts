@@ -1,4 +1,4 @@
-import { localClient } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import { type ExtensionHost, type HttpExchange, isGet } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import type { Flags } from "./flags.ts";

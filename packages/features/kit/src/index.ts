@@ -1,4 +1,7 @@
-/** The code that features share inside a member. `./command` has the counterpart for subcommands. */
+/**
+ * The code that features share inside a member. `./command` has the counterpart for subcommands.
+ * `./local-client` is separate, so that a member loads the client library only if it uses it.
+ */
 
 export { adminMethod } from "./calls/admin-call.ts";
 export { type Caller, Calls } from "./calls/calls.ts";
@@ -79,7 +82,6 @@ export { type Match, queryVariant, Router } from "./http/router.ts";
 export * as schema from "./http/schemas.ts";
 export { Slots } from "./http/slots.ts";
 export { API_PREFIX, OUTPUT_STALL_MS } from "./limits.ts";
-export { clientOfCaller, localClient } from "./local-client/local-client.ts";
 export { fetchMetrics } from "./metrics/fetch-metrics.ts";
 export {
   type MetricsReading,

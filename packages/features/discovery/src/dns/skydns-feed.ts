@@ -8,7 +8,7 @@ import {
   MAX_VALUE_BYTES,
   memoryLimits,
 } from "@kvorum/catalog";
-import { localClient } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { SKYDNS_LABEL_BYTES } from "./limits.ts";

@@ -1,4 +1,4 @@
-import { layoutProblem } from "@kvorum/catalog";
+import { layoutProblem } from "@kvorum/catalog/settings";
 import type { Extension } from "@kvorum/server-core/extension";
 import { AllowList } from "../probing/allow-list.ts";
 import { type Flags, flags, layoutOf } from "./flags.ts";

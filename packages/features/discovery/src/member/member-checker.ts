@@ -16,7 +16,7 @@ import {
   type ProbedCheck,
 } from "@kvorum/catalog";
 import { pause } from "@kvorum/client";
-import { localClient } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd, Lease } from "@kvorum/library";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { AllowList } from "../probing/allow-list.ts";

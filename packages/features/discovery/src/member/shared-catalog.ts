@@ -1,5 +1,5 @@
 import { CatalogView, memoryLimits } from "@kvorum/catalog";
-import { localClient } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import { type ExtensionHost, processHeap, SharedKey } from "@kvorum/server-core/extension";
 import { type LayoutFlags, layoutOf } from "./flags.ts";

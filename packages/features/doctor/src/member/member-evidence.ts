@@ -1,7 +1,6 @@
 /** Collects doctor's evidence inside a member. It reaches other members only through the peer port. */
 
 import { pause } from "@kvorum/client";
-import { readMetrics } from "@kvorum/feature-kit";
 import type { Etcd } from "@kvorum/library";
 import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
 import { readCallers } from "../evidence/callers.ts";
@@ -13,21 +12,6 @@ import {
   type Values,
 } from "../evidence/evidence.ts";
 import { sampleWrites } from "../evidence/write-sample.ts";
-
-/** Limits how often status requests make this member render its metrics. */
-const READING_TTL_MS = 500;
-
-/** Returns the function that produces this member's section of the cluster status. */
-export function statusSection(host: ExtensionHost): () => object {
-  let cached = { atMs: Number.NEGATIVE_INFINITY, values: {} as Values };
-  return () => {
-    const nowMs = host.clock.monotonicMs();
-    if (nowMs - cached.atMs > READING_TTL_MS) {
-      cached = { atMs: nowMs, values: readMetrics(host.metrics.expose()).values };
-    }
-    return { ...cached.values, wallMs: host.clock.wallMs() };
-  };
-}
 
 export async function collectEvidence(
   host: ExtensionHost,

@@ -1,6 +1,5 @@
 import {
   addApiFeature,
-  clientOfCaller,
   jsonReply,
   jsonResponse,
   Problem,
@@ -13,8 +12,7 @@ import {
   type Usage,
 } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { diagnose } from "../diagnose.ts";
-import { collectEvidence, statusSection } from "./member-evidence.ts";
+import { statusSection } from "./status-section.ts";
 
 const DEFAULT_WINDOW_MS = 5000;
 /**
@@ -78,18 +76,15 @@ export function start(host: ExtensionHost): void {
       }
       const stop = new AbortController();
       exchange.onGone(() => stop.abort());
-      const etcd = clientOfCaller(host, calls.caller);
-      // Shutdown closes the client.
-      etcd.client.closing.addEventListener("abort", () => stop.abort());
       runs++;
       try {
         const windowMs = Math.max(1000, query.window ?? DEFAULT_WINDOW_MS);
-        const evidence = await collectEvidence(host, etcd, { windowMs, signal: stop.signal });
+        const { runDoctor } = await import("./run-doctor.ts");
+        const diagnosis = await runDoctor(calls, { windowMs, stop });
         calls.throwIfCanceled();
-        return jsonReply(200, diagnose(evidence));
+        return jsonReply(200, diagnosis);
       } finally {
         runs--;
-        etcd.close();
       }
     },
   });

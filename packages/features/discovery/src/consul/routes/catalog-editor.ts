@@ -14,7 +14,8 @@ import {
   NODE_CHECKS,
   parseDefinition,
 } from "@kvorum/catalog";
-import { clientOfCaller, Problem } from "@kvorum/feature-kit";
+import { Problem } from "@kvorum/feature-kit";
+import { clientOfCaller } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { CatalogWriter, unlessDenied } from "@kvorum/library/catalog";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";

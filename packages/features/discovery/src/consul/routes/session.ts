@@ -3,7 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { isAgentRecord } from "@kvorum/catalog";
 import { kv, lease as leases } from "@kvorum/client";
-import { linearize, localClient, Problem, parseJsonBody } from "@kvorum/feature-kit";
+import { linearize, Problem, parseJsonBody } from "@kvorum/feature-kit";
+import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
