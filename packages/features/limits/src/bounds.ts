@@ -37,7 +37,7 @@ export const LOG_LINES_PER_SECOND = 10;
 export const MAX_RULES = 10_000;
 
 /**
- * How many reads of a new caller pass a byte limit before the size of any response is known. The
- * others wait for those responses.
+ * How many reads of unpredictable size pass a byte limit concurrently. These are reads of a range of
+ * keys, and the first reads of a new caller. Further reads wait for their responses.
  */
-export const INITIAL_READS = 8;
+export const UNMEASURED_READS = 8;

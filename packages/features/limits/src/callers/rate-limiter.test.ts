@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import {
-  INITIAL_READS,
   MAX_CALLER_WAITERS,
   MAX_CALLER_WAITING_BYTES,
   MAX_WAIT_MS,
+  UNMEASURED_READS,
 } from "../bounds.ts";
 import { type PacedRequest, RateLimiter } from "./rate-limiter.ts";
 
@@ -21,7 +21,7 @@ function fixture(perSecond: number, bytesPerSecond = Infinity) {
   /** The time at which each request was admitted, or the limit that rejected it. */
   const results: (number | string)[] = [];
   const send = (fields: Partial<PacedRequest> = {}) => {
-    const request = { cost: 1, sizeBytes: 10, isOpen: true, prepaidBytes: 0, ...fields };
+    const request = { cost: 1, isScan: false, sizeBytes: 10, isOpen: true, prepaidBytes: 0, ...fields };
     const settle = (excess: { limit: string } | null) =>
       void results.push(excess?.limit ?? time.monotonicMs() - startMs);
     if (limiter.tryAdmit(request) === null) settle(null);
@@ -74,7 +74,20 @@ test("concurrent reads are charged the size of earlier responses in advance", ()
 test("only a few reads of a new caller pass before any response is counted", () => {
   const { results, send } = fixture(Infinity, 1000);
   for (let i = 0; i < 100; i++) send();
-  assert.equal(results.length, INITIAL_READS);
+  assert.equal(results.length, UNMEASURED_READS);
+});
+
+test("small responses do not let many scans pass, and each small scan admits the next", () => {
+  const { time, limiter, results, send } = fixture(Infinity, 1_000_000);
+  for (let i = 0; i < 50; i++) limiter.chargeResponse(send(), 0);
+  results.length = 0;
+  const scans = Array.from({ length: 100 }, () => send({ isScan: true }));
+  assert.equal(results.length, UNMEASURED_READS);
+  for (const scan of scans) {
+    limiter.chargeResponse(scan, 0);
+    time.advance(0);
+  }
+  assert.deepEqual(results, Array(100).fill(0));
 });
 
 test("a caller's queue is bounded in requests and in bytes", () => {

@@ -4,14 +4,14 @@
  * immediately cannot keep the member busy.
  */
 
-import type { Clock, Timers } from "@kvorum/base";
+import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import {
-  INITIAL_READS,
   MAX_CALLER_WAITERS,
   MAX_CALLER_WAITING_BYTES,
   MAX_WAIT_MS,
   MAX_WAITERS,
   MAX_WAITING_BYTES,
+  UNMEASURED_READS,
 } from "../bounds.ts";
 import type { Excess } from "../policy/policy.ts";
 import { TokenBucket } from "./token-bucket.ts";
@@ -19,7 +19,7 @@ import { TokenBucket } from "./token-bucket.ts";
 /** The state that all limiters of a member share. */
 export interface Pacing {
   readonly clock: Pick<Clock, "monotonicMs">;
-  readonly timers: Pick<Timers, "after">;
+  readonly timers: Pick<Timers, "after" | "soon">;
   waiters: number;
   waitingBytes: number;
 }
@@ -32,6 +32,8 @@ export interface Rate {
 export interface PacedRequest {
   /** The number of operations. */
   readonly cost: number;
+  /** Whether it reads a range of keys, so that earlier responses do not predict its size. */
+  readonly isScan: boolean;
   /** The memory that the request holds while it waits. */
   readonly sizeBytes: number;
   readonly isOpen: boolean;
@@ -61,6 +63,10 @@ export class RateLimiter {
    * concurrent large reads would pass before the first one is counted.
    */
   #expectedBytes: number;
+  /** The least that is charged in advance for a response of unpredictable size. */
+  readonly #unmeasuredBytes: number;
+  /** Calls `#serve`. It is pending while requests wait. */
+  #timer: TimerHandle | null = null;
   /** The limit that made the most recent request wait. */
   #blocker: Excess | null = null;
 
@@ -72,7 +78,8 @@ export class RateLimiter {
     this.#pacing = pacing;
     this.#operations = meterOf(operations);
     this.#bytes = meterOf(bytes);
-    this.#expectedBytes = this.#bytes === null ? 0 : bytes!.perSecond / INITIAL_READS;
+    this.#unmeasuredBytes = this.#bytes === null ? 0 : bytes!.perSecond / UNMEASURED_READS;
+    this.#expectedBytes = this.#unmeasuredBytes;
   }
 
   /** Whether a new limiter would behave the same. */
@@ -102,7 +109,7 @@ export class RateLimiter {
     if (isFull) return false;
     this.#account(1, sizeBytes);
     this.#waiters.push({ request, settle, deadlineMs: pacing.clock.monotonicMs() + MAX_WAIT_MS });
-    if (this.#waiters.length === 1) pacing.timers.after(1, () => this.#serve());
+    if (this.#waiters.length === 1) this.#timer = pacing.timers.after(1, () => this.#serve());
     return true;
   }
 
@@ -122,18 +129,24 @@ export class RateLimiter {
   chargeResponse({ prepaidBytes }: PacedRequest, responseBytes: number): void {
     this.#bytes?.bucket.take(responseBytes - prepaidBytes, this.#pacing.clock.monotonicMs());
     this.#expectedBytes = (this.#expectedBytes + responseBytes) / 2;
+    if (responseBytes < prepaidBytes && this.#waiters.length > 0) {
+      // The refund may admit a waiter.
+      this.#timer?.cancel();
+      this.#timer = this.#pacing.timers.soon(() => this.#serve());
+    }
   }
 
   /** Takes the request's tokens and returns 0, or returns the time until they are available. */
   #take(request: PacedRequest): number {
     const nowMs = this.#pacing.clock.monotonicMs();
     const operationsMs = this.#operations?.bucket.waitMs(request.cost, nowMs) ?? 0;
-    const bytesMs = this.#bytes?.bucket.waitMs(this.#expectedBytes, nowMs) ?? 0;
+    const prepaidBytes = Math.max(this.#expectedBytes, request.isScan ? this.#unmeasuredBytes : 0);
+    const bytesMs = this.#bytes?.bucket.waitMs(prepaidBytes, nowMs) ?? 0;
     if (operationsMs > 0 || bytesMs > 0) {
       this.#blocker = (bytesMs > operationsMs ? this.#bytes : this.#operations)!.excess;
       return Math.max(operationsMs, bytesMs);
     }
-    request.prepaidBytes = this.#expectedBytes;
+    request.prepaidBytes = prepaidBytes;
     this.#operations?.bucket.take(request.cost, nowMs);
     this.#bytes?.bucket.take(request.prepaidBytes, nowMs);
     return 0;
@@ -146,7 +159,7 @@ export class RateLimiter {
       const waitMs = waiter.request.isOpen ? this.#take(waiter.request) : 0;
       const leftMs = waiter.deadlineMs - clock.monotonicMs();
       if (waitMs > 0 && leftMs > 0) {
-        timers.after(Math.ceil(Math.min(waitMs, leftMs)), () => this.#serve());
+        this.#timer = timers.after(Math.ceil(Math.min(waitMs, leftMs)), () => this.#serve());
         break;
       }
       settled.push([waiter, waitMs > 0 ? this.#blocker : null]);

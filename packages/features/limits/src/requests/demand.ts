@@ -10,10 +10,13 @@ export interface Demand {
   readonly kind: "read" | "watch" | "write";
   /** The number of operations. */
   readonly cost: number;
+  /** Whether it reads a range of keys. */
+  readonly isScan?: boolean;
   readonly writes: readonly Write[];
 }
 
 export const READ: Demand = { kind: "read", cost: 1, writes: [] };
+const SCAN: Demand = { ...READ, isScan: true };
 const WATCH: Demand = { kind: "watch", cost: 1, writes: [] };
 const write = (...writes: Write[]): Demand => ({ kind: "write", cost: 1, writes });
 
@@ -23,8 +26,8 @@ const HEALTH_KEY = "health";
 export const LEASE_GRANT = "/etcdserverpb.Lease/LeaseGrant";
 
 const demands = new Map<string, (message: Uint8Array) => Demand | null>([
-  ["/etcdserverpb.KV/Range", (message) => (isProbe(pb.decodeRangeRequest(message)) ? null : READ)],
-  ["/etcdserverpb.KV/RangeStream", () => READ],
+  ["/etcdserverpb.KV/Range", (message) => rangeDemand(pb.decodeRangeRequest(message))],
+  ["/etcdserverpb.KV/RangeStream", () => SCAN],
   ["/etcdserverpb.KV/Put", (message) => write(...writesOf(pb.decodePutRequest(message)))],
   ["/etcdserverpb.KV/Txn", (message) => txnDemand(pb.decodeTxnRequest(message))],
   ["/etcdserverpb.Watch/Watch", (message) => pb.decodeWatchRequest(message).createRequest && WATCH],
@@ -69,8 +72,10 @@ export function demandOfV2({ kind, key, valueBytes }: KeyOperation): Demand | nu
   return write({ key: name, valueBytes });
 }
 
-const isProbe = ({ key, rangeEnd }: pb.RangeRequest): boolean =>
-  key.length === HEALTH_KEY.length && rangeEnd.length === 0 && bytesToLatin1(key) === HEALTH_KEY;
+function rangeDemand({ key, rangeEnd }: pb.RangeRequest): Demand | null {
+  if (rangeEnd.length > 0) return SCAN;
+  return key.length === HEALTH_KEY.length && bytesToLatin1(key) === HEALTH_KEY ? null : READ;
+}
 
 const writesOf = ({ key, value, ignoreValue }: pb.PutRequest): Write[] =>
   ignoreValue ? [] : [{ key: bytesToLatin1(key), valueBytes: value.length }];
@@ -94,7 +99,7 @@ function txnDemand(txn: pb.TxnRequest): Demand | null {
   if (puts > 0) return { kind: "write", cost: puts, writes };
   // A conditional delete often reads the key if the condition fails.
   if (deletes && !scans) return null;
-  return { kind: "read", cost: Math.max(1, ranges), writes };
+  return { kind: "read", cost: Math.max(1, ranges), isScan: scans, writes };
 }
 
 /** Counts the operations of the costlier branch. */

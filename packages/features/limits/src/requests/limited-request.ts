@@ -28,6 +28,7 @@ export type Sender = Omit<InterceptedRequest, "target">;
 
 export class LimitedRequest implements RequestObserver, PacedRequest {
   cost = 1;
+  isScan = false;
   sizeBytes = 0;
   prepaidBytes = 0;
   readonly #state: Enforcement;
@@ -98,6 +99,7 @@ export class LimitedRequest implements RequestObserver, PacedRequest {
       return;
     }
     this.cost = demand.cost;
+    this.isScan = demand.isScan === true;
     const admitted = (): void => {
       // A transaction that writes can also read.
       if (demand.kind !== "watch") this.#reads = caller.reads;
