@@ -3,6 +3,11 @@
 /** How long a request waits for its rate limit before it is rejected. */
 export const MAX_WAIT_MS = 1000;
 /**
+ * Requests that arrived together also time out together. They are rejected at this rate, because
+ * hundreds of rejections and the retries that follow would delay other callers for 20 ms.
+ */
+export const REJECTIONS_PER_MS = 4;
+/**
  * The waiting reads, or writes, of one caller. A request beyond these bounds is rejected after
  * MAX_WAIT_MS, and is not kept in memory.
  */

@@ -5,6 +5,7 @@ import {
   MAX_CALLER_WAITERS,
   MAX_CALLER_WAITING_BYTES,
   MAX_WAIT_MS,
+  REJECTIONS_PER_MS,
   UNMEASURED_READS,
 } from "../bounds.ts";
 import { type PacedRequest, RateLimiter } from "./rate-limiter.ts";
@@ -39,6 +40,17 @@ test("a burst passes, the next second's requests wait in order, and the rest are
   assert.deepEqual([pacing.waiters, pacing.waitingBytes, limiter.isIdle], [0, 0, false]);
   time.advance(1000);
   assert.equal(limiter.isIdle, true);
+});
+
+test("requests that time out together are rejected a few at a time", () => {
+  const { time, results, send } = fixture(1);
+  for (let i = 0; i < 2 + 3 * REJECTIONS_PER_MS; i++) send();
+  const rejected = () => results.filter((result) => result === "reads-per-second").length;
+  const counts = [MAX_WAIT_MS, 1, 1].map((ms) => {
+    time.advance(ms);
+    return rejected() / REJECTIONS_PER_MS;
+  });
+  assert.deepEqual(counts, [1, 2, 3]);
 });
 
 test("a canceled request takes no tokens", () => {

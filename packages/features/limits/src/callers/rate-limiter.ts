@@ -11,6 +11,7 @@ import {
   MAX_WAIT_MS,
   MAX_WAITERS,
   MAX_WAITING_BYTES,
+  REJECTIONS_PER_MS,
   UNMEASURED_READS,
 } from "../bounds.ts";
 import type { Excess } from "../policy/policy.ts";
@@ -155,11 +156,13 @@ export class RateLimiter {
   #serve(): void {
     const { clock, timers } = this.#pacing;
     const settled: [Waiter, Excess | null][] = [];
+    let rejections = 0;
     for (const waiter of this.#waiters) {
       const waitMs = waiter.request.isOpen ? this.#take(waiter.request) : 0;
       const leftMs = waiter.deadlineMs - clock.monotonicMs();
-      if (waitMs > 0 && leftMs > 0) {
-        this.#timer = timers.after(Math.ceil(Math.min(waitMs, leftMs)), () => this.#serve());
+      if (waitMs > 0 && (leftMs > 0 || ++rejections > REJECTIONS_PER_MS)) {
+        const delayMs = Math.max(1, Math.ceil(Math.min(waitMs, leftMs)));
+        this.#timer = timers.after(delayMs, () => this.#serve());
         break;
       }
       settled.push([waiter, waitMs > 0 ? this.#blocker : null]);
