@@ -8,11 +8,11 @@
  * hpack-decoder.ts (HPACK) and peer-settings.ts (SETTINGS values).
  */
 
+import { BDP_PING, type DelayedBdpAck } from "./bdp-ping.ts";
 import { type FrameSink, readInt31, readUint32 } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";
-import { BDP_PING, type DelayedBdpAck } from "./bdp-ping.ts";
 import { DRAIN_PING, isPing, KEEPALIVE_PING, type KeepAlive } from "./keep-alive.ts";
 import type { Http2Limits } from "./limits.ts";
 import type { Http2Counters, LimitName } from "./observer.ts";
@@ -453,7 +453,8 @@ export class FrameRules implements FrameSink {
     this.#host.controlReply();
     if (this.#host.isEnded) return;
     this.#bdpAck.send();
-    if (this.#role.isServer && isPing(buffer, start, BDP_PING)) this.#bdpAck.delay(this.#host.nowMs);
+    if (this.#role.isServer && isPing(buffer, start, BDP_PING))
+      this.#bdpAck.delay(this.#host.nowMs);
     else this.#writer.ping(FLAG_ACK, buffer.subarray(start, end));
     this.#role.onPing();
   }

@@ -1,4 +1,8 @@
-import { type CatalogLayout, DEFAULT_DATACENTER, DEFAULT_LISTING_PREFIX } from "@kvorum/catalog/settings";
+import {
+  type CatalogLayout,
+  DEFAULT_DATACENTER,
+  DEFAULT_LISTING_PREFIX,
+} from "@kvorum/catalog/settings";
 import { type ExtensionSettings, flag } from "@kvorum/server-core/extension";
 
 const GROUP = "Service discovery";

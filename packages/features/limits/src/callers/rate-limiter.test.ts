@@ -22,7 +22,14 @@ function fixture(perSecond: number, bytesPerSecond = Infinity) {
   /** The time at which each request was admitted, or the limit that rejected it. */
   const results: (number | string)[] = [];
   const send = (fields: Partial<PacedRequest> = {}) => {
-    const request = { cost: 1, isScan: false, sizeBytes: 10, isOpen: true, prepaidBytes: 0, ...fields };
+    const request = {
+      cost: 1,
+      isScan: false,
+      sizeBytes: 10,
+      isOpen: true,
+      prepaidBytes: 0,
+      ...fields,
+    };
     const settle = (excess: { limit: string } | null) =>
       void results.push(excess?.limit ?? time.monotonicMs() - startMs);
     if (limiter.tryAdmit(request) === null) settle(null);

@@ -4,7 +4,22 @@
 
 import { CatalogError, HEALTH_STATES, type InstanceName, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
-import { accessOf, badRequest, type Calls, jsonReply, jsonResponse, linearize, Problem, parameter, parseJsonBody, problemOfCall, type Reply, type Route, route, schema } from "@kvorum/feature-kit";
+import {
+  accessOf,
+  badRequest,
+  type Calls,
+  jsonReply,
+  jsonResponse,
+  linearize,
+  Problem,
+  parameter,
+  parseJsonBody,
+  problemOfCall,
+  type Reply,
+  type Route,
+  route,
+  schema,
+} from "@kvorum/feature-kit";
 import { clientOfCaller } from "@kvorum/feature-kit/local-client";
 import { CatalogWriter } from "@kvorum/library/catalog";
 import { text, textOf } from "./parameters.ts";
