@@ -67,29 +67,34 @@ const countedPage: UnaryCase = {
   keysCount: 20_000,
 };
 
-export const readCases: readonly BenchCase[] = [
-  ...shapes.map(([connections, streams]) => unaryCase("range", connections, streams)),
-  unaryCase("serializable-range", 100, 10),
-  unaryCase("page", 50, 1),
-  countedPage,
-];
+/** Cases that share members. The reads run before the writes. */
+export interface CaseGroup<T> {
+  readonly reads: readonly T[];
+  readonly writes: readonly T[];
+}
 
-export const writeCases: readonly BenchCase[] = [
-  ...shapes.map(([connections, streams]) => unaryCase("put", connections, streams)),
-  { kind: "watch", name: "watch 100x10", connections: 100, watchersPerStream: 10 },
-  { kind: "watch", name: "watch 1000x1", connections: 1000, watchersPerStream: 1 },
-];
+/** h2load cross-checks the load generator. Its cases run only with --h2load. */
+function loadsOf(operation: UnaryOperation): (UnaryCase | H2loadCase)[] {
+  return [
+    ...shapes.map(([connections, streams]) => unaryCase(operation, connections, streams)),
+    h2loadCase(operation, 100, 10),
+    h2loadCase(operation, 1000, 1),
+  ];
+}
 
-/** Read cases that cross-check the load generator. They run only with --h2load. */
-export const h2loadReadCases: readonly BenchCase[] = [
-  h2loadCase("range", 100, 10),
-  h2loadCase("range", 1000, 1),
-];
-
-export const h2loadWriteCases: readonly BenchCase[] = [
-  h2loadCase("put", 100, 10),
-  h2loadCase("put", 1000, 1),
-];
+export const singleCases: CaseGroup<BenchCase> = {
+  reads: [
+    ...loadsOf("range"),
+    unaryCase("serializable-range", 100, 10),
+    unaryCase("page", 50, 1),
+    countedPage,
+  ],
+  writes: [
+    ...loadsOf("put"),
+    { kind: "watch", name: "watch 100x10", connections: 100, watchersPerStream: 10 },
+    { kind: "watch", name: "watch 1000x1", connections: 1000, watchersPerStream: 1 },
+  ],
+};
 
 /** Which member of a cluster the clients are connected to. */
 export type ClusterRole = "leader" | "follower";
@@ -100,56 +105,15 @@ export interface ClusterCase {
   readonly load: UnaryCase | H2loadCase;
 }
 
-function clusterCases(
-  load: UnaryCase | H2loadCase,
-  roles: readonly ClusterRole[] = ["leader", "follower"],
-): ClusterCase[] {
+function byRole(load: UnaryCase | H2loadCase): ClusterCase[] {
+  const roles = ["leader", "follower"] as const;
   return roles.map((role) => ({ role, load: { ...load, name: `cluster ${load.name} ${role}` } }));
 }
 
-/** Cluster read cases. As with a single member, they run before the writes. */
-export const clusterReadCases: readonly ClusterCase[] = [
-  ...clusterCases(unaryCase("range", 100, 10)),
-  ...clusterCases(unaryCase("range", 1000, 1)),
-  ...clusterCases(unaryCase("range", 1, 1)),
-];
-
-export const clusterWriteCases: readonly ClusterCase[] = [
-  ...clusterCases(unaryCase("put", 100, 10)),
-  ...clusterCases(unaryCase("put", 1000, 1)),
-  ...clusterCases(unaryCase("put", 1, 1)),
-];
-
-/** Cluster cases that run only with --h2load. */
-export const h2loadClusterCases: {
-  readonly reads: readonly ClusterCase[];
-  readonly writes: readonly ClusterCase[];
-} = {
-  reads: h2loadReadCases.flatMap((one) => clusterCases(one as H2loadCase)),
-  writes: h2loadWriteCases.flatMap((one) => clusterCases(one as H2loadCase)),
+export const clusterCases: CaseGroup<ClusterCase> = {
+  reads: loadsOf("range").flatMap(byRole),
+  writes: loadsOf("put").flatMap(byRole),
 };
-
-/**
- * A case in which a member catches up on many missed entries. Runs separately from the load cases.
- */
-export interface CatchUpCase {
-  readonly name: string;
-  /** Extra flags for all members. They determine whether catch-up uses the log or a snapshot. */
-  readonly flags: readonly string[];
-}
-
-export const catchUpCases: readonly CatchUpCase[] = [
-  // With default settings, neither server retains this many log entries, so the leader sends a
-  // snapshot.
-  { name: "cluster catch-up by snapshot", flags: [] },
-  { name: "cluster catch-up by log", flags: ["--snapshot-count", "10000000"] },
-];
-
-/**
- * The case that measures memory and startup time with a large store. Runs separately from the load
- * cases.
- */
-export const MEMORY_CASE = "memory";
 
 /** CPU time per request, compared with the previous release. */
 export const CPU_CASE = "cpu per request";

@@ -1,51 +1,68 @@
 /** Resolves the values of `--case` to case names. */
 
-import {
-  CPU_CASE,
-  catchUpCases,
-  clusterReadCases,
-  clusterWriteCases,
-  h2loadClusterCases,
-  h2loadReadCases,
-  h2loadWriteCases,
-  MEMORY_CASE,
-  readCases,
-  writeCases,
-} from "./bench-cases.ts";
+import { CPU_CASE, clusterCases, singleCases } from "./bench-cases.ts";
 import { allScenarios } from "./scenarios/all-scenarios.ts";
 
+export const ALL_CASES = "all";
 export const ALL_SCENARIOS = "scenarios";
 
-/** Returns the case names in the order in which the tables list them. */
+/**
+ * The cases that run without `--case`, and that `--save` publishes. The most important come first,
+ * in case a run reaches its time limit.
+ */
+export const DEFAULT_CASES: readonly string[] = [
+  "mutual TLS put 256 B",
+  "mutual TLS put 8 KB",
+  "mutual TLS range",
+  "range 100x10",
+  "range 1000x1",
+  "page of 20000 keys",
+  "put 100x10",
+  "put 1000x1",
+  "watch 100x10",
+  "idle",
+  "cluster catch-up by snapshot",
+  "backup",
+  "audit log",
+  "slow disk on the leader",
+  "slow disk on the follower",
+  "failover",
+  "members 1",
+  "members 3",
+  "members 5",
+  "members 7",
+  "flood",
+  "kubernetes mix",
+  "start",
+  "memory",
+];
+
+/** Returns the case names in the order in which they run. */
 export function allCaseNames(withH2load = true): string[] {
-  const clusterCases = [
-    ...clusterReadCases,
-    ...clusterWriteCases,
-    ...h2loadClusterCases.reads,
-    ...h2loadClusterCases.writes,
-  ];
-  return [
-    ...[...readCases, ...writeCases, ...h2loadReadCases, ...h2loadWriteCases].map(
-      (one) => one.name,
-    ),
-    ...clusterCases.map((one) => one.load.name),
+  const names = [
+    ...DEFAULT_CASES,
     CPU_CASE,
-    MEMORY_CASE,
-    ...[...catchUpCases, ...allScenarios].map((one) => one.name),
-  ].filter((name) => withH2load || !name.includes("h2load"));
+    ...[...singleCases.reads, ...singleCases.writes].map((one) => one.name),
+    ...[...clusterCases.reads, ...clusterCases.writes].map((one) => one.load.name),
+    ...allScenarios.map((one) => one.name),
+  ];
+  return [...new Set(names)].filter((name) => withH2load || !name.includes("h2load"));
 }
 
 /**
  * A pattern selects the case with that exact name. If there is none, it selects all cases whose
  * names contain the pattern. Cluster cases are selected only by a pattern that contains "cluster".
- * An empty list of patterns selects all cases.
+ * An empty list of patterns selects the default cases.
  * @throws Error if a pattern selects nothing.
  */
 export function selectCases(patterns: readonly string[], withH2load: boolean): Set<string> {
   const names = allCaseNames(withH2load);
-  if (patterns.length === 0) return new Set(names);
+  if (patterns.length === 0) {
+    return new Set([...DEFAULT_CASES, ...names.filter((name) => name.includes("h2load"))]);
+  }
   return new Set(
     patterns.flatMap((pattern) => {
+      if (pattern === ALL_CASES) return names;
       if (pattern === ALL_SCENARIOS) return allScenarios.map((one) => one.name);
       if (names.includes(pattern)) return [pattern];
       const matches = names.filter(

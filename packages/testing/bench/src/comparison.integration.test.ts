@@ -7,35 +7,21 @@ import {
   referenceServer,
   type ServerCommand,
 } from "@kvorum/testkit";
-import {
-  catchUpCases,
-  clusterReadCases,
-  clusterWriteCases,
-  cpuCases,
-  h2loadReadCases,
-  readCases,
-  writeCases,
-} from "./bench-cases.ts";
-import { compareCatchUp, compareClusters } from "./cluster-comparison.ts";
-import { compareLoad, compareMemory } from "./comparison.ts";
+import { clusterCases, cpuCases, singleCases } from "./bench-cases.ts";
+import { compareClusters } from "./cluster-comparison.ts";
+import { type ComparisonOptions, compareLoad } from "./comparison.ts";
 import { compareCpu } from "./cpu-comparison.ts";
+import { Recorder } from "./recorder.ts";
 import { toRows } from "./report/rows.ts";
-import { renderTables } from "./report/tables.ts";
+import { benchFlags } from "./server-flags.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
+const skip = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
 
-test("every case runs with tiny parameters on the installed servers", {
-  skip: servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false,
-}, async () => {
-  const h2load = findProgram("h2load");
-  const tiny = <T extends { name: string; connections: number }>(cases: readonly T[]): T[] =>
-    cases.map((one) => ({ ...one, connections: Math.min(one.connections, 10) }));
-  const reads = tiny([...readCases, ...(h2load === null ? [] : h2loadReadCases.slice(0, 1))]);
-  const writes = tiny(writeCases);
-  const measurements = await compareLoad({
+function tinyOptions(servers: readonly ServerCommand[]): ComparisonOptions {
+  return {
     servers,
-    readCases: reads,
-    writeCases: writes,
+    recorder: new Recorder(),
     rounds: 1,
     warmUpMs: 20,
     // A case runs until it has received a response, even on a busy host.
@@ -44,45 +30,54 @@ test("every case runs with tiny parameters on the installed servers", {
     valueBytes: 64,
     watchPuts: 20,
     seed: 1,
-    h2load,
+    h2load: findProgram("h2load"),
     directory: null,
     log: () => undefined,
-  });
-  const memory = await compareMemory({
-    servers,
-    keysCount: 1000,
-    valueBytes: 64,
-    settleMs: 50,
-    seed: 1,
-    directory: null,
-    log: () => undefined,
-  });
-  assert.equal(measurements.length, servers.length * (reads.length + writes.length));
-  for (const one of measurements) assert.ok(one.load.count > 0, one.caseName);
-  for (const one of memory) assert.ok(one.filled.residentBytes > 0 && one.startMs > 0);
-  const labels = servers.map((server: ServerCommand) => server.label);
-  const text = renderTables(toRows({ loads: measurements, memory }), labels);
-  for (const one of [...reads, ...writes]) assert.ok(text.includes(one.name));
+  };
+}
+
+function assertMeasured({ recorder, servers }: ComparisonOptions, names: readonly string[]): void {
+  assert.deepEqual(recorder.progress.failures, []);
+  const rows = toRows(recorder.progress.samples).filter((row) => row.figure === "throughput");
+  assert.deepEqual(
+    rows.map((row) => row.case),
+    names,
+  );
+  for (const row of rows) {
+    for (const { label } of servers) assert.ok(row.values[label]!.median > 0, row.case);
+  }
+}
+
+test("only Kvorum gets --nice=0", { skip }, () => {
+  for (const server of servers) {
+    assert.equal(benchFlags(server).includes("--nice=0"), server.isKvorum, server.label);
+  }
 });
 
-test("the CPU case measures every request type", { skip: servers.length === 0 }, async () => {
-  const scenarios = await compareCpu({
-    servers: servers.slice(0, 1),
-    rounds: 1,
-    warmUpMs: 30,
-    durationMs: 30,
-    keysCount: 500,
-    valueBytes: 64,
-    watchPuts: 10,
-    seed: 1,
-    h2load: null,
-    directory: null,
-    log: () => undefined,
-  });
-  const rows = toRows({ scenarios });
+test("every case runs with tiny parameters on the installed servers", { skip }, async () => {
+  const options = tinyOptions(servers);
+  // h2load runs for whole seconds, so one of its cases has to suffice.
+  const h2loadCase = options.h2load === null ? null : "h2load range 100x10";
+  const [reads = [], writes = []] = [singleCases.reads, singleCases.writes].map((cases) =>
+    cases
+      .filter((one) => one.kind !== "h2load" || one.name === h2loadCase)
+      .map((one) => ({ ...one, connections: Math.min(one.connections, 10) })),
+  );
+  await compareLoad({ reads, writes }, options);
+  assertMeasured(
+    options,
+    [...reads, ...writes].map((one) => one.name),
+  );
+});
+
+test("the CPU case measures every request type", { skip }, async () => {
+  const options = { ...tinyOptions(servers.slice(0, 1)), warmUpMs: 30, watchPuts: 10 };
+  await compareCpu(options);
+  assert.deepEqual(options.recorder.progress.failures, []);
+  const rows = toRows(options.recorder.progress.samples);
   // The case with 1,000 connections is skipped if `ulimit -n` is too low.
   assert.ok(rows.length >= cpuCases.length - 1);
-  assert.ok(rows.some(({ values }) => Object.values(values)[0]! > 0));
+  assert.ok(rows.some(({ values }) => Object.values(values)[0]!.median > 0));
 });
 
 const clusterServers = (["kvorum", "go"] as const)
@@ -92,37 +87,18 @@ const clusterServers = (["kvorum", "go"] as const)
 test("every cluster case runs with tiny parameters on the installed servers", {
   skip: clusterServers.length === 0 ? "neither Kvorum nor etcd runs a cluster here" : false,
 }, async () => {
-  const tiny = <T extends { load: { connections: number } }>(cases: readonly T[]): T[] =>
-    cases.map((one) => ({
-      ...one,
-      load: { ...one.load, connections: Math.min(one.load.connections, 5) },
-    }));
-  const reads = tiny(clusterReadCases);
-  const writes = tiny(clusterWriteCases);
-  const shared = {
-    servers: clusterServers,
-    rounds: 1,
-    valueBytes: 64,
-    seed: 1,
-    directory: null,
-    log: () => undefined,
-  };
-  const measurements = await compareClusters({
-    ...shared,
-    readCases: reads,
-    writeCases: writes,
-    warmUpMs: 20,
-    durationMs: 50,
-    keysCount: 500,
-    watchPuts: 0,
-    h2load: null,
-  });
-  assert.equal(measurements.length, clusterServers.length * (reads.length + writes.length));
-  for (const one of measurements) assert.ok(one.load.count > 0, one.caseName);
-  const catchUps = await compareCatchUp({ ...shared, cases: catchUpCases, entries: 2000 });
-  assert.equal(catchUps.length, clusterServers.length * catchUpCases.length);
-  const servers = clusterServers.map((server) => server.label);
-  const text = renderTables(toRows({ loads: measurements, catchUps }), servers);
-  for (const one of [...reads, ...writes]) assert.ok(text.includes(one.load.name));
-  for (const one of catchUpCases) assert.ok(text.includes(one.name));
+  const options = tinyOptions(clusterServers);
+  const [reads = [], writes = []] = [clusterCases.reads, clusterCases.writes].map((cases) =>
+    cases
+      .filter(({ load }) => load.kind !== "h2load")
+      .map(({ role, load }) => ({
+        role,
+        load: { ...load, connections: Math.min(load.connections, 5) },
+      })),
+  );
+  await compareClusters({ reads, writes }, options);
+  assertMeasured(
+    options,
+    [...reads, ...writes].map((one) => one.load.name),
+  );
 });

@@ -6,18 +6,19 @@
  */
 
 import { type MemberOptions, MemberProcess, type ServerCommand } from "@kvorum/testkit";
-import type { BenchCase } from "./bench-cases.ts";
+import type { BenchCase, CaseGroup } from "./bench-cases.ts";
 import { runH2load, wholeSeconds } from "./h2load.ts";
 import type { LoadPlan, LoadResult, PrefillPlan } from "./load-plan.ts";
 import { runLoadProcess } from "./load-process.ts";
 import { LoadError } from "./load-run.ts";
-import { openFilesLimit, processUsage, totalCpuMs } from "./process-usage.ts";
+import { openFilesLimit, totalCpuMs } from "./process-usage.ts";
+import type { Recorder } from "./recorder.ts";
+import { type Figure, loadFigures } from "./scenarios/scenario.ts";
 import { benchFlags } from "./server-flags.ts";
 
 export interface ComparisonOptions extends CaseOptions {
   readonly servers: readonly ServerCommand[];
-  readonly readCases: readonly BenchCase[];
-  readonly writeCases: readonly BenchCase[];
+  readonly recorder: Recorder;
   readonly rounds: number;
   /** Parent of the data directories. It determines which disk is measured. */
   readonly directory: string | null;
@@ -36,32 +37,11 @@ export interface CaseOptions {
   readonly log: (line: string) => void;
 }
 
-export interface Measurement {
-  readonly server: string;
-  readonly caseName: string;
-  readonly round: number;
-  readonly load: LoadResult;
-  /** The member's CPU time (user and system) per counted request or event, excluding warm-up. */
-  readonly serverCpuUs: number;
-}
-
-export interface MemoryMeasurement {
-  readonly server: string;
-  readonly keysCount: number;
-  readonly fillPerSecond: number;
-  readonly filled: { readonly residentBytes: number; readonly anonymousBytes: number };
-  readonly restarted: { readonly residentBytes: number; readonly anonymousBytes: number };
-  /** From spawn to the first successful health check on the filled store. */
-  readonly startMs: number;
-}
-
 const KEY_BYTES = 16;
-const MEMORY_KEY_BYTES = 32;
 const KEY_PREFIX = "bench/";
 const TXN_PUTS = 100;
 const PAGE_KEYS = 100;
 const SPARE_FILES = 100;
-const SETTLE_MS = 2000;
 
 /**
  * The target of a case: a single member, or one member of a cluster that is measured as a whole.
@@ -78,94 +58,57 @@ export interface LoadTarget {
   readonly output: string;
 }
 
-export async function compareLoad(options: ComparisonOptions): Promise<Measurement[]> {
-  if (options.readCases.length + options.writeCases.length === 0) return [];
+export async function compareLoad(
+  { reads, writes }: CaseGroup<BenchCase>,
+  options: ComparisonOptions,
+): Promise<void> {
   const members: MemberProcess[] = [];
-  const measurements: Measurement[] = [];
   try {
     for (const command of options.servers) {
       const member = await MemberProcess.start(memberOptions(command, options.directory));
       members.push(member);
       options.log(`${command.label}: filling ${options.keysCount} keys`);
-      await runLoadProcess(prefill(member, { ...options, keyBytes: KEY_BYTES }));
+      await runLoadProcess(prefillPlan(member.clientPort, options));
       await member.stop();
     }
-    for (const cases of [options.readCases, options.writeCases]) {
+    for (const cases of [reads, writes]) {
       if (cases.length === 0) continue;
       for (let round = 0; round < options.rounds; round++) {
         const order = round % 2 === 0 ? members : [...members].reverse();
         for (const member of order) {
           await member.start();
           for (const benchCase of cases) {
-            const target = memberTarget(member);
-            const measurement = await measureCase(target, benchCase, { ...options, round });
-            if (measurement !== null) measurements.push(measurement);
+            const trial = { case: benchCase.name, server: member.command.label, round };
+            await options.recorder.measure(trial, () =>
+              measureCase(memberTarget(member), benchCase, options),
+            );
           }
           await member.stop();
         }
       }
     }
-    return measurements;
   } finally {
     await Promise.all(members.map((member) => member.dispose()));
   }
 }
 
-export async function compareMemory(options: {
-  readonly servers: readonly ServerCommand[];
-  readonly keysCount: number;
-  readonly valueBytes: number;
-  /**
-   * How long to wait before measuring, because a member may still be committing or collecting
-   * garbage. Defaults to 2 s.
-   */
-  readonly settleMs?: number;
-  readonly seed: number;
-  readonly directory: string | null;
-  readonly log: (line: string) => void;
-}): Promise<MemoryMeasurement[]> {
-  const { settleMs = SETTLE_MS } = options;
-  const results: MemoryMeasurement[] = [];
-  for (const command of options.servers) {
-    await using member = await MemberProcess.start(memberOptions(command, options.directory));
-    options.log(`${command.label}: filling ${options.keysCount} keys of ${MEMORY_KEY_BYTES} bytes`);
-    const fill = await runLoadProcess(prefill(member, { ...options, keyBytes: MEMORY_KEY_BYTES }));
-    await delay(settleMs);
-    const filled = memoryOf(member);
-    await member.restart();
-    const startMs = member.lastStartMs;
-    await delay(settleMs);
-    const restarted = memoryOf(member);
-    results.push({
-      server: command.label,
-      keysCount: options.keysCount,
-      fillPerSecond: fill.perSecond,
-      filled,
-      restarted,
-      startMs,
-    });
-  }
-  return results;
-}
-
 /**
- * Runs one case. Returns null if this host cannot run it.
+ * Runs one case. Returns no figures if this host cannot run it.
  * @throws LoadError
  */
 export async function measureCase(
   target: LoadTarget,
   benchCase: BenchCase,
-  options: CaseOptions & { readonly round: number },
-): Promise<Measurement | null> {
-  const { round } = options;
-  const label = `${target.label} ${benchCase.name} round ${round + 1}`;
+  options: CaseOptions,
+): Promise<Figure[]> {
+  const label = `${target.label} ${benchCase.name}`;
   if (benchCase.connections + SPARE_FILES > openFilesLimit()) {
     options.log(`${label}: skipped, only ${openFilesLimit()} open files allowed (ulimit -n)`);
-    return null;
+    return [];
   }
   if (benchCase.kind === "h2load" && options.h2load === null) {
     options.log(`${label}: skipped, h2load is not on PATH`);
-    return null;
+    return [];
   }
   const cpuBefore = totalCpuMs(livePids(target));
   const load = await runCase(target, benchCase, options);
@@ -177,11 +120,9 @@ export async function measureCase(
   // from the durations.
   const servedMs = load.elapsedMs + warmUpMsOf(benchCase, options);
   const serverCpuUs = load.serverCpuUs ?? (cpuMs * 1000 * (load.elapsedMs / servedMs)) / load.count;
-  options.log(
-    `${label}: ${Math.round(load.perSecond)}/s, p99 ${(load.p99Us / 1000).toFixed(1)} ms, ` +
-      `CPU ${serverCpuUs.toFixed(1)} us server, ${load.clientCpuUs.toFixed(1)} us client`,
-  );
-  return { server: target.label, caseName: benchCase.name, round, load, serverCpuUs };
+  // This shows whether the client was the bottleneck.
+  options.log(`${label}: the client used ${load.clientCpuUs.toFixed(1)} µs of CPU per request`);
+  return loadFigures(load, serverCpuUs);
 }
 
 export function memberTarget(member: MemberProcess): LoadTarget {
@@ -262,13 +203,6 @@ function casePlan(port: number, benchCase: BenchCase, options: CaseOptions): Loa
   };
 }
 
-function prefill(
-  member: MemberProcess,
-  options: { seed: number; keyBytes: number; keysCount: number; valueBytes: number },
-): LoadPlan {
-  return prefillPlan(member.clientPort, options);
-}
-
 /** Returns a plan that writes every key once, in transactions over a few connections. */
 export function prefillPlan(
   port: number,
@@ -295,16 +229,4 @@ export function memberOptions(command: ServerCommand, directory: string | null):
     parentDirectory: directory,
     startTimeoutMs: 120_000,
   };
-}
-
-function memoryOf(member: MemberProcess): { residentBytes: number; anonymousBytes: number } {
-  const usage = processUsage(member.pid ?? 0);
-  if (usage === null) throw new LoadError(`no memory figures: the member died\n${member.output}`);
-  return { residentBytes: usage.residentBytes, anonymousBytes: usage.anonymousBytes };
-}
-
-function delay(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
 }

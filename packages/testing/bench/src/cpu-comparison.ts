@@ -6,36 +6,25 @@
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { findProgram, MemberProcess, type ServerCommand } from "@kvorum/testkit";
+import { findProgram, MemberProcess } from "@kvorum/testkit";
 import { CPU_CASE, cpuCases } from "./bench-cases.ts";
 import {
-  type CaseOptions,
+  type ComparisonOptions,
   measureCase,
   memberOptions,
   memberTarget,
   prefillPlan,
 } from "./comparison.ts";
 import { runLoadProcess } from "./load-process.ts";
-import { advantage, type Row } from "./report/rows.ts";
-import type { ScenarioMeasurement } from "./scenarios/compare-scenarios.ts";
 
-/** CPU time that grows by more than this factor is reported as a regression. */
-const TOLERANCE = 1.1;
 /** The first window is not measured. Its duration is `warmUpMs` multiplied by this factor. */
 const FIRST_WINDOW_FACTOR = 6;
 /** The same factor for the measured windows. */
 const WINDOW_FACTOR = 3;
 
-export async function compareCpu(
-  options: CaseOptions & {
-    readonly servers: readonly ServerCommand[];
-    readonly rounds: number;
-    readonly directory: string | null;
-  },
-): Promise<ScenarioMeasurement[]> {
+export async function compareCpu(options: ComparisonOptions): Promise<void> {
   const { warmUpMs } = options;
   const members: MemberProcess[] = [];
-  const results: ScenarioMeasurement[] = [];
   try {
     for (const command of options.servers) {
       const member = await MemberProcess.start(memberOptions(command, options.directory));
@@ -50,30 +39,22 @@ export async function compareCpu(
       warmUpMs: warmUpMs / 3,
       durationMs: WINDOW_FACTOR * warmUpMs,
     };
-    const first = {
-      ...windows,
-      durationMs: FIRST_WINDOW_FACTOR * warmUpMs,
-      round: 0,
-      log: () => {},
-    };
+    const first = { ...windows, durationMs: FIRST_WINDOW_FACTOR * warmUpMs, log: () => {} };
     for (const benchCase of cpuCases) {
-      const measureAll = (window: CaseOptions & { round: number }) =>
-        Promise.all(members.map((member) => measureCase(memberTarget(member), benchCase, window)));
-      await measureAll(first);
+      const measure = async (member: MemberProcess) =>
+        (await measureCase(memberTarget(member), benchCase, windows))
+          .filter((figure) => figure.name === "CPU")
+          .map((figure) => ({ ...figure, name: benchCase.name }));
+      await Promise.all(members.map((one) => measureCase(memberTarget(one), benchCase, first)));
       for (let round = 0; round < options.rounds; round++) {
-        for (const one of await measureAll({ ...windows, round })) {
-          if (one === null) continue;
-          const figure = {
-            name: benchCase.name,
-            value: one.serverCpuUs,
-            unit: "µs",
-            better: "less",
-          } as const;
-          results.push({ server: one.server, scenario: CPU_CASE, round, figures: [figure] });
-        }
+        await Promise.all(
+          members.map((member) => {
+            const trial = { case: CPU_CASE, server: member.command.label, round };
+            return options.recorder.measure(trial, () => measure(member));
+          }),
+        );
       }
     }
-    return results;
   } finally {
     await Promise.all(members.map((member) => member.dispose()));
   }
@@ -89,14 +70,4 @@ function pinToOneCpu(members: readonly MemberProcess[], log: (line: string) => v
   for (const { pid } of members) {
     execFileSync(taskset, ["--all-tasks", "--cpu-list", "--pid", cpu, String(pid)]);
   }
-}
-
-/** Returns a message for each request type that needs notably more CPU time than before. */
-export function regressions(rows: readonly Row[]): string[] {
-  return rows.flatMap((row) => {
-    const factor = row.case === CPU_CASE ? (advantage(row, "previous", "kvorum") ?? 1) : 1;
-    if (factor <= TOLERANCE) return [];
-    const percent = Math.round(100 * (factor - 1));
-    return [`${row.figure} takes ${percent} % more CPU time than in the previous release`];
-  });
 }

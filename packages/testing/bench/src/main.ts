@@ -1,63 +1,69 @@
 /** The command line of `npm run bench`: selects servers and cases, runs them and reports the results. */
 
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { findProgram, kvorumServer, referenceServer, type ServerCommand } from "@kvorum/testkit";
+import { CPU_CASE } from "./bench-cases.ts";
 import {
-  type BenchCase,
-  type ClusterCase,
-  CPU_CASE,
-  catchUpCases,
-  clusterReadCases,
-  clusterWriteCases,
-  h2loadClusterCases,
-  h2loadReadCases,
-  h2loadWriteCases,
-  MEMORY_CASE,
-  readCases,
-  writeCases,
-} from "./bench-cases.ts";
-import { ALL_SCENARIOS, allCaseNames, selectCases } from "./case-selection.ts";
-import { compareCatchUp, compareClusters } from "./cluster-comparison.ts";
-import { compareLoad, compareMemory } from "./comparison.ts";
-import { compareCpu, regressions } from "./cpu-comparison.ts";
+  ALL_CASES,
+  ALL_SCENARIOS,
+  allCaseNames,
+  DEFAULT_CASES,
+  selectCases,
+} from "./case-selection.ts";
 import { buildPrevious, PREVIOUS_RELEASE } from "./previous-release.ts";
-import { publish } from "./report/page.ts";
-import { type Measurements, toRows } from "./report/rows.ts";
-import { describeRun } from "./report/runs.ts";
-import { renderTables } from "./report/tables.ts";
+import { completeCases, describeFailure, Recorder } from "./recorder.ts";
+import { generateFiles, publish, readResults, resultsOf } from "./report/page.ts";
+import { describeRegressions, regressions } from "./report/regressions.ts";
+import { toRows } from "./report/rows.ts";
+import { checkSameSetup, describeSetup, type Setup } from "./report/setup.ts";
+import { renderTable } from "./report/tables.ts";
+import { runCases } from "./run-cases.ts";
+import { newRunPath, type RunFile, readRunFile, writeRunFile } from "./run-file.ts";
 import { allScenarios } from "./scenarios/all-scenarios.ts";
-import { compareScenarios } from "./scenarios/compare-scenarios.ts";
+import { canRun } from "./scenarios/scenario.ts";
+import { acceptsFlag } from "./server-flags.ts";
 
 const USAGE = `Usage: npm run bench -- [options]
 
-Compares Kvorum with the etcd on PATH, and its CPU time with that of the previous release.
+Compares Kvorum with the etcd on PATH, and optionally with a previous release.
 
   --case TEXT           run the case with this name, or else those whose names contain TEXT (cluster
-                        cases only if TEXT contains "cluster"); "${ALL_SCENARIOS}" selects all cases from
-                        "${allScenarios[0]!.name}" on; repeatable
+                        cases only if TEXT contains "cluster"); "${ALL_CASES}" selects every case, and
+                        "${ALL_SCENARIOS}" every scenario; repeatable
   --server NAME         kvorum, etcd, previous, or NAME=PATH of another binary; repeatable
                         (default: kvorum and etcd)
-  --previous COMMIT     also run the cases against this commit, which is built on first use
+  --previous COMMIT     also measure this commit, which is built on first use, and list the figures
+                        that are more than 10 % worse than its figures
                         (default: ${PREVIOUS_RELEASE}, for the case "${CPU_CASE}" only)
   --rounds N            rounds of each case, with the servers in alternating order (default 3)
   --seconds N           measured time per case and round (default 2)
   --warm-up N           seconds of unmeasured load before each load case (default 1)
   --keys N              keys in the store of the load cases (default 100000)
   --catch-up-entries N  entries that a member misses in the catch-up cases (default 100000)
-  --memory-keys N       keys in the memory case (default 1000000)
+  --memory-keys N       keys in the memory case (default 500000)
   --h2load              add fixed-key cases that use nghttp2's h2load
   --directory PATH      parent of the data directories (default: the temporary directory)
   --seed N              seed of keys and values (default 1)
   --quick               a tiny store and one short round, to check that the cases work
+  --time-limit MINUTES  start no measurement after this time; the remaining cases fail
+  --resume FILE         continue the run in FILE with its options: run its failed and missing cases,
+                        or those of --case; the commit must be unchanged
   --json                print all measurements as JSON, and progress on standard error
-  --save                merge the results into docs/benchmarks.md, replacing those of the same cases
-  --render              regenerate that page and its charts from the stored results, and exit
+  --save                replace all figures in docs/benchmarks.md and the README with this run's
+  --render              regenerate those pages and the charts from the stored results, and exit
   --help
 
-Cases: ${allCaseNames(false).join("; ")}
+Default cases: ${DEFAULT_CASES.join("; ")}
 
-The exit status is 1 if a response is incorrect or the case "${CPU_CASE}" finds a regression.
+Other cases: ${allCaseNames(false).slice(DEFAULT_CASES.length).join("; ")}
+
+Measurements are written to a file in .bench as they are taken. The exit status is 1 if a case
+fails or the case "${CPU_CASE}" finds a regression.
 `;
+
+/** The options that may accompany `--resume`. They do not affect how a case is measured. */
+const RESUME_OPTIONS = /^--(resume|case|time-limit|json|save)(=|$)/;
 
 function parseFlags(args: string[]) {
   return parseArgs({
@@ -76,6 +82,8 @@ function parseFlags(args: string[]) {
       directory: { type: "string" },
       seed: { type: "string", default: "1" },
       quick: { type: "boolean", default: false },
+      "time-limit": { type: "string" },
+      resume: { type: "string" },
       json: { type: "boolean", default: false },
       save: { type: "boolean", default: false },
       render: { type: "boolean", default: false },
@@ -86,105 +94,128 @@ function parseFlags(args: string[]) {
 
 type Flags = ReturnType<typeof parseFlags>;
 
-interface Plan {
-  readonly cases: ReadonlySet<string>;
-  readonly servers: readonly ServerCommand[];
-  /** The servers of the CPU case; empty if it is not selected. */
-  readonly builds: readonly ServerCommand[];
-  readonly log: (line: string) => void;
-}
-
 async function main(args: string[]): Promise<void> {
-  const flags = parseFlags(args);
-  const log = (line: string): void => {
-    (flags.json ? process.stderr : process.stdout).write(`${line}\n`);
+  const given = parseFlags(args);
+  const print = (line: string): void => {
+    (given.json ? process.stderr : process.stdout).write(`${line}\n`);
   };
-  if (flags.help) return log(USAGE.trimEnd());
-  if (flags.render) return log(`wrote ${publish(null).join(", ")}`);
-  if (flags.save && flags.quick) throw new Error("the results of --quick cannot be saved");
-  const cases = selectCases(flags.case, flags.h2load);
-  // A quick smoke test should not have to build another release.
-  if (flags.quick && flags.case.length === 0) cases.delete(CPU_CASE);
-  const previous = flags.previous ?? PREVIOUS_RELEASE;
+  const log = (line: string): void => print(`[${elapsedTime()}] ${line}`);
+  if (given.help) return print(USAGE.trimEnd());
+  if (given.render) return print(`wrote ${publish(readResults()).join(", ")}`);
+  const path = given.resume === undefined ? newRunPath() : resolve(given.resume);
+  const stored = given.resume === undefined ? null : readRunFile(path);
+  const extra = args.find((arg) => arg.startsWith("--") && !RESUME_OPTIONS.test(arg));
+  if (stored && extra) throw new Error(`--resume uses the options of the run, so omit ${extra}`);
+  const flags = stored ? parseFlags([...stored.args]) : given;
+  const parameters = parametersOf(flags);
+  const limitMs =
+    given["time-limit"] === undefined
+      ? Infinity
+      : 60_000 * positiveInteger("time-limit", given["time-limit"]);
+
+  const planned = selectCases(flags.case, flags.h2load);
+  const complete = stored && given.case.length === 0 ? completeCases(stored.progress) : [];
+  const cases = given.case.length > 0 ? selectCases(given.case, flags.h2load) : new Set(planned);
+  for (const name of complete) cases.delete(name);
   const names = new Set(flags.server.length === 0 ? ["kvorum", "etcd"] : flags.server);
   if (flags.previous !== undefined) names.add("previous");
-  const resolve = (name: string): ServerCommand =>
-    name === "previous" ? buildPrevious(previous, log) : findServer(name);
-  const builds = cases.delete(CPU_CASE) ? ["kvorum", "previous"].map(resolve) : [];
-  const servers = cases.size > 0 ? [...names].map(resolve) : [];
-  const has = (label: string): boolean => servers.some((server) => server.label === label);
-  if (flags.save && cases.size > 0 && !(has("kvorum") && has("etcd"))) {
-    throw new Error("--save requires the servers kvorum and etcd");
-  }
+  const find = (name: string): ServerCommand =>
+    name === "previous" ? buildPrevious(flags.previous ?? PREVIOUS_RELEASE, log) : findServer(name);
+  const builds = cases.has(CPU_CASE) ? ["kvorum", "previous"].map(find) : [];
+  const servers = planned.size === 1 && planned.has(CPU_CASE) ? [] : [...names].map(find);
+  const setup = describeSetup(args, servers);
+  if (stored) checkSameSetup(stored.setup, setup);
+  if (given.save) checkPublishable(flags, servers, setup);
 
-  const measurements = await measure(flags, { cases, servers, builds, log });
-  const all = [...servers, ...builds.filter((build) => !has(build.label))];
-  const run = describeRun({ args, servers: all, previous, rows: toRows(measurements) });
-  const labels = all.map((server) => server.label);
-  const output = flags.json
-    ? JSON.stringify({ ...run, ...measurements }, null, 2)
-    : `\n${renderTables(run.rows, labels)}`;
-  process.stdout.write(`${output}\n`);
-  if (flags.save) log(`wrote ${publish(run).join(", ")}`);
-  const regressed = flags.quick ? [] : regressions(run.rows);
-  if (regressed.length > 0) throw new Error(regressed.join("; "));
+  const run = stored ?? { setup, args, progress: { samples: [], failures: [], finished: [] } };
+  const recorder = new Recorder({
+    progress: run.progress,
+    log,
+    onChange: () => writeRunFile(path, run),
+    isOverdue: () => performance.now() > limitMs,
+  });
+  log(`commit ${setup.commit}, etcd ${setup.etcd ?? "not measured"}; writing to ${path}`);
+  await runCases(cases, { ...parameters, servers, builds, recorder, log });
+  report(run, { path, given, isQuick: flags.quick, print });
 }
 
-async function measure(flags: Flags, { cases, servers, builds, log }: Plan): Promise<Measurements> {
+/** Fails before the first measurement if `--save` could not publish a full run. */
+function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup: Setup): void {
+  if (flags.quick || flags.case.length > 0) {
+    throw new Error("--save replaces all figures, so it needs a run without --quick and --case");
+  }
+  if (!["kvorum", "etcd"].every((label) => servers.some((server) => server.label === label))) {
+    throw new Error("--save requires the servers kvorum and etcd");
+  }
+  if (/^3\.[0-6]\./.test(setup.etcd ?? "")) {
+    throw new Error(`--save requires etcd 3.7 or later first on PATH, but found ${setup.etcd}`);
+  }
+  const blocked = allScenarios.find((one) => DEFAULT_CASES.includes(one.name) && !canRun(one));
+  if (blocked !== undefined) throw new Error(`--save requires ${blocked.needs} on PATH`);
+  // Throws if a page lacks one of its generated regions.
+  generateFiles(readResults());
+}
+
+function report(
+  run: RunFile,
+  {
+    path,
+    given,
+    isQuick,
+    print,
+  }: { path: string; given: Flags; isQuick: boolean; print: (line: string) => void },
+): void {
+  const { samples, failures } = run.progress;
+  const rows = toRows(samples);
+  const labels = [...new Set(samples.map((one) => one.server))].sort(
+    (a, b) => Number(b === "kvorum") - Number(a === "kvorum"),
+  );
+  const output = given.json
+    ? JSON.stringify({ ...run, rows }, null, 2)
+    : `\n${renderTable(rows, labels)}\n`;
+  process.stdout.write(`${output}\n`);
+  if (given.save) print(`wrote ${publish(resultsOf(run)).join(", ")}`);
+  for (const failure of failures)
+    print(`${describeFailure(failure)}: ${failure.message.split("\n", 1)[0]}`);
+  if (failures.length > 0)
+    print(
+      `To run the failed cases again: npm run bench -- --resume ${path}${given.save ? " --save" : ""}`,
+    );
+  if (labels.includes("previous")) print(describeRegressions(rows));
+  const hasRegressed = !isQuick && regressions(rows).some((row) => row.case === CPU_CASE);
+  if (failures.length > 0 || hasRegressed) process.exitCode = 1;
+}
+
+function parametersOf(flags: Flags) {
   const { quick } = flags;
-  const count = (name: keyof Flags, usual: number, ifQuick: number): number => {
-    const value = Number(flags[name] ?? (quick ? ifQuick : usual));
-    if (Number.isSafeInteger(value) && value >= 1) return value;
-    throw new Error(`--${name} ${String(flags[name])}: expected a positive integer`);
-  };
-  const options = {
-    servers,
+  const count = (name: keyof Flags, usual: number, ifQuick: number): number =>
+    positiveInteger(name, String(flags[name] ?? (quick ? ifQuick : usual)));
+  return {
+    isQuick: quick,
     valueBytes: 256,
     seed: count("seed", 1, 1),
     directory: flags.directory ?? null,
-    log,
     rounds: count("rounds", 3, 1),
     warmUpMs: (quick ? 200 : 1000) * count("warm-up", 1, 1),
     durationMs: 1000 * count("seconds", 2, 1),
     keysCount: count("keys", 100_000, 10_000),
+    catchUpEntries: count("catch-up-entries", 100_000, 20_000),
+    memoryKeys: count("memory-keys", 500_000, 20_000),
     watchPuts: quick ? 100 : 500,
     h2load: findProgram("h2load"),
   };
-  const entries = count("catch-up-entries", 100_000, 20_000);
-  const memoryKeys = count("memory-keys", 1_000_000, 20_000);
-  const single = (...all: BenchCase[]) => all.filter((one) => cases.has(one.name));
-  const cluster = (...all: ClusterCase[]) => all.filter((one) => cases.has(one.load.name));
-  const singleLoads = await compareLoad({
-    ...options,
-    readCases: single(...readCases, ...h2loadReadCases),
-    writeCases: single(...writeCases, ...h2loadWriteCases),
-  });
-  const clusterLoads = await compareClusters({
-    ...options,
-    readCases: cluster(...clusterReadCases, ...h2loadClusterCases.reads),
-    writeCases: cluster(...clusterWriteCases, ...h2loadClusterCases.writes),
-  });
-  const cpu = await compareCpu({ ...options, servers: builds });
-  const catchUps = await compareCatchUp({
-    ...options,
-    cases: catchUpCases.filter((one) => cases.has(one.name)),
-    rounds: options.rounds,
-    entries,
-  });
-  const memory = cases.has(MEMORY_CASE)
-    ? await compareMemory({ ...options, keysCount: memoryKeys })
-    : [];
-  const scenarios = await compareScenarios({
-    ...options,
-    scenarios: allScenarios.filter((one) => cases.has(one.name)),
-    isQuick: quick,
-  });
-  return {
-    loads: [...singleLoads, ...clusterLoads],
-    memory,
-    catchUps,
-    scenarios: [...cpu, ...scenarios],
-  };
+}
+
+function positiveInteger(name: string, text: string): number {
+  const value = Number(text);
+  if (Number.isSafeInteger(value) && value >= 1) return value;
+  throw new Error(`--${name} ${text}: expected a positive integer`);
+}
+
+/** The time since this process started, as minutes and seconds. */
+function elapsedTime(): string {
+  const seconds = Math.floor(performance.now() / 1000);
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
 }
 
 function findServer(name: string): ServerCommand {
@@ -192,7 +223,7 @@ function findServer(name: string): ServerCommand {
   if (path !== undefined) {
     const program = findProgram(path);
     if (program === null) throw new Error(`--server ${name}: no such executable`);
-    return { label, argv: [program], isKvorum: false };
+    return { label, argv: [program], isKvorum: acceptsFlag({ argv: [program] }, "--nice") };
   }
   if (label === "kvorum") {
     const server = kvorumServer();

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { repositoryRoot, type ServerCommand } from "@kvorum/testkit";
 
 /** The last release. Update it after each release. */
-export const PREVIOUS_RELEASE = "a958f02";
+export const PREVIOUS_RELEASE = "04aacf3d";
 
 /** Builds `revision` in the user's cache directory, unless it was built before. */
 export function buildPrevious(revision: string, log: (line: string) => void): ServerCommand {
@@ -39,6 +39,5 @@ export function buildPrevious(revision: string, log: (line: string) => void): Se
     run(directory, "npm", "run", "build");
     writeFileSync(stamp, "");
   }
-  // `isKvorum` makes scenarios use features that an earlier release may lack, so leave it off.
-  return { label: "previous", argv: [join(directory, "bin/etcd")], isKvorum: false };
+  return { label: "previous", argv: [join(directory, "bin/etcd")], isKvorum: true };
 }

@@ -3,7 +3,7 @@
  * readable on light and dark pages without knowing the reader's theme.
  */
 
-import { advantage, formatValue, type Row } from "./rows.ts";
+import { advantage, type Row, verdict, withUnit } from "./rows.ts";
 
 const TEXT = "#737d88";
 const SERIES = [
@@ -18,7 +18,7 @@ const TOP = 64;
 const PAIR_HEIGHT = 48;
 const BAR_HEIGHT = 16;
 
-export interface ChartPair {
+interface ChartPair {
   readonly title: string;
   readonly detail: string;
   readonly row: Row;
@@ -47,9 +47,9 @@ export function renderChart(chart: {
 }
 
 function renderPair({ title, detail, row }: ChartPair, y: number): string[] {
-  const largest = Math.max(...SERIES.map(({ server }) => row.values[server]!));
+  const largest = Math.max(...SERIES.map(({ server }) => row.values[server]?.median ?? 0));
   const bars = SERIES.flatMap(({ server, color }, i) => {
-    const value = row.values[server]!;
+    const value = row.values[server]?.median ?? 0;
     const width = Math.max(2, Math.round((BARS_WIDTH * value) / (largest || 1)));
     const top = y + i * (BAR_HEIGHT + 2);
     return [
@@ -70,20 +70,6 @@ function renderPair({ title, detail, row }: ChartPair, y: number): string[] {
       `text-anchor="end" font-size="14" font-weight="600" fill="${color}"`,
     ),
   ];
-}
-
-export function withUnit(row: Row, server: string): string {
-  return `${formatValue(row.values[server])}${row.unit === "/s" ? "" : " "}${row.unit}`;
-}
-
-/** Compares Kvorum with etcd in words, such as "3.2× faster". */
-export function verdict(row: Row): string {
-  const ratio = advantage(row, "kvorum", "etcd");
-  if (ratio === undefined) return "-";
-  const factor = Math.max(ratio, 1 / ratio);
-  if (factor < 1.05) return "about equal";
-  const [better, worse] = row.unit === "MB" ? ["smaller", "larger"] : ["faster", "slower"];
-  return `${factor.toFixed(factor < 10 ? 1 : 0)}× ${ratio > 1 ? better : worse}`;
 }
 
 function bar(x: number, y: number, width: number, height: number, color: string): string {

@@ -1,141 +1,178 @@
-/** Generates the marked regions of docs/benchmarks.md and its charts from the stored runs. */
+/** Generates the published results, charts, and the marked regions of docs/benchmarks.md and the README. */
 
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { repositoryRoot } from "@kvorum/testkit";
-import { allCaseNames } from "../case-selection.ts";
-import { type ChartPair, renderChart, verdict, withUnit } from "./chart.ts";
-import { formatValue, THROUGHPUT } from "./rows.ts";
-import { formatRuns, mergeRun, type Run } from "./runs.ts";
-import { type LabelledRow, renderTables, table } from "./tables.ts";
+import { DEFAULT_CASES } from "../case-selection.ts";
+import { completeCases } from "../recorder.ts";
+import type { RunFile } from "../run-file.ts";
+import { MEMBER_COUNTS } from "../scenarios/member-counts.ts";
+import { renderChart } from "./chart.ts";
+import { type Highlight, highlights } from "./highlights.ts";
+import { type Row, toRows, verdict, withSpread } from "./rows.ts";
+import type { Setup } from "./setup.ts";
+import { renderTable, table } from "./tables.ts";
 
 const RESULTS = "packages/testing/bench/results.json";
 const PAGE = "docs/benchmarks.md";
+const SERVERS = ["kvorum", "etcd"];
 
-type Highlight = readonly [title: string, detail: string, caseName: string, figure: string];
-
-const rates: readonly Highlight[] = [
-  ["Reads", "linearizable, 1,000 in flight", "range 100x10", THROUGHPUT],
-  ["Writes", "fsynced, 1,000 in flight", "put 100x10", THROUGHPUT],
-  ["Replicated writes", "three members on one host", "cluster put 100x10 leader", THROUGHPUT],
-  ["Paged lists", "100 of 20,000 keys, with the count", "page of 20000 keys", THROUGHPUT],
-  ["Watch events", "1,000 watchers of one prefix", "watch 100x10", THROUGHPUT],
-];
-
-const costs: readonly Highlight[] = [
-  ["Failover", "leader killed, until the next write", "failover", "next acknowledged write"],
-  ["Write latency", "p99, 1,000 in flight", "put 100x10", "p99"],
-  ["Write latency, one client", "median, three members", "cluster put 1x1 leader", "p50"],
-  ["Memory", "resident, after a restart", "memory", "restarted, resident"],
-  ["Backup", "snapshot save of 400 MB", "backup", "snapshot save"],
-  ["Follower catch-up", "from a snapshot", "cluster catch-up by snapshot", "catch-up"],
-  ["etcdctl get", "including process startup", "start", "etcdctl get"],
-];
-
-/** The single-member cases from which the core count is estimated. */
-const SCALED_CASES = ["range 100x10", "range 1000x1", "put 100x10", "put 1000x1"];
-
-export function readRuns(): Run[] {
-  return JSON.parse(readFileSync(join(repositoryRoot, RESULTS), "utf8")) as Run[];
+export interface Results extends Setup {
+  readonly rows: readonly Row[];
 }
 
-/** Merges `added` into the stored runs and rewrites the page and charts. Returns the paths written. */
-export function publish(added: Run | null): string[] {
-  const runs = added === null ? readRuns() : mergeRun(readRuns(), added);
-  const files = new Map([[RESULTS, formatRuns(runs)], ...generateFiles(runs)]);
-  for (const [path, content] of files) {
-    mkdirSync(dirname(join(repositoryRoot, path)), { recursive: true });
-    writeFileSync(join(repositoryRoot, path), content);
-  }
+/** Returns what is published of a run: Kvorum's and etcd's figures in the complete default cases. */
+export function resultsOf({ setup, progress }: RunFile): Results {
+  const complete = completeCases(progress, "previous");
+  const samples = DEFAULT_CASES.filter((name) => complete.includes(name)).flatMap((name) =>
+    progress.samples.filter((one) => one.case === name && SERVERS.includes(one.server)),
+  );
+  return { ...setup, rows: toRows(samples) };
+}
+
+export function readResults(): Results {
+  return JSON.parse(read(RESULTS)) as Results;
+}
+
+/** Replaces all published figures. Returns the paths written. */
+export function publish(results: Results): string[] {
+  const files = generateFiles(results);
+  for (const [path, content] of files) writeFileSync(join(repositoryRoot, path), content);
   return [...files.keys()];
 }
 
-/** Returns the page and the charts by path. */
-export function generateFiles(runs: readonly Run[]): Map<string, string> {
-  const order = allCaseNames();
-  const labelOf = (i: number): string => String(i + 1);
-  const rows = runs
-    .flatMap((run, i) => run.rows.map((row) => ({ ...row, run: labelOf(i) })))
-    .sort((a, b) => order.indexOf(a.case) - order.indexOf(b.case));
-  const servers = new Set(["kvorum", "etcd", ...rows.flatMap((row) => Object.keys(row.values))]);
-  const summary = pairsOf([...rates, ...costs], rows).map(({ title, detail, row }) => [
-    `${title}: ${detail}`,
-    withUnit(row, "kvorum"),
-    withUnit(row, "etcd"),
-    verdict(row),
-    row.run!,
-  ]);
-  const methods = runs.map((run, i) => [
-    labelOf(i),
-    run.date,
-    `${run.commit}, Node.js ${run.node}`,
-    run.compared,
-    run.host,
-    `\`${run.command}\``,
-  ]);
-  const page = fillRegions(readFileSync(join(repositoryRoot, PAGE), "utf8"), {
-    summary: table(["Figure", "Kvorum", "Go etcd", "Kvorum is", "Run"], summary, 1),
-    cores: coresTable(rows),
-    runs: table(["Run", "Date", "Kvorum", "Compared with", "Host", "Command"], methods, 6),
-    results: renderTables(rows, [...servers]),
+/** Returns the contents of the generated files by path. */
+export function generateFiles(results: Results): Map<string, string> {
+  const { rows, host } = results;
+  const all = Object.values(highlights).flat();
+  const chart = (name: Highlight["chart"], title: string, better: string): string =>
+    renderChart({
+      title,
+      subtitle: `${better} is better. Medians on ${host.split(" of ")[0]} shared with the client. Each pair has its own scale.`,
+      pairs: measured(all, rows).filter((one) => one.chart === name),
+    });
+  const summaries = Object.entries(highlights).map(([name, list]) => [name, summary(list, rows)]);
+  const page = fillRegions(PAGE, read(PAGE), {
+    run: describeRun(results),
+    ...Object.fromEntries(summaries),
+    members: membersTable(rows),
+    cores: coresEstimate(rows),
   });
-  const chart = (title: string, better: string, highlights: readonly Highlight[]): string => {
-    const pairs = pairsOf(highlights, rows);
-    const hosts = new Set(pairs.map(({ row }) => runs[Number(row.run) - 1]!.host.split(" of ")[0]));
-    const subtitle = `${better} is better. Measured on ${[...hosts].join(" and ")} shared with the client. Each pair has its own scale.`;
-    return renderChart({ title, subtitle, pairs });
-  };
+  const inReadme = all.filter((one) => one.isInReadme);
   return new Map([
+    [RESULTS, formatResults(results)],
     [PAGE, page],
-    ["docs/images/benchmark-throughput.svg", chart("Throughput", "Higher", rates)],
-    ["docs/images/benchmark-costs.svg", chart("Time and memory", "Lower", costs)],
+    [
+      "README.md",
+      fillRegions("README.md", read("README.md"), { benchmarks: summary(inReadme, rows) }),
+    ],
+    ["docs/benchmark-results.md", allResults(results)],
+    ["docs/images/benchmark-throughput.svg", chart("throughput", "Throughput", "Higher")],
+    ["docs/images/benchmark-costs.svg", chart("costs", "Time, CPU and memory", "Lower")],
   ]);
 }
 
-/** Returns the pairs of bars for a chart. Skips figures that were not measured for both servers. */
-function pairsOf(
-  highlights: readonly Highlight[],
-  rows: readonly LabelledRow[],
-): (ChartPair & { readonly row: LabelledRow })[] {
-  return highlights.flatMap(([title, detail, name, figure]) => {
-    const row = rows.find((one) => one.case === name && one.figure === figure);
-    return row !== undefined && "kvorum" in row.values && "etcd" in row.values
-      ? [{ title, detail, row }]
-      : [];
+function read(path: string): string {
+  return readFileSync(join(repositoryRoot, path), "utf8");
+}
+
+/** Formats JSON with one row per line, so that diffs are readable. */
+function formatResults({ rows, ...setup }: Results): string {
+  const lines = rows.map((row) => `  ${JSON.stringify(row)}`).join(",\n");
+  return `${JSON.stringify(setup).slice(0, -1)},"rows":[\n${lines}\n]}\n`;
+}
+
+function describeRun({ rows, date, commit, node, etcd, host, command }: Results): string {
+  if (rows.length === 0) return "No run has been published yet.";
+  const rounds = Math.max(...rows.map((row) => row.values["kvorum"]?.rounds ?? 0));
+  const missing = DEFAULT_CASES.filter((name) => !rows.some((row) => row.case === name));
+  return [
+    `All figures come from one run of \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
+    `Host: ${host}. Figures are medians of ${rounds} rounds, with the minimum and maximum in parentheses.`,
+    ...(missing.length === 0 ? [] : [`Not measured: ${missing.join("; ")}.`]),
+  ].join("\n");
+}
+
+function allResults(results: Results): string {
+  return `# Benchmark results
+
+<!-- Generated by npm run bench. Do not edit. -->
+
+${describeRun(results)}
+
+A figure without a range was measured once. A ratio above 1 means that Kvorum is better.
+[Benchmarks](benchmarks.md) has the summary and the method, and the
+[benchmark package](../packages/testing/bench/README.md) describes each case.
+
+${renderTable(results.rows, SERVERS)}
+`;
+}
+
+function findRow(rows: readonly Row[], name: string, figure: string): Row | undefined {
+  return rows.find((row) => row.case === name && row.figure === figure);
+}
+
+/** Adds each highlight's row, and omits highlights that were not measured. */
+function measured(list: readonly Highlight[], rows: readonly Row[]): (Highlight & { row: Row })[] {
+  return list.flatMap((highlight) => {
+    const row = findRow(rows, highlight.case, highlight.figure);
+    return row === undefined ? [] : [{ ...highlight, row }];
   });
+}
+
+function summary(list: readonly Highlight[], rows: readonly Row[]): string {
+  const lines = measured(list, rows).map(({ title, detail, row }) => [
+    `${title}: ${detail}`,
+    ...SERVERS.map((server) => withSpread(row, server)),
+    verdict(row),
+  ]);
+  return table(["Figure", "Kvorum", "Go etcd", "Comparison"], lines, 1);
+}
+
+function membersTable(rows: readonly Row[]): string {
+  const columns = ["put", "range"].flatMap((operation) =>
+    ["throughput", "p50 of one client", "CPU"].map((figure) => `${operation}, ${figure}`),
+  );
+  const lines = SERVERS.flatMap((server) =>
+    MEMBER_COUNTS.map((size) => [
+      `${server === "kvorum" ? "Kvorum" : "Go"}, ${size}`,
+      ...columns.map((figure) => {
+        const row = findRow(rows, `members ${size}`, figure);
+        return row === undefined ? "-" : withSpread(row, server, { hasUnit: false });
+      }),
+    ]),
+  );
+  const costs = ["Latency, ms", "CPU, µs"];
+  return table(["Members", "Puts/s", ...costs, "Reads/s", ...costs], lines, 1);
 }
 
 /**
- * Estimates how many cores Go etcd would need to match Kvorum's throughput, assuming constant CPU
- * time per request.
+ * Estimates how many cores Go etcd would need to match the throughput of one Kvorum member, assuming
+ * constant CPU time per request.
  */
-function coresTable(rows: readonly LabelledRow[]): string {
-  const lines = SCALED_CASES.flatMap((name) => {
-    const of = (figure: string) => rows.find((row) => row.case === name && row.figure === figure);
-    const perSecond = of(THROUGHPUT)?.values["kvorum"];
-    const { kvorum, etcd } = of("CPU")?.values ?? {};
-    if (perSecond === undefined || etcd === undefined) return [];
-    const cores = Math.ceil((perSecond * etcd) / 1e6);
-    return [[name, ...[perSecond, kvorum, etcd, cores].map(formatValue)]];
+function coresEstimate(rows: readonly Row[]): string {
+  const cores = ["range 100x10", "range 1000x1", "put 100x10", "put 1000x1"].flatMap((name) => {
+    const perSecond = findRow(rows, name, "throughput")?.values["kvorum"]?.median;
+    const cpuUs = findRow(rows, name, "CPU")?.values["etcd"]?.median;
+    return perSecond && cpuUs ? [Math.ceil((perSecond * cpuUs) / 1e6)] : [];
   });
-  const header = [
-    "Case",
-    "Kvorum, /s",
-    "Kvorum CPU, µs",
-    "Go etcd CPU, µs",
-    "Cores at which Go etcd is ahead",
-  ];
-  return table(header, lines, 1);
+  if (cores.length === 0) return "The run has no figures for an estimate.";
+  const range = [...new Set([Math.min(...cores), Math.max(...cores)])].join(" to ");
+  return `One Go etcd member without TLS would need an estimated ${range} cores to overtake Kvorum.`;
 }
 
 /** Replaces the text between `<!-- generated: NAME -->` and `<!-- end -->` for each name. */
-export function fillRegions(page: string, regions: Readonly<Record<string, string>>): string {
+export function fillRegions(
+  path: string,
+  text: string,
+  regions: Readonly<Record<string, string>>,
+): string {
   for (const [name, content] of Object.entries(regions)) {
     const marker = `<!-- generated: ${name} -->`;
-    const start = page.indexOf(marker);
-    const end = page.indexOf("<!-- end -->", start);
-    if (start < 0 || end < 0) throw new Error(`${PAGE} has no region "${name}"`);
-    page = `${page.slice(0, start)}${marker}\n\n${content}\n\n${page.slice(end)}`;
+    const start = text.indexOf(marker);
+    const end = text.indexOf("<!-- end -->", start);
+    if (start < 0 || end < 0) throw new Error(`${path} has no region "${name}"`);
+    text = `${text.slice(0, start)}${marker}\n\n${content}\n\n${text.slice(end)}`;
   }
-  return page;
+  return text;
 }

@@ -3,100 +3,108 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repositoryRoot } from "@kvorum/testkit";
-import { allCaseNames } from "../case-selection.ts";
-import type { Measurement } from "../comparison.ts";
+import { DEFAULT_CASES } from "../case-selection.ts";
+import type { Sample } from "../recorder.ts";
 import { renderChart } from "./chart.ts";
-import { fillRegions, generateFiles, readRuns } from "./page.ts";
-import { type Row, toRows } from "./rows.ts";
-import { commandLine, formatRuns, mergeRun, type Run } from "./runs.ts";
-import { renderTables } from "./tables.ts";
+import { highlights } from "./highlights.ts";
+import { fillRegions, generateFiles, readResults, resultsOf } from "./page.ts";
+import { describeRegressions } from "./regressions.ts";
+import { toRows } from "./rows.ts";
+import { checkSameSetup, commandLine } from "./setup.ts";
+import { renderTable } from "./tables.ts";
 
-function load(server: string, perSecond: number, p99Us: number): Measurement {
-  const latencies = { p50Us: 100, p99Us, p999Us: p99Us, maxUs: p99Us, meanUs: 100 };
-  const result = {
-    ...latencies,
-    count: 10,
-    elapsedMs: 1,
-    perSecond,
-    replyBytes: 0,
-    clientCpuUs: 1,
-  };
-  return { server, caseName: "put 1x1", round: 0, load: result, serverCpuUs: 5 };
-}
+const setup = {
+  date: "2026-01-01",
+  commit: "0123abcd",
+  host: "2 cores of AMD EPYC 7763 64-Core Processor, 25 GB, Linux 6.12",
+  node: "v24.0.0",
+  etcd: "3.7.4",
+  command: "npm run bench",
+};
 
-function row(name: string, kvorum: number, etcd: number): Row {
-  return { case: name, figure: "time", unit: "ms", better: "less", values: { kvorum, etcd } };
-}
-
-function run(command: string, rows: Row[]): Run {
-  return { date: "d", commit: "c", host: "h", node: "n", compared: "e", command, rows };
-}
-
-test("toRows() takes the median of each figure separately", () => {
-  const rows = toRows({
-    loads: [load("a", 100, 9000), load("a", 300, 8000), load("a", 200, 7000)],
-  });
-  assert.deepEqual(rows.find((one) => one.figure === "throughput")?.values, { a: 200 });
-  assert.deepEqual(rows.find((one) => one.figure === "p99")?.values, { a: 8 });
-});
-
-test("renderTables() shows ratios above 1 if the first server is better", () => {
-  const usage = (bytes: number) => ({ residentBytes: bytes, anonymousBytes: 5e7 });
-  const memory = (server: string, bytes: number, startMs: number) => ({
-    server,
-    keysCount: 5,
-    fillPerSecond: 1000 / startMs,
-    filled: usage(bytes),
-    restarted: usage(bytes),
-    startMs,
-  });
-  const catchUp = { caseName: "by log", round: 0, entries: 5000, writesPerSecond: 1 };
-  const rows = toRows({
-    loads: [load("kvorum", 3000, 10_000), load("etcd", 1000, 25_000), load("previous", 2000, 1000)],
-    memory: [memory("kvorum", 1e8, 100), memory("etcd", 3e8, 50)],
-    catchUps: [
-      { ...catchUp, server: "kvorum", elapsedMs: 400 },
-      { ...catchUp, server: "etcd", elapsedMs: 1000 },
-    ],
-  });
-  const text = renderTables([...rows, row("idle", 0, 0)], ["kvorum", "etcd", "previous"]).replace(
-    / +/g,
-    " ",
+/** Returns one sample for each server and value. The figure "rate" is better if it is higher. */
+function samples(name: string, figure: string, values: Record<string, number[]>): Sample[] {
+  const kind =
+    figure === "rate"
+      ? ({ unit: "/s", better: "more" } as const)
+      : ({ unit: "ms", better: "less" } as const);
+  return Object.entries(values).flatMap(([server, all]) =>
+    all.map((value, round) => ({
+      case: name,
+      server,
+      round,
+      figures: [{ name: figure, value, ...kind }],
+    })),
   );
-  for (const expected of [
-    "| put 1x1 | 3,000 | 1,000 | 2,000 | 3.00 | 1.50 | 0.10 / 0.10 / 0.10 | 10 / 25 / 1 |",
-    "| by log | catch-up, ms | 400 | 1,000 | 2.50 |\n",
-    "| filled, resident, MB | 100 | 300 | 3.00 |",
-    "| writing 5 keys, /s | 10 | 20 | 0.50 |",
-    "| start to healthy, ms | 100 | 50 | 0.50 |",
-    "| idle | time, ms | 0 | 0 | - |",
-  ]) {
-    assert.ok(text.includes(expected), `${expected} is missing from\n${text}`);
-  }
-});
+}
 
-test("mergeRun() replaces whole cases and drops runs without rows", () => {
-  const first = run("first", [
-    row("a", 1, 1),
-    { ...row("a", 1, 1), figure: "other" },
-    row("b", 1, 1),
+test("renderTable() shows medians with their spread, and ratios above 1 if the first server is better", () => {
+  const rows = toRows([
+    ...samples("a", "rate", { kvorum: [1000, 3000, 2000], etcd: [500, 400, 600] }),
+    ...samples("a", "time", { kvorum: [100], etcd: [50] }),
+    ...samples("b", "time", { kvorum: [0], etcd: [0] }),
+    ...samples("c", "time", { kvorum: [1] }),
   ]);
-  const added = run("added", [row("a", 2, 2), row("c", 2, 2)]);
-  const merged = mergeRun([first, run("replaced", [row("c", 1, 1)])], added);
-  assert.deepEqual(merged, [run("first", [row("b", 1, 1)]), added]);
-  assert.deepEqual(JSON.parse(formatRuns(merged)), merged);
+  assert.deepEqual(renderTable(rows, ["kvorum", "etcd"]).replace(/ +/g, " ").split("\n").slice(2), [
+    "| a | rate, /s | 2,000 (1,000–3,000) | 500 (400–600) | 4.00 |",
+    "| a | time, ms | 100 | 50 | 0.50 |",
+    "| b | time, ms | 0 | 0 | - |",
+    "| c | time, ms | 1 | - | - |",
+  ]);
 });
 
-test("commandLine() omits local paths", () => {
+test("describeRegressions() lists the figures that are more than 10 % worse", () => {
+  const rows = toRows([
+    ...samples("a", "time", { kvorum: [109], previous: [100] }),
+    ...samples("a", "rate", { kvorum: [200], previous: [100] }),
+    ...samples("b", "time", { kvorum: [1], previous: [0] }),
+    ...samples("b", "rate", { kvorum: [80, 89, 101], previous: [100] }),
+    ...samples("c", "time", { kvorum: [5] }),
+  ]);
+  assert.deepEqual(describeRegressions(rows).split("\n").slice(1), [
+    "  b: time: 1 ms, previously 0 ms",
+    "  b: rate: 89/s (80–101), previously 100/s; the ranges overlap",
+  ]);
+  assert.match(describeRegressions([]), /: nothing$/);
+});
+
+test("resultsOf() omits the previous release and cases that are incomplete or not published", () => {
+  const names = ["idle", "flood", "start", "growth"];
+  const progress = {
+    samples: names.flatMap((name) =>
+      samples(name, "time", { kvorum: [1], etcd: [2], previous: [3] }),
+    ),
+    failures: [
+      { case: "idle", server: "previous", message: "" },
+      { case: "flood", server: "etcd", message: "" },
+    ],
+    finished: ["idle", "flood", "growth"],
+  };
+  const results = resultsOf({ setup, args: [], progress });
+  assert.deepEqual(
+    results.rows.map((row) => [row.case, ...Object.keys(row.values)]),
+    [["idle", "kvorum", "etcd"]],
+  );
+  assert.match(generateFiles(results).get("docs/benchmarks.md")!, /Not measured: .*; flood;/);
+});
+
+test("checkSameSetup() rejects another commit, but not another date", () => {
+  checkSameSetup(setup, { ...setup, date: "2026-01-02" });
+  assert.throws(() => checkSameSetup(setup, { ...setup, commit: "f" }), /commit was 0123abcd/);
+});
+
+test("commandLine() omits local paths and options that do not affect the published figures", () => {
   const args = ["--save", "--case", "put 1x1", "--directory", "/a", "--server", "etcd=/b/etcd"];
   assert.equal(
     commandLine([...args, "--directory=c", "--server=old=d/etcd"]),
     'npm run bench -- --case "put 1x1" --directory PATH --server etcd=PATH --directory=PATH --server=old=PATH',
   );
+  assert.equal(commandLine(["--previous", "abc", "--time-limit=5"]), "npm run bench");
 });
 
 test("renderChart() scales bars from zero, escapes text and says if Kvorum is slower", () => {
-  const pairs = [{ title: "a < b & c", detail: "", row: row("a", 100, 50) }];
+  const row = toRows(samples("a", "time", { kvorum: [100], etcd: [50] }))[0]!;
+  const pairs = [{ title: "a < b & c", detail: "", row }];
   const svg = renderChart({ title: "t", subtitle: "s", pairs });
   const widths = [...svg.matchAll(/width="(\d+)" height="16"/g)].map((match) => Number(match[1]));
   assert.equal(widths[0], 2 * widths[1]!);
@@ -105,15 +113,36 @@ test("renderChart() scales bars from zero, escapes text and says if Kvorum is sl
 });
 
 test("fillRegions() rejects a page without the region", () => {
-  assert.throws(() => fillRegions("text", { summary: "" }), /no region "summary"/);
+  assert.throws(() => fillRegions("page", "text", { summary: "" }), /no region "summary"/);
 });
 
-test("the page and charts match the stored results (npm run bench -- --render)", () => {
-  const runs = readRuns();
-  for (const { case: name } of runs.flatMap((one) => one.rows)) {
-    assert.ok(allCaseNames().includes(name), `results of the unknown case "${name}"`);
+test("the page of a full run has fewer than 1,500 words", () => {
+  const shown = Object.values(highlights).flat();
+  for (const one of shown) assert.ok(DEFAULT_CASES.includes(one.case), one.case);
+  const loadFigures = ["throughput", "p50 of one client", "CPU"].flatMap((name) => [
+    name,
+    `put, ${name}`,
+    `range, ${name}`,
+  ]);
+  const figures = new Set([...shown.map((one) => one.figure), ...loadFigures]);
+  const values = { kvorum: [1, 2, 3], etcd: [4, 5, 6] };
+  const rows = toRows(
+    DEFAULT_CASES.flatMap((name) =>
+      [...figures].flatMap((figure) => samples(name, figure, values)),
+    ),
+  );
+  const words = generateFiles({ ...setup, rows })
+    .get("docs/benchmarks.md")!
+    .split(/\s+/).length;
+  assert.ok(words < 1500, `${words} words`);
+});
+
+test("the pages and charts match the stored results (npm run bench -- --render)", () => {
+  const results = readResults();
+  for (const { case: name } of results.rows) {
+    assert.ok(DEFAULT_CASES.includes(name), `results of the unknown case "${name}"`);
   }
-  for (const [path, content] of generateFiles(runs)) {
+  for (const [path, content] of generateFiles(results)) {
     assert.equal(readFileSync(join(repositoryRoot, path), "utf8"), content, path);
   }
 });

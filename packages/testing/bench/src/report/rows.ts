@@ -1,41 +1,27 @@
-/**
- * Converts measurements of all kinds to rows of medians. Results are stored and rendered as such
- * rows.
- */
+/** Reduces samples to rows of medians with their spread. Results are published as such rows. */
 
-import type { CatchUpMeasurement } from "../cluster-comparison.ts";
-import type { Measurement, MemoryMeasurement } from "../comparison.ts";
-import type { ScenarioMeasurement } from "../scenarios/compare-scenarios.ts";
+import type { Sample } from "../recorder.ts";
 import type { Figure } from "../scenarios/scenario.ts";
 
-export interface Measurements {
-  readonly loads?: readonly Measurement[];
-  readonly memory?: readonly MemoryMeasurement[];
-  readonly catchUps?: readonly CatchUpMeasurement[];
-  readonly scenarios?: readonly ScenarioMeasurement[];
+/** One server's values of one figure. */
+export interface Spread {
+  readonly median: number;
+  readonly min: number;
+  readonly max: number;
+  readonly rounds: number;
 }
 
 /** One figure of one case. */
 export interface Row extends Pick<Figure, "unit" | "better"> {
   readonly case: string;
   readonly figure: string;
-  /** The median of the rounds, by server label. */
-  readonly values: Readonly<Record<string, number>>;
+  /** By server label. */
+  readonly values: Readonly<Record<string, Spread>>;
 }
 
-/** The figure that identifies a load case. */
-export const THROUGHPUT = "throughput";
-
-export function toRows(input: Measurements): Row[] {
-  const { loads = [], memory = [], catchUps = [], scenarios = [] } = input;
-  const samples = [
-    ...loads.map((one) => ({ ...one, name: one.caseName, figures: loadFigures(one) })),
-    ...memory.map((one) => ({ ...one, name: "memory", figures: memoryFigures(one) })),
-    ...catchUps.map((one) => ({ ...one, name: one.caseName, figures: catchUpFigures(one) })),
-    ...scenarios.map((one) => ({ ...one, name: one.scenario })),
-  ];
+export function toRows(samples: readonly Sample[]): Row[] {
   const groups = new Map<string, { name: string; first: Figure; values: Map<string, number[]> }>();
-  for (const { name, server, figures } of samples) {
+  for (const { case: name, server, figures } of samples) {
     for (const figure of figures) {
       const key = `${name}\0${figure.name}`;
       const group = groups.get(key) ?? { name, first: figure, values: new Map<string, number[]>() };
@@ -48,19 +34,27 @@ export function toRows(input: Measurements): Row[] {
     figure: first.name,
     unit: first.unit,
     better: first.better,
-    values: Object.fromEntries(
-      [...values].map(([server, all]) => [server, Number(median(all).toPrecision(5))]),
-    ),
+    values: Object.fromEntries([...values].map(([server, all]) => [server, spreadOf(all)])),
   }));
 }
 
+function spreadOf(values: readonly number[]): Spread {
+  const rounded = (value: number): number => Number(value.toPrecision(5));
+  return {
+    median: rounded(median(values)),
+    min: rounded(Math.min(...values)),
+    max: rounded(Math.max(...values)),
+    rounds: values.length,
+  };
+}
+
 /**
- * Returns the factor by which `server` is better than `other`, or undefined if a value is missing
- * or the divisor is 0.
+ * Returns the factor by which the median of `server` is better than that of `other`, or undefined
+ * if a value is missing or the divisor is 0.
  */
 export function advantage(row: Row, server: string, other: string): number | undefined {
   const [a, b] = row.better === "more" ? [server, other] : [other, server];
-  const ratio = (row.values[a] ?? Number.NaN) / (row.values[b] ?? Number.NaN);
+  const ratio = (row.values[a]?.median ?? Number.NaN) / (row.values[b]?.median ?? Number.NaN);
   return Number.isFinite(ratio) ? ratio : undefined;
 }
 
@@ -77,38 +71,26 @@ export function formatValue(value: number | undefined): string {
   return value.toFixed(value >= 10 ? 1 : 2);
 }
 
-function rate(name: string, value: number): Figure {
-  return { name, value, unit: "/s", better: "more" };
+export function withUnit(row: Row, server: string): string {
+  return `${formatValue(row.values[server]?.median)}${row.unit === "/s" ? "" : " "}${row.unit}`;
 }
 
-function cost(name: string, value: number, unit: Figure["unit"]): Figure {
-  return { name, value, unit, better: "less" };
+/** Formats a median and, if there were several rounds, their range: "12.5 ms (11.0–14.2)". */
+export function withSpread(row: Row, server: string, { hasUnit = true } = {}): string {
+  const spread = row.values[server];
+  if (spread === undefined) return "-";
+  const middle = hasUnit ? withUnit(row, server) : formatValue(spread.median);
+  if (spread.rounds === 1) return middle;
+  return `${middle} (${formatValue(spread.min)}–${formatValue(spread.max)})`;
 }
 
-function loadFigures({ load, serverCpuUs }: Measurement): Figure[] {
-  return [
-    rate(THROUGHPUT, load.perSecond),
-    cost("p50", load.p50Us / 1000, "ms"),
-    cost("p99", load.p99Us / 1000, "ms"),
-    cost("max", load.maxUs / 1000, "ms"),
-    cost("CPU", serverCpuUs, "µs"),
-  ];
-}
-
-function memoryFigures(one: MemoryMeasurement): Figure[] {
-  return [
-    rate(`writing ${formatValue(one.keysCount)} keys`, one.fillPerSecond),
-    cost("filled, resident", one.filled.residentBytes / 1e6, "MB"),
-    cost("filled, anonymous", one.filled.anonymousBytes / 1e6, "MB"),
-    cost("restarted, resident", one.restarted.residentBytes / 1e6, "MB"),
-    cost("restarted, anonymous", one.restarted.anonymousBytes / 1e6, "MB"),
-    cost("start to healthy", one.startMs, "ms"),
-  ];
-}
-
-function catchUpFigures(one: CatchUpMeasurement): Figure[] {
-  return [
-    cost("catch-up", one.elapsedMs, "ms"),
-    rate(`writing ${formatValue(one.entries)} entries`, one.writesPerSecond),
-  ];
+/** Compares Kvorum with etcd in words, such as "3.2× faster". */
+export function verdict(row: Row): string {
+  const ratio = advantage(row, "kvorum", "etcd");
+  if (ratio === undefined) return "-";
+  const factor = Math.max(ratio, 1 / ratio);
+  if (factor < 1.05) return "about equal";
+  const isSpeed = row.better === "more" || row.unit === "ms";
+  const [better, worse] = isSpeed ? ["faster", "slower"] : ["less", "more"];
+  return `${factor.toFixed(factor < 10 ? 1 : 0)}× ${ratio > 1 ? better : worse}`;
 }

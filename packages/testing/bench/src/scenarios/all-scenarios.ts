@@ -1,7 +1,8 @@
-/** The scenarios in the order in which they run. */
+/** The list of scenarios. */
 
 import { backupScenario } from "./backup.ts";
-import { backupAndAuditScenario } from "./backup-and-audit.ts";
+import { backupAndAuditScenarios } from "./backup-and-audit.ts";
+import { catchUpScenarios } from "./catch-up.ts";
 import { clientLibrariesScenario } from "./client-libraries.ts";
 import { consoleScenario } from "./console.ts";
 import { dnsScenarios } from "./dns.ts";
@@ -16,6 +17,7 @@ import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
 import { longWorkScenario } from "./long-work.ts";
 import { memberCountScenarios } from "./member-counts.ts";
+import { memoryScenario } from "./memory.ts";
 import { mutualTlsScenarios } from "./mutual-tls.ts";
 import { plainApiScenarios } from "./plain-api.ts";
 import type { Scenario } from "./scenario.ts";
@@ -26,6 +28,8 @@ import { tlsStormScenario } from "./tls-storm.ts";
 export const allScenarios: readonly Scenario[] = [
   ...mutualTlsScenarios,
   idleScenario,
+  ...catchUpScenarios,
+  memoryScenario,
   ...slowDiskScenarios,
   ...memberCountScenarios,
   startScenario,
@@ -41,7 +45,7 @@ export const allScenarios: readonly Scenario[] = [
   growthScenario,
   ...plainApiScenarios,
   consoleScenario,
-  backupAndAuditScenario,
+  ...backupAndAuditScenarios,
   tlsStormScenario,
   kubernetesMixScenario,
   kubeApiserverScenario,

@@ -17,59 +17,68 @@ const SEGMENT_INTERVAL = "1s";
 const POLL_MS = 50;
 const WAIT_LIMIT_MS = 120_000;
 
-export const backupAndAuditScenario: Scenario = {
-  name: "backup and audit",
-  async run(site) {
-    const { command, directory: parent } = site.options;
-    if (!command.isKvorum) return [];
-    const figures: Figure[] = [];
-    let baseline = 0;
-    for (const [name, hasBackup, hasAudit] of [
-      ["both off", false, false],
-      ["backup", true, false],
-      ["audit", false, true],
-      ["backup and audit", true, true],
-    ] as const) {
-      using directory = TemporaryDirectory.create({ name: "bench-backup", parent });
-      const backup = [
-        `--backup-url=${join(directory.path, "archive")}`,
-        `--backup-segment-interval=${SEGMENT_INTERVAL}`,
-        "--backup-verify-interval=0",
-      ];
-      const audit = [`--audit-log-path=${join(directory.path, "audit.log")}`];
-      const result = await measure(
-        site,
-        [...(hasBackup ? backup : []), ...(hasAudit ? audit : [])],
-        hasBackup,
-      );
-      baseline ||= result.perSecond;
-      figures.push(
-        { name: `put, ${name}`, value: result.perSecond, unit: "/s", better: "more" },
-        {
-          name: `put, ${name}, per 100 with both off`,
-          value: (100 * result.perSecond) / baseline,
-          unit: "count",
-          better: "more",
-        },
-        {
-          name: `put, ${name}, member CPU for 1000`,
-          value: result.memberCpuMs,
-          unit: "ms",
-          better: "less",
-        },
-      );
-      if (hasBackup) {
-        figures.push({
-          name: `put, ${name}, archiver CPU for 1000`,
-          value: result.archiverCpuMs,
-          unit: "ms",
-          better: "less",
-        });
+type Variant = readonly [name: string, hasBackup: boolean, hasAudit: boolean];
+
+export const backupAndAuditScenarios: readonly Scenario[] = [
+  scenario("audit log", [["audit", false, true]]),
+  scenario("backup and audit", [
+    ["backup", true, false],
+    ["backup and audit", true, true],
+  ]),
+];
+
+function scenario(caseName: string, variants: readonly Variant[]): Scenario {
+  return {
+    name: caseName,
+    needsFlag: "--audit-log-path",
+    async run(site) {
+      const { command, directory: parent } = site.options;
+      if (!command.isKvorum) return [];
+      const figures: Figure[] = [];
+      let baseline = 0;
+      for (const [name, hasBackup, hasAudit] of [
+        ["both off", false, false] as const,
+        ...variants,
+      ]) {
+        using directory = TemporaryDirectory.create({ name: "bench-backup", parent });
+        const backup = [
+          `--backup-url=${join(directory.path, "archive")}`,
+          `--backup-segment-interval=${SEGMENT_INTERVAL}`,
+          "--backup-verify-interval=0",
+        ];
+        const audit = [`--audit-log-path=${join(directory.path, "audit.log")}`];
+        const result = await measure(
+          site,
+          [...(hasBackup ? backup : []), ...(hasAudit ? audit : [])],
+          hasBackup,
+        );
+        baseline ||= result.perSecond;
+        figures.push(
+          { name: `put, ${name}`, value: result.perSecond, unit: "/s", better: "more" },
+          {
+            name: `put, ${name}, member CPU for 1000`,
+            value: result.memberCpuMs,
+            unit: "ms",
+            better: "less",
+          },
+        );
+        if (hasBackup || hasAudit) {
+          const value = (100 * result.perSecond) / baseline;
+          figures.push({ name: `put, ${name}, throughput kept`, value, unit: "%", better: "more" });
+        }
+        if (hasBackup) {
+          figures.push({
+            name: `put, ${name}, archiver CPU for 1000`,
+            value: result.archiverCpuMs,
+            unit: "ms",
+            better: "less",
+          });
+        }
       }
-    }
-    return figures;
-  },
-};
+      return figures;
+    },
+  };
+}
 
 async function measure(site: ScenarioSite, flags: readonly string[], hasBackup: boolean) {
   const { durationMs, isQuick, seed } = site.options;
@@ -111,7 +120,7 @@ async function measure(site: ScenarioSite, flags: readonly string[], hasBackup: 
     : 0;
   const cpuMs = (of: number): number => processUsage(of)?.cpuMs ?? 0;
   const [memberBefore, archiverBefore] = [cpuMs(pid), cpuMs(archiverPid)];
-  const { count, perSecond } = await load(durationMs);
+  const { count, perSecond } = await load(2 * durationMs);
   await archived();
   const memberCpuMs = ((cpuMs(pid) - memberBefore) * 1000) / count;
   const archiverCpuMs = ((cpuMs(archiverPid) - archiverBefore) * 1000) / count;

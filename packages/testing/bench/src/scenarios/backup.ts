@@ -1,20 +1,19 @@
 /**
- * Measures `etcdctl snapshot save` and HashKV on a 400 MB store. Each server uses the `etcdctl` in
+ * Measures `etcdctl snapshot save` and HashKV on a 200 MB store. Each server uses the `etcdctl` in
  * its directory, falling back to the `etcdctl` on PATH. For the "snapshot transfer" figure, the
  * client discards the received bytes, so that figure shows how much of the time the member accounts
  * for.
  */
 
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { promisify } from "node:util";
-import { findProgram } from "@kvorum/testkit";
 import { prefillPlan } from "../comparison.ts";
 import { runLoadProcess } from "../load-process.ts";
 import { CountingClient } from "./counting-client.ts";
-import type { Figure, Scenario } from "./scenario.ts";
+import { etcdctlOf, type Figure, type Scenario } from "./scenario.ts";
 
 /** With its key and metadata, a record takes about 1,000 bytes of a snapshot. */
 const VALUE_BYTES = 900;
@@ -24,7 +23,7 @@ export const backupScenario: Scenario = {
   name: "backup",
   async run(site) {
     const { command, directory, isQuick, seed } = site.options;
-    const keysCount = isQuick ? 2000 : 400_000;
+    const keysCount = isQuick ? 2000 : 200_000;
     const member = await site.startMember();
     await runLoadProcess(
       prefillPlan(member.clientPort, { seed, keysCount, valueBytes: VALUE_BYTES }),
@@ -39,8 +38,7 @@ export const backupScenario: Scenario = {
       figures.push({ name, value: performance.now() - startMs, unit: "ms", better: "less" });
     };
     try {
-      const sibling = join(dirname(command.argv[0]), "etcdctl");
-      const etcdctl = existsSync(sibling) ? sibling : findProgram("etcdctl");
+      const etcdctl = etcdctlOf(command);
       if (etcdctl !== null) {
         const args = [
           `--endpoints=127.0.0.1:${member.clientPort}`,

@@ -1,47 +1,40 @@
 /**
- * Runs scenarios against several servers, one at a time. The server order alternates between
+ * Runs a scenario against several servers, one at a time. The server order alternates between
  * rounds.
  */
 
 import type { ServerCommand } from "@kvorum/testkit";
-import { canRun, type Figure, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
+import type { Recorder } from "../recorder.ts";
+import { acceptsFlag } from "../server-flags.ts";
+import { canRun, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
 
-export interface ScenarioMeasurement {
-  readonly server: string;
-  readonly scenario: string;
-  readonly round: number;
-  readonly figures: readonly Figure[];
-}
-
-export async function compareScenarios(
+export async function compareScenario(
+  scenario: Scenario,
   options: Omit<SiteOptions, "command"> & {
     readonly servers: readonly ServerCommand[];
-    readonly scenarios: readonly Scenario[];
     readonly rounds: number;
+    readonly recorder: Recorder;
   },
-): Promise<ScenarioMeasurement[]> {
-  const { servers, scenarios, rounds, log } = options;
-  const measurements: ScenarioMeasurement[] = [];
-  for (const scenario of scenarios) {
-    if (!canRun(scenario)) {
-      log(`${scenario.name}: left out, there is no ${scenario.needs} on PATH`);
-      continue;
-    }
-    for (let round = 0; round < (scenario.runsOnce === true ? 1 : rounds); round++) {
-      for (const command of round % 2 === 0 ? servers : [...servers].reverse()) {
+): Promise<void> {
+  const { name, needsFlag } = scenario;
+  const { rounds, recorder, log } = options;
+  if (!canRun(scenario)) return log(`${name}: skipped, ${scenario.needs} is not on PATH`);
+  const servers = options.servers.filter((server) => {
+    if (scenario.skipsPrevious && server.label === "previous") return false;
+    if (needsFlag === undefined || !server.isKvorum || acceptsFlag(server, needsFlag)) return true;
+    log(`${server.label} ${name}: skipped, this release has no ${needsFlag}`);
+    return false;
+  });
+  for (let round = 0; round < (scenario.runsOnce === true ? 1 : rounds); round++) {
+    for (const command of round % 2 === 0 ? servers : servers.toReversed()) {
+      await recorder.measure({ case: name, server: command.label, round }, async () => {
         const site = new ScenarioSite({ ...options, command });
         try {
-          const figures = await scenario.run(site);
-          const text = figures.map(
-            ({ name, value, unit }) => `${name} ${value.toFixed(1)} ${unit}`,
-          );
-          log(`${command.label} ${scenario.name} round ${round + 1}: ${text.join("; ")}`);
-          measurements.push({ server: command.label, scenario: scenario.name, round, figures });
+          return await scenario.run(site);
         } finally {
           await site.dispose();
         }
-      }
+      });
     }
   }
-  return measurements;
 }

@@ -32,6 +32,7 @@ interface DnsServer {
 /** Measures the two servers sequentially, with the same registrations and the same queries. */
 const throughputScenario: Scenario = {
   name: "dns queries",
+  needsFlag: "--listen-dns-urls",
   needs: "dnsperf",
   async run(site) {
     if (!site.options.command.isKvorum) return [];
@@ -65,6 +66,7 @@ const throughputScenario: Scenario = {
  */
 const latencyScenario: Scenario = {
   name: "dns change latency",
+  needsFlag: "--listen-dns-urls",
   async run(site) {
     if (!site.options.command.isKvorum) return [];
     const cluster = await site.startCluster(DNS_FLAGS);

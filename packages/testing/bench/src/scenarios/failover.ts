@@ -1,6 +1,6 @@
 /**
  * Kills the leader of a three-member cluster with SIGKILL and measures how long writes are
- * interrupted. The members use default timeouts. Each figure is the median of several kills.
+ * interrupted. The members use default timeouts.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,32 +9,19 @@ import type { Cluster, ClusterMember } from "@kvorum/testkit";
 import { LoadError } from "../load-run.ts";
 import type { Scenario } from "./scenario.ts";
 
-const KILLS = 3;
 const PROBE_INTERVAL_MS = 5;
 const LIMIT_MS = 30_000;
-/** How long to write before each kill, so that all streams are established and the code is warm. */
+/** How long to write before the kill, so that all streams are established and the code is warm. */
 const WARM_UP_MS = 1000;
 const put = { key: Buffer.from("failover"), value: Buffer.from("value") };
 
 export const failoverScenario: Scenario = {
   name: "failover",
   async run(site) {
-    const cluster = await site.startCluster();
-    const probeMs: number[] = [];
-    const clientMs: number[] = [];
-    for (let i = 0; i < (site.options.isQuick ? 1 : KILLS); i++) {
-      const { probe, client } = await killLeader(cluster);
-      probeMs.push(probe);
-      clientMs.push(client);
-    }
+    const { probe, client } = await killLeader(await site.startCluster());
     return [
-      { name: "next acknowledged write", value: median(probeMs), unit: "ms", better: "less" },
-      {
-        name: "next write of a Node client",
-        value: median(clientMs),
-        unit: "ms",
-        better: "less",
-      },
+      { name: "next acknowledged write", value: probe, unit: "ms", better: "less" },
+      { name: "next write of a Node client", value: client, unit: "ms", better: "less" },
     ];
   },
 };
@@ -50,8 +37,6 @@ async function killLeader(cluster: Cluster): Promise<{ probe: number; client: nu
     const killedMs = performance.now();
     await leader.kill();
     const [probedMs, writtenMs] = await Promise.all([probe(survivors), writeWithRetries(client)]);
-    leader.launch();
-    await cluster.allServing();
     return { probe: probedMs - killedMs, client: writtenMs - killedMs };
   } finally {
     await client.close();
@@ -94,8 +79,4 @@ async function writeWithRetries(client: Etcd): Promise<number> {
       if (performance.now() > untilMs) throw new LoadError("no failover", { cause: error });
     }
   }
-}
-
-function median(values: readonly number[]): number {
-  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }

@@ -31,8 +31,11 @@ const TIMEOUT = { timeoutMs: 120_000 };
 
 export const floodScenario: Scenario = {
   name: "flood",
+  needsFlag: "--limits-file",
   async run(site) {
-    const { command, directory: parent, durationMs, isQuick } = site.options;
+    const { command, directory: parent, isQuick } = site.options;
+    // A lease can expire only in a measurement that is longer than its TTL.
+    const durationMs = Math.max(site.options.durationMs, isQuick ? 0 : 1500 * LEASE_TTL_SECONDS);
     using directory = TemporaryDirectory.create({ name: "bench-flood", parent });
     const file = join(directory.path, "limits.yml");
     writeFileSync(file, LIMITS);
@@ -42,7 +45,7 @@ export const floodScenario: Scenario = {
     for (let i = 0; i < (isQuick ? 10 : RANGE_KEYS); i++) {
       await victim.invoke("KV/Put", { key: Buffer.from(`range/${i}`), value: VALUE });
     }
-    await measure(victim, durationMs);
+    await measure(victim, durationMs / 3);
     const idle = await measure(victim, durationMs);
     const figures: Figure[] = [
       { name: "idle, p99", value: idle.p99Ms, unit: "ms", better: "less" },

@@ -1,37 +1,45 @@
 /**
  * Simulates the workload of a Kubernetes control plane at a fixed rate: single-object reads,
  * updates conditional on mod_revision, paginated and full lists, leases, 2,000 watches and periodic
- * compaction. Latency is measured from the time a request was scheduled, even if the previous
- * request delayed it. The client runs in this process, with one connection per request kind.
+ * compaction. A request never waits for an earlier one. Its latency is measured from the time it was
+ * sent, because the client's timers are less precise than a response takes. The client runs in this process, with one connection per request kind.
  *
  * A control plane runs for months, so the main figures are taken after a warm-up. The first seconds
  * are reported separately.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { etcdserverpb } from "@kvorum/proto";
-import { RawConnection } from "@kvorum/testkit";
+import { RawClient, RawConnection } from "@kvorum/testkit";
 import { LatencyHistogram } from "../latency-histogram.ts";
 import { runLoadProcess } from "../load-process.ts";
 import { LoadError } from "../load-run.ts";
+import { startPreciseCpuMeter } from "../process-usage.ts";
 import { keyOf } from "../request-bodies.ts";
-import type { Figure, Scenario } from "./scenario.ts";
+import { type Figure, latencyFigures, pidsOf, type Scenario } from "./scenario.ts";
 
 const SHAPE = { keyPrefix: "registry/pods/", keyBytes: 24 };
 const VALUE_BYTES = 1000;
 const PAGE_KEYS = 500;
 const WATCH_STREAMS = 20;
-const STEP_MS = 5;
+const RANGE_END = Buffer.from("registry/pods0");
+const POLL_MS = 5;
+/** Spreads consecutive updates over watched and unwatched keys. Coprime to the number of keys. */
+const UPDATE_STRIDE = 997;
 const LEASE_TTL_S = 60;
 /**
  * The duration of the warm-up that separates the initial measurement from the steady-state
  * measurement.
  */
-const WARM_UP_MS = 20_000;
+const WARM_UP_MS = 8000;
 /**
  * The factor by which the steady-state measurement is extended. Full lists run only once per
  * second, so a short measurement would have too few samples.
  */
-const RUNNING_TIMES = 5;
+const RUNNING_TIMES = 3;
+
+/** Less frequent requests have too few samples for a p99, or for figures of the first seconds. */
+const FREQUENT_PER_SECOND = 100;
 
 interface Kind {
   readonly name: string;
@@ -40,7 +48,8 @@ interface Kind {
   /** The next request and the handler of its response. */
   readonly next: () => {
     readonly body: Uint8Array;
-    readonly done?: (response: Uint8Array) => void;
+    /** Returns false if the response is incorrect. */
+    readonly done?: (response: Uint8Array) => boolean;
   };
 }
 
@@ -76,7 +85,7 @@ export const kubernetesMixScenario: Scenario = {
     try {
       const failures: string[] = [];
       await openWatches(connect, { watchers: isQuick ? 40 : 2000, keysCount, failures });
-      const kinds = kindsOf(keysCount);
+      const kinds = kindsOf(await readRevisions(port));
       const loads: KindLoad[] = [];
       for (const kind of kinds) loads.push({ kind, connection: await connect() });
       const serve = async (ms: number): Promise<readonly LatencyHistogram[]> => {
@@ -88,14 +97,17 @@ export const kubernetesMixScenario: Scenario = {
       };
       const first = await serve(durationMs);
       if (!isQuick) await serve(WARM_UP_MS);
+      const membersMs = startPreciseCpuMeter(pidsOf(cluster));
+      const clientMs = startPreciseCpuMeter([process.pid]);
+      const startMs = performance.now();
       const running = await serve(isQuick ? durationMs : RUNNING_TIMES * durationMs);
+      const seconds = (performance.now() - startMs) / 1000;
       return [
-        ...kinds.flatMap(({ name }, i) => [
-          figure(`${name} p50`, running[i]!.percentileUs(0.5)),
-          figure(`${name} p99`, running[i]!.percentileUs(0.99)),
-        ]),
-        ...kinds.map(({ name }, i) =>
-          figure(`first seconds, ${name} p99`, first[i]!.percentileUs(0.99)),
+        { name: "CPU of the members", value: membersMs() / seconds, unit: "ms/s", better: "less" },
+        { name: "CPU of the client", value: clientMs() / seconds, unit: "ms/s", better: "less" },
+        ...kinds.flatMap((kind, i) => figuresOf(kind, running[i]!, "")),
+        ...kinds.flatMap((kind, i) =>
+          kind.perSecond < FREQUENT_PER_SECOND ? [] : figuresOf(kind, first[i]!, "first seconds, "),
         ),
       ];
     } finally {
@@ -104,18 +116,31 @@ export const kubernetesMixScenario: Scenario = {
   },
 };
 
-function figure(name: string, us: number): Figure {
-  return { name, value: us / 1000, unit: "ms", better: "less" };
+function figuresOf(kind: Kind, histogram: LatencyHistogram, prefix: string): Figure[] {
+  const figures = latencyFigures(prefix + kind.name, {
+    p50Us: histogram.percentileUs(0.5),
+    p99Us: histogram.percentileUs(0.99),
+  });
+  return kind.perSecond < FREQUENT_PER_SECOND ? figures.slice(0, 1) : figures;
 }
 
-function kindsOf(keysCount: number): readonly Kind[] {
-  const rangeEnd = Buffer.from("registry/pods0");
-  const revisions = new Map<number, number>();
+/** Returns the mod_revision of each key, in key order. */
+async function readRevisions(port: number): Promise<number[]> {
+  using client = await RawClient.connect({ port });
+  const request = { key: keyOf(SHAPE, 0), rangeEnd: RANGE_END, keysOnly: true };
+  const { kvs } = await client.invoke<etcdserverpb.RangeResponse>("KV/Range", request);
+  return kvs.map((kv) => kv.modRevision);
+}
+
+function kindsOf(revisions: number[]): readonly Kind[] {
+  const keysCount = revisions.length;
+  const rangeEnd = RANGE_END;
   const value = Buffer.alloc(VALUE_BYTES, "v");
   let updated = 0;
   let read = 0;
   let page = 0;
   let newestRevision = 0;
+  let compacted = 0;
   const { encodeRangeRequest, encodeTxnRequest } = etcdserverpb;
   const range = "/etcdserverpb.KV/Range";
   return [
@@ -130,9 +155,9 @@ function kindsOf(keysCount: number): readonly Kind[] {
       path: "/etcdserverpb.KV/Txn",
       perSecond: 100,
       next: () => {
-        const number = updated++ % keysCount;
+        const number = (UPDATE_STRIDE * updated++) % keysCount;
         const key = keyOf(SHAPE, number);
-        const compare = [{ target: 2, key, modRevision: BigInt(revisions.get(number) ?? 0) }];
+        const compare = [{ target: 2, key, modRevision: BigInt(revisions[number]!) }];
         const failure = [{ requestRange: { key } }];
         const body = encodeTxnRequest({
           compare,
@@ -144,8 +169,8 @@ function kindsOf(keysCount: number): readonly Kind[] {
           done: (bytes) => {
             const response = etcdserverpb.decodeTxnResponse(bytes);
             newestRevision = response.header!.revision;
-            const found = response.responses[0]?.responseRange?.kvs[0]?.modRevision;
-            revisions.set(number, response.succeeded ? newestRevision : (found ?? 0));
+            revisions[number] = newestRevision;
+            return response.succeeded;
           },
         };
       },
@@ -179,9 +204,10 @@ function kindsOf(keysCount: number): readonly Kind[] {
       // Compaction runs once a minute in production. It runs more often here so that it overlaps
       // with the other requests.
       perSecond: 0.5,
-      next: () => ({
-        body: etcdserverpb.encodeCompactionRequest({ revision: Math.max(1, newestRevision - 50) }),
-      }),
+      next: () => {
+        compacted = Math.max(compacted + 1, newestRevision - 50);
+        return { body: etcdserverpb.encodeCompactionRequest({ revision: compacted }) };
+      },
     },
   ];
 }
@@ -195,27 +221,24 @@ async function runKind(
   const template = connection.template(kind.path);
   const startMs = performance.now();
   const total = Math.max(1, Math.floor((kind.perSecond * durationMs) / 1000));
-  let sent = 0;
   let ended = 0;
-  while (ended < total && failures.length === 0) {
-    const nowMs = performance.now();
-    while (sent < total && startMs + ((sent + 0.5) * 1000) / kind.perSecond <= nowMs) {
-      const dueMs = startMs + ((sent++ + 0.5) * 1000) / kind.perSecond;
-      const { body, done } = kind.next();
-      connection.unary(template, body, {
-        message: (bytes, start, end) => done?.(bytes.slice(start, end)),
-        ended: (status, message) => {
-          ended++;
-          // Two compactions may target the same revision.
-          if (status !== 0 && kind.name !== "compaction") failures.push(`${kind.name}: ${message}`);
-          histogram.record((performance.now() - dueMs) * 1000);
-        },
-      });
-    }
-    await new Promise((resolve) => {
-      setTimeout(resolve, STEP_MS);
+  for (let sent = 0; sent < total && failures.length === 0; sent++) {
+    const waitMs = startMs + ((sent + 0.5) * durationMs) / total - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
+    const { body, done } = kind.next();
+    const sentMs = performance.now();
+    connection.unary(template, body, {
+      message: (bytes, start, end) => {
+        if (done?.(bytes.slice(start, end)) === false) failures.push(`${kind.name} failed`);
+      },
+      ended: (status, message) => {
+        ended++;
+        if (status !== 0) failures.push(`${kind.name}: ${message}`);
+        histogram.record((performance.now() - sentMs) * 1000);
+      },
     });
   }
+  while (ended < total && failures.length === 0) await sleep(POLL_MS);
   return histogram;
 }
 
@@ -244,9 +267,5 @@ async function openWatches(
       connection.send(id, etcdserverpb.encodeWatchRequest({ createRequest }), { endStream: false });
     }
   }
-  while (created < watchers && failures.length === 0) {
-    await new Promise((resolve) => {
-      setTimeout(resolve, STEP_MS);
-    });
-  }
+  while (created < watchers && failures.length === 0) await sleep(POLL_MS);
 }

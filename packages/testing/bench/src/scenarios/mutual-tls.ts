@@ -12,7 +12,7 @@ import { loadFigures, pidsOf, type Scenario } from "./scenario.ts";
 const CONNECTIONS = 100;
 const RANGE_KEY = "key";
 /** The warm-up's number of requests, as a share of the measured requests. */
-const WARM_UP_SHARE = 2 / 3;
+const WARM_UP_SHARE = 0.5;
 
 interface Load {
   readonly args: readonly string[];

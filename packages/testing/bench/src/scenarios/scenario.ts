@@ -4,6 +4,7 @@
  * alternating order, and returns figures. To add one, list it in `all-scenarios.ts`.
  */
 
+import { dirname, join } from "node:path";
 import {
   Cluster,
   findProgram,
@@ -68,12 +69,21 @@ export interface Scenario {
    * PATH.
    */
   readonly needs?: string;
-  /** @throws LoadError on an incorrect response, which fails the whole comparison. */
+  /** A flag that the scenario passes to Kvorum. Releases without it are skipped. */
+  readonly needsFlag?: string;
+  /** Saves time if the previous release would add nothing to what other cases show. */
+  readonly skipsPrevious?: boolean;
+  /** @throws LoadError on an incorrect response, which fails the case. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
 }
 
 export function canRun({ needs }: Scenario): boolean {
   return needs === undefined || findProgram(needs) !== null;
+}
+
+/** Returns the `etcdctl` next to the server's binary, or else the one on PATH, or null. */
+export function etcdctlOf(command: ServerCommand): string | null {
+  return findProgram(join(dirname(command.argv[0]), "etcdctl")) ?? findProgram("etcdctl");
 }
 
 export interface SiteOptions {
@@ -83,6 +93,8 @@ export interface SiteOptions {
   /** If true, run at the smallest possible scale, as a smoke test. */
   readonly isQuick: boolean;
   readonly seed: number;
+  readonly catchUpEntries: number;
+  readonly memoryKeys: number;
   readonly directory: string | null;
   readonly log: (line: string) => void;
 }

@@ -1,28 +1,42 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kvorumServer, referenceServer } from "@kvorum/testkit";
+import { kvorumServer, referenceServer, skipWithout } from "@kvorum/testkit";
+import { Recorder } from "../recorder.ts";
+import { highlights } from "../report/highlights.ts";
 import { allScenarios } from "./all-scenarios.ts";
-import { compareScenarios } from "./compare-scenarios.ts";
-import { canRun } from "./scenario.ts";
+import { compareScenario } from "./compare-scenarios.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
-const skip = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
+const noServer = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
 
-for (const scenario of allScenarios.filter(canRun)) {
+// Larger clusters run the same code as one of three members.
+for (const scenario of allScenarios.filter(({ name }) => !/^members [57]/.test(name))) {
+  const skip = noServer || (scenario.needs !== undefined && skipWithout(scenario.needs));
   test(`scenario "${scenario.name}" runs at minimal scale`, { skip }, async () => {
-    const measurements = await compareScenarios({
+    const recorder = new Recorder();
+    await compareScenario(scenario, {
       // One server is enough to test the scenario. Comparing servers is left to the benchmark.
       servers: servers.slice(0, 1),
-      scenarios: [scenario],
+      recorder,
       rounds: 1,
       durationMs: 300,
       isQuick: true,
       seed: 1,
+      catchUpEntries: 2000,
+      memoryKeys: 1000,
       directory: null,
       log: () => undefined,
     });
-    const figures = measurements.flatMap((one) => one.figures);
+    assert.deepEqual(recorder.progress.failures, []);
+    const figures = recorder.progress.samples.flatMap((one) => one.figures);
     assert.ok(figures.length > 0);
     for (const { name, value } of figures) assert.ok(Number.isFinite(value) && value >= 0, name);
+    for (const { case: name, figure } of Object.values(highlights).flat()) {
+      if (name !== scenario.name) continue;
+      assert.ok(
+        figures.some((one) => one.name === figure),
+        `the summary needs "${figure}"`,
+      );
+    }
   });
 }

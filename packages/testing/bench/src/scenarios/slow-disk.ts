@@ -14,6 +14,7 @@ function scenario(role: "leader" | "follower"): Scenario {
   return {
     name: `slow disk on the ${role}`,
     needs: "strace",
+    skipsPrevious: true,
     async run(site) {
       const { durationMs, isQuick, seed } = site.options;
       const cluster = await site.startCluster();

@@ -5,24 +5,23 @@
  */
 
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
 import { devNull } from "node:os";
-import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { LoadError } from "../load-run.ts";
 import { processUsage } from "../process-usage.ts";
-import type { Figure, Scenario } from "./scenario.ts";
+import { etcdctlOf, type Figure, type Scenario } from "./scenario.ts";
 
-const STARTS = 10;
+const STARTS = 5;
 
 export const startScenario: Scenario = {
   name: "start",
   async run(site) {
     const member = await site.startMember();
     const starts = site.options.isQuick ? 1 : STARTS;
-    const etcdctl = join(dirname(site.options.command.argv[0]), "etcdctl");
-    const hasEtcdctl = existsSync(etcdctl);
-    const get = () => tookMs(etcdctl, [`--endpoints=127.0.0.1:${member.clientPort}`, "get", "key"]);
+    const etcdctl = etcdctlOf(site.options.command);
+    const hasEtcdctl = etcdctl !== null;
+    const get = () =>
+      tookMs(etcdctl!, [`--endpoints=127.0.0.1:${member.clientPort}`, "get", "key"]);
     // The first run of etcdctl may include compilation.
     if (hasEtcdctl) await get();
     let getMs = 0;

@@ -1,0 +1,74 @@
+/** The figures of the summary in docs/benchmarks.md, of its charts and of the README. */
+
+export interface Highlight {
+  readonly title: string;
+  readonly detail: string;
+  readonly case: string;
+  readonly figure: string;
+  readonly chart?: "throughput" | "costs";
+  readonly isInReadme?: boolean;
+}
+
+const PUTS = { title: "Puts of 256 B", case: "mutual TLS put 256 B" };
+const LARGE_PUTS = { title: "Puts of 8 KB", case: "mutual TLS put 8 KB" };
+const READS = { title: "Reads", case: "mutual TLS range" };
+const CPU = { detail: "CPU per request", figure: "CPU" };
+const P99 = { detail: "p99", figure: "p99" };
+
+function rate(detail: string) {
+  return { detail, figure: "throughput", chart: "throughput" } as const;
+}
+
+function one(
+  title: string,
+  detail: string,
+  name: string,
+  figure: string,
+  places: Pick<Highlight, "chart" | "isInReadme"> = {},
+): Highlight {
+  return { title, detail, case: name, figure, ...places };
+}
+
+/** By the name of the page's generated region. */
+export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
+  deployed: [
+    { ...PUTS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
+    { ...PUTS, ...P99 },
+    { ...PUTS, ...CPU, isInReadme: true },
+    { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients"), isInReadme: true },
+    { ...LARGE_PUTS, ...CPU },
+    { ...READS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
+    { ...READS, ...P99 },
+    { ...READS, ...CPU },
+  ],
+  plain: [
+    { title: "Reads", case: "range 1000x1", ...rate("one member, 1,000 connections") },
+    { title: "Puts", case: "put 1000x1", ...rate("one member, 1,000 connections") },
+    { title: "Watch events", case: "watch 100x10", ...rate("one member, 1,000 watchers") },
+    one("Kubernetes mix", "update, p50", "kubernetes mix", "update, p50"),
+    one("Kubernetes mix", "CPU", "kubernetes mix", "CPU of the members"),
+  ],
+  faults: [
+    one("Failover", "leader killed", "failover", "next acknowledged write", {
+      chart: "costs",
+      isInReadme: true,
+    }),
+    one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
+    one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
+    one("Flood", "puts", "flood", "puts, p99"),
+    one("Flood", "large reads", "flood", "large ranges, p99", { chart: "costs" }),
+  ],
+  operations: [
+    one("Idle CPU", "after startup", "idle", "CPU after startup"),
+    one("Idle CPU", "settled", "idle", "CPU when settled", { chart: "costs", isInReadme: true }),
+    one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
+      chart: "costs",
+      isInReadme: true,
+    }),
+    one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
+    one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
+    one("Startup", "CPU", "start", "CPU until healthy"),
+    one("etcdctl get", "whole command", "start", "etcdctl get", { chart: "costs" }),
+    one("Audit log", "put throughput kept", "audit log", "put, audit, throughput kept"),
+  ],
+};
