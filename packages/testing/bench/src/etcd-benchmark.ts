@@ -1,6 +1,6 @@
 /** Runs etcd's own load generator, `tools/benchmark`, which uses the Go client. */
 
-import { execFile } from "node:child_process";
+import { type ExecFileException, execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { LoadError } from "./load-run.ts";
 
@@ -9,6 +9,7 @@ export const ETCD_BENCHMARK = "etcd-benchmark";
 
 /** The Go client retries forever if it cannot connect. */
 const TIMEOUT_MS = 120_000;
+const MAX_OUTPUT_BYTES = 1 << 26;
 
 export interface BenchmarkReport {
   readonly perSecond: number;
@@ -20,9 +21,27 @@ export interface BenchmarkReport {
 export async function runEtcdBenchmark(args: readonly string[]): Promise<BenchmarkReport> {
   const { stdout } = await promisify(execFile)(ETCD_BENCHMARK, [...args, "--precise"], {
     timeout: TIMEOUT_MS,
-    maxBuffer: 1 << 26,
+    maxBuffer: MAX_OUTPUT_BYTES,
   });
   return parseReport(stdout);
+}
+
+/**
+ * Sends requests for `durationMs`. The program has no time limit, so it is then terminated.
+ * @throws Error if the program fails before that.
+ */
+export async function warmUpWithEtcdBenchmark(
+  args: readonly string[],
+  durationMs: number,
+): Promise<void> {
+  try {
+    await promisify(execFile)(ETCD_BENCHMARK, [...args, `--total=${2 ** 30}`], {
+      timeout: durationMs,
+      maxBuffer: MAX_OUTPUT_BYTES,
+    });
+  } catch (error) {
+    if ((error as ExecFileException).killed !== true) throw error;
+  }
 }
 
 /** @throws LoadError if the report lists failed requests, which the exit status does not show. */

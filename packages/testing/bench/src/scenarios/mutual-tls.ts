@@ -5,14 +5,14 @@
  */
 
 import { OpensslCa, TemporaryDirectory } from "@kvorum/testkit";
-import { ETCD_BENCHMARK, runEtcdBenchmark } from "../etcd-benchmark.ts";
+import { ETCD_BENCHMARK, runEtcdBenchmark, warmUpWithEtcdBenchmark } from "../etcd-benchmark.ts";
 import { totalCpuMs } from "../process-usage.ts";
 import { loadFigures, pidsOf, type Scenario } from "./scenario.ts";
 
 const CONNECTIONS = 100;
 const RANGE_KEY = "key";
-/** The warm-up's number of requests, as a share of the measured requests. */
-const WARM_UP_SHARE = 0.5;
+/** Three members and the client share the cores, so V8 takes this long to compile the hot code. */
+const WARM_UP_MS = 6000;
 
 interface Load {
   readonly args: readonly string[];
@@ -46,22 +46,28 @@ function scenario(name: string, load: Load): Scenario {
       const cluster = await site.startCluster(flags, { hasTls: true });
       const leader = await cluster.leader();
       const control = await leader.control();
-      await control.invoke("KV/Put", { key: Buffer.from(RANGE_KEY), value: Buffer.alloc(256) });
-      const send = (total: number) =>
-        runEtcdBenchmark([
-          ...load.args,
-          `--total=${total}`,
-          `--clients=${isQuick ? 10 : load.clients}`,
-          `--conns=${isQuick ? 2 : CONNECTIONS}`,
-          `--endpoints=${leader.tlsClientUrl}`,
-          `--cacert=${ca.cert}`,
-          `--cert=${client.cert}`,
-          `--key=${client.key}`,
-        ]);
+      const putRangeKey = () =>
+        control.invoke(
+          "KV/Put",
+          { key: Buffer.from(RANGE_KEY), value: Buffer.alloc(256) },
+          { timeoutMs: 30_000 },
+        );
+      await putRangeKey();
+      const args = [
+        ...load.args,
+        `--clients=${isQuick ? 10 : load.clients}`,
+        `--conns=${isQuick ? 2 : CONNECTIONS}`,
+        `--endpoints=${leader.tlsClientUrl}`,
+        `--cacert=${ca.cert}`,
+        `--cert=${client.cert}`,
+        `--key=${client.key}`,
+      ];
+      await warmUpWithEtcdBenchmark(args, isQuick ? 200 : WARM_UP_MS);
+      // This also waits for the writes that the warm-up left in flight.
+      await putRangeKey();
       const total = isQuick ? 200 : Math.round((load.nominalPerSecond * durationMs) / 1000);
-      if (!isQuick) await send(Math.round(WARM_UP_SHARE * total));
       const beforeMs = totalCpuMs(pidsOf(cluster));
-      const report = await send(total);
+      const report = await runEtcdBenchmark([...args, `--total=${total}`]);
       return loadFigures(report, (1000 * (totalCpuMs(pidsOf(cluster)) - beforeMs)) / total);
     },
   };
