@@ -14,6 +14,14 @@ import type { ProcessFiles } from "./process-metrics.ts";
  * its overhead is negligible on an idle member.
  */
 const INTERVAL_MS = 100;
+/**
+ * A timer that is less late than this was not delayed by a stall or by other processes. The check
+ * then skips reading the kernel's statistics, which would cost an idle member a fifth of its CPU
+ * time.
+ */
+const ON_TIME_MS = 3;
+/** The statistics are read at least this often, so that short waits do not add up unnoticed. */
+const MAX_UNREAD_MS = 2000;
 
 export interface LoopWatchPorts {
   readonly clock: Clock;
@@ -32,25 +40,29 @@ export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
   let timer: TimerHandle;
   let notedMs = holds.notedMs;
   let waitedMs = processorWaitMs(files);
-  const watch = (): void => {
-    const dueMs = clock.monotonicMs() + INTERVAL_MS;
+  let readMs = clock.monotonicMs();
+  const watch = (nowMs: number): void => {
+    notedMs = holds.notedMs;
     timer = timers.after(INTERVAL_MS, () => {
-      const lateMs = clock.monotonicMs() - dueMs;
+      const firedMs = clock.monotonicMs();
+      const lateMs = firedMs - nowMs - INTERVAL_MS;
+      if (lateMs < ON_TIME_MS && firedMs - readMs < MAX_UNREAD_MS) watch(firedMs);
       // Wait until the end of this event-loop iteration, when the runtime reports garbage
       // collections.
-      timer = timers.soon(() => {
-        const waitedNowMs = processorWaitMs(files);
-        const unknownMs = lateMs - (holds.notedMs - notedMs);
-        const withoutProcessorMs = Math.min(unknownMs, waitedNowMs - waitedMs);
-        holds.note("no_processor", withoutProcessorMs);
-        holds.note("other", unknownMs - withoutProcessorMs);
-        notedMs = holds.notedMs;
-        waitedMs = waitedNowMs;
-        watch();
-      });
+      else timer = timers.soon(() => attribute(lateMs));
     });
   };
-  watch();
+  const attribute = (lateMs: number): void => {
+    const waitedNowMs = processorWaitMs(files);
+    const unknownMs = lateMs - (holds.notedMs - notedMs);
+    const withoutProcessorMs = Math.min(unknownMs, waitedNowMs - waitedMs);
+    holds.note("no_processor", withoutProcessorMs);
+    holds.note("other", unknownMs - withoutProcessorMs);
+    waitedMs = waitedNowMs;
+    readMs = clock.monotonicMs();
+    watch(readMs);
+  };
+  watch(readMs);
   return () => {
     timer.cancel();
     collections.disconnect();
