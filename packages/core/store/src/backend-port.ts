@@ -71,6 +71,13 @@ export interface Backend {
    * method only if it is faster than calling `getRevision` for many records.
    */
   copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
+  /**
+   * Extends a CRC-32C with the keys and values of one slice of bucket `key`. The slice stops before
+   * the first key that has an uncommitted change. Returns null if that key is `slice.start`, or if
+   * a record is corrupt. The caller must then use `scan` for this slice. A backend provides this
+   * method only if it is faster than `scan`.
+   */
+  checksumCommitted?(slice: ChecksumSlice): SliceChecksum | null;
   /** Equivalent to `put` into bucket `key`. A tombstone's key ends in `t`. May retain `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
 
@@ -92,6 +99,28 @@ export interface Backend {
   readonly sizeBytes: number;
   /** Bytes allocated and in use. */
   readonly sizeInUseBytes: number;
+}
+
+/** The first records of `start <= key < end` in bucket `key`. */
+export interface ChecksumSlice {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+  /** The slice stops after this many records, or once their values have this many bytes. */
+  readonly maxRecords: number;
+  readonly maxBytes: number;
+  /** The checksum of the preceding input. */
+  readonly checksum: number;
+  /**
+   * Whether to add a record to the checksum. `value` returns a view that is valid during the call,
+   * and that has not been verified yet. The call must not use the backend.
+   */
+  includes(main: number, sub: number, isTombstone: boolean, value: () => Uint8Array): boolean;
+}
+
+export interface SliceChecksum {
+  readonly checksum: number;
+  /** The start of the next slice, or null if the range has no more records. */
+  readonly next: Uint8Array | null;
 }
 
 /** Copies stored records and verifies their checksums in bulk. */

@@ -13,7 +13,13 @@ export { decodeV2Request } from "./apply/v2-request.ts";
 export type { Auth } from "./auth/auth.ts";
 export type { PasswordHasher } from "./auth/password-port.ts";
 export { tokenIndex } from "./auth/simple-tokens.ts";
-export type { AppliedMarker, Backend, RecordCopies } from "./backend-port.ts";
+export type {
+  AppliedMarker,
+  Backend,
+  ChecksumSlice,
+  RecordCopies,
+  SliceChecksum,
+} from "./backend-port.ts";
 export { finishSteps } from "./finish-steps.ts";
 export { byteTextJson } from "./keyspace-v2/byte-text-json.ts";
 export { ACCOUNTS_ROOT, Keyspace, USER_ROOT } from "./keyspace-v2/keyspace.ts";

@@ -11,7 +11,8 @@
  */
 
 import { dirname, join } from "node:path";
-import { assert } from "@kvorum/base";
+import { assert, compareBytes } from "@kvorum/base";
+import type { ChecksumSlice, SliceChecksum } from "@kvorum/store";
 import type { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
@@ -187,6 +188,24 @@ export class LmdbBackend implements Backend {
       throw this.#lifetime.readFailure(error);
     } finally {
       revisions?.close();
+    }
+  }
+
+  checksumCommitted(slice: ChecksumSlice): SliceChecksum | null {
+    this.#lifetime.assertUsable();
+    const { start } = slice;
+    let { end } = slice;
+    for (const batch of [this.#commits.batch, this.#commits.inFlight]) {
+      const changed = batch?.cursor("key", start).next().value?.key;
+      if (changed !== undefined && compareBytes(changed, end) < 0) end = changed;
+    }
+    if (compareBytes(start, end) >= 0) return null;
+    try {
+      const { revisionChecksums } = this.#store.records.engine;
+      const result = revisionChecksums.extend(end === slice.end ? slice : { ...slice, end });
+      return result?.next === null && end !== slice.end ? { ...result, next: end } : result;
+    } catch (error) {
+      throw this.#lifetime.readFailure(error);
     }
   }
 

@@ -47,6 +47,15 @@ const MAX_DEPTH = 32;
  * The caller must call `return` when finished.
  */
 export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined> {
+  /**
+   * The current record, set by `advance` and valid until the cursor moves. Its key is at
+   * `keyStart..keyEnd` in the buffer of leaves, and its stored value at `bytes[start..end]`.
+   */
+  keyStart = 0;
+  keyEnd = 0;
+  bytes: Uint8Array = EMPTY_BYTES;
+  start = 0;
+  end = 0;
   readonly #file: PagesFile;
   readonly #pageBytes: number;
   readonly #range: ScanRange;
@@ -58,7 +67,9 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
    * A buffer of adjacent leaves that were read together. It holds `#leavesCount` pages, starting at
    * page `#firstLeaf`.
    */
-  #leaves: Block | null;
+  readonly #leaves: Uint8Array;
+  /** The block that provides `#leaves`, unless the caller does. */
+  #block: Block | null;
   #firstLeaf = 0;
   #leavesCount = 0;
   /**
@@ -69,11 +80,23 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   #node = 0;
   #nodesEnd = 0;
   #isLastLeaf: boolean;
-  #isVerified = false;
+  #isLeafVerified = false;
   #overflow: Uint8Array = EMPTY_BYTES;
 
-  /** `tree` is the tree's record in LMDB's directory of databases. */
-  constructor(file: PagesFile, options: { pageBytes: number; tree: Uint8Array; range: ScanRange }) {
+  /**
+   * @param options.tree - the tree's record in LMDB's directory of databases.
+   * @param options.buffer - if set, leaves are read into its first PAGES_BLOCK_BYTES bytes, and the
+   *   caller must verify all checksums.
+   */
+  constructor(
+    file: PagesFile,
+    options: {
+      pageBytes: number;
+      tree: Uint8Array;
+      range: ScanRange;
+      buffer?: Uint8Array | undefined;
+    },
+  ) {
     this.#file = file;
     this.#pageBytes = options.pageBytes;
     this.#range = options.range;
@@ -81,32 +104,46 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.#root = readUint64(options.tree, 40);
     if (this.#depth > MAX_DEPTH) throw this.#corrupt(this.#root);
     this.#isLastLeaf = this.#depth === 0;
-    this.#leaves = file.takeBlock();
+    this.#block = options.buffer === undefined ? file.takeBlock() : null;
+    this.#leaves = options.buffer ?? this.#block!.bytes;
   }
 
   /** @throws CorruptionError if a page is malformed. */
   next(): IteratorResult<ScannedPair> {
-    while (this.#node >= this.#nodesEnd) if (this.#isLastLeaf || !this.#nextLeaf()) return DONE;
-    const { bytes } = this.#leaves!;
+    if (!this.advance()) return DONE;
+    const { keyStart } = this;
+    const isVerified = this.#isLeafVerified && this.bytes === this.#leaves;
+    const key = new Uint8Array(this.keyEnd - keyStart);
+    for (let i = 0; i < key.length; i++) key[i] = this.#leaves[keyStart + i]!;
+    const value = this.bytes.subarray(this.start, this.end);
+    return { done: false, value: { key, value, isVerified } };
+  }
+
+  /**
+   * Moves to the next record without allocating. Returns false after the last record.
+   * @throws CorruptionError if a page is malformed.
+   */
+  advance(): boolean {
+    while (this.#node >= this.#nodesEnd) if (this.#isLastLeaf || !this.#nextLeaf()) return false;
+    const bytes = this.#leaves;
     const at = nodeOffset(bytes, this.#leafStart, this.#node++);
-    const keyStart = at + NODE_HEADER_BYTES;
-    const key = new Uint8Array(readUint16(bytes, at + 6));
-    for (let i = 0; i < key.length; i++) key[i] = bytes[keyStart + i]!;
-    const start = keyStart + key.length;
     const length = readUint32(bytes, at);
-    if ((readUint16(bytes, at + 4) & LARGE_VALUE) !== 0) {
-      const value = this.#readLargeValue(readUint64(bytes, start), length);
-      return { done: false, value: { key, value, isVerified: false } };
+    const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
+    this.keyStart = at + NODE_HEADER_BYTES;
+    this.keyEnd = this.keyStart + readUint16(bytes, at + 6);
+    if (this.keyEnd + (isLarge ? 0 : length) > this.#leafStart + this.#pageBytes) {
+      throw this.#corrupt(this.#firstLeaf + this.#leafStart / this.#pageBytes);
     }
-    const value = bytes.subarray(start, start + length);
-    return { done: false, value: { key, value, isVerified: this.#isVerified } };
+    this.bytes = isLarge ? this.#readLargeValue(readUint64(bytes, this.keyEnd), length) : bytes;
+    this.start = isLarge ? 0 : this.keyEnd;
+    this.end = this.start + length;
+    return true;
   }
 
   return(): IteratorResult<ScannedPair> {
-    if (this.#leaves !== null) {
-      this.#file.giveBack([this.#leaves, ...this.#levels.map((level) => level.block)]);
-    }
-    this.#leaves = null;
+    this.#file.giveBack(this.#levels.splice(0).map((level) => level.block));
+    if (this.#block !== null) this.#file.giveBack([this.#block]);
+    this.#block = null;
     this.#nodesEnd = 0;
     this.#isLastLeaf = true;
     return DONE;
@@ -150,7 +187,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   }
 
   #openLeaf(page: number, start: Uint8Array | null): void {
-    const { bytes } = this.#leaves!;
+    const bytes = this.#leaves;
     if (page < this.#firstLeaf || page >= this.#firstLeaf + this.#leavesCount)
       this.#readLeaves(page);
     const leafStart = (page - this.#firstLeaf) * this.#pageBytes;
@@ -164,6 +201,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.#leafStart = leafStart;
     this.#node = start === null ? 0 : firstFrom(start);
     this.#nodesEnd = this.#isLastLeaf ? firstFrom(end!) : count;
+    if (this.#block === null) return;
     const result = checkLeaf(bytes, {
       start: leafStart,
       end: leafStart + this.#pageBytes,
@@ -172,7 +210,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       seed: bucketSeeds.key,
     });
     if (result === "malformed") throw this.#corrupt(page);
-    this.#isVerified = result === "verified";
+    this.#isLeafVerified = result === "verified";
   }
 
   /**
@@ -193,7 +231,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     }
     this.#firstLeaf = page;
     this.#leavesCount = count;
-    const target = this.#leaves!.bytes.subarray(0, count * this.#pageBytes);
+    const target = this.#leaves.subarray(0, count * this.#pageBytes);
     this.#file.read(target, page * this.#pageBytes);
   }
 

@@ -23,6 +23,7 @@ import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } fro
 import { RevisionCursor, type ScannedPair } from "./lmdb-cursor.ts";
 import { REVISIONS_TREE_NAME } from "./lmdb-format.ts";
 import { LmdbPages, PagesFile } from "./lmdb-pages.ts";
+import { RevisionChecksums } from "./revision-checksums.ts";
 import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
 
@@ -59,6 +60,10 @@ const MAP_ALIGNMENT_BYTES = 256 << 10;
 
 export class LmdbEngine {
   readonly path: string;
+  /** Reads the last commit without a transaction, like `revisionPages`. */
+  readonly revisionChecksums: RevisionChecksums = new RevisionChecksums((range, buffer) =>
+    this.#revisionCursor(range, null, buffer),
+  );
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
   /**
@@ -149,15 +154,22 @@ export class LmdbEngine {
     range: { start: Uint8Array; end: Uint8Array | null },
     transaction: ReadTransaction | null,
   ): Iterator<ScannedPair, unknown, undefined> {
-    if (bucket === "key") {
-      return new RevisionCursor(this.#pages, { ...this.#revisionsTree(transaction), range });
-    }
+    if (bucket === "key") return this.#revisionCursor(range, transaction);
     const iterable = this.#buckets[bucket].getRange({
       start: range.start.length > 0 ? range.start : FIRST_KEY,
       ...(range.end === null ? {} : { end: range.end }),
       ...(transaction === null ? {} : { transaction }),
     });
     return iterable[Symbol.iterator]();
+  }
+
+  #revisionCursor(
+    range: { start: Uint8Array; end: Uint8Array | null },
+    transaction: ReadTransaction | null,
+    buffer?: Uint8Array,
+  ): RevisionCursor {
+    const { pageBytes, tree } = this.#revisionsTree(transaction);
+    return new RevisionCursor(this.#pages, { pageBytes, tree, range, buffer });
   }
 
   /**
@@ -269,6 +281,7 @@ export class LmdbEngine {
   renewReads(): void {
     this.#root.resetReadTxn();
     this.#revisionPages = null;
+    this.revisionChecksums.reset();
   }
 
   beginRead(): ReadTransaction {

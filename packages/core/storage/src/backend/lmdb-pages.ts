@@ -60,7 +60,7 @@ export class PagesFile {
   /** Fills `target`, padding with zeros past the end of the file. */
   read(target: Uint8Array, offset: number): void {
     const count = readSync(this.#descriptor, target, 0, target.length, offset);
-    target.fill(0, count);
+    if (count < target.length) target.fill(0, count);
   }
 
   takeBlock(): Block {

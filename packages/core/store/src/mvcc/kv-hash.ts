@@ -6,8 +6,9 @@
 
 import { type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
+import type { Backend, ChecksumSlice } from "../backend-port.ts";
 import type { KeyIndex } from "./key-index.ts";
-import { HASH_BUFFER_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
+import { HASH_BUFFER_BYTES, HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import { RecordReader } from "./record.ts";
 import {
@@ -17,7 +18,7 @@ import {
   mainOf,
   subOf,
 } from "./revision-key.ts";
-import { scanInSlices } from "./sliced-scan.ts";
+import { scanSlice } from "./sliced-scan.ts";
 
 export interface StoredHash {
   readonly hash: number;
@@ -64,13 +65,46 @@ export class KvHash {
     value: Uint8Array,
     facts: { main: number; isTombstone: boolean; counts: boolean },
   ): void {
-    if (facts.main <= this.#compactRevision) {
-      if (!facts.counts) return;
-      // Older releases delete a tombstone at the compact revision, newer ones keep it.
-      if (facts.main === this.#compactRevision && facts.isTombstone) return;
-    }
+    if (!this.#covers(facts.main, facts.isTombstone, facts.counts)) return;
     this.#add(key);
     this.#add(value);
+  }
+
+  /**
+   * Adds the first slice of a range of records. Returns the start of the next slice, or null if
+   * none remains. `counts` is called only for records at or below the compact revision.
+   */
+  feedSlice(
+    backend: Backend,
+    range: { readonly start: Uint8Array; readonly end: Uint8Array },
+    counts: (main: number, sub: number, value: Uint8Array) => boolean,
+  ): Uint8Array | null {
+    const includes: ChecksumSlice["includes"] = (main, sub, isTombstone, value) =>
+      main > this.#compactRevision || this.#covers(main, isTombstone, counts(main, sub, value()));
+    const committed = backend.checksumCommitted?.({
+      start: range.start,
+      end: range.end,
+      maxRecords: HASH_SLICE_RECORDS,
+      maxBytes: HASH_SLICE_BYTES,
+      checksum: this.value,
+      includes,
+    });
+    if (committed != null) {
+      this.#checksum = committed.checksum;
+      return committed.next;
+    }
+    return scanSlice(backend, "key", range, (key, value) => {
+      checkRevisionKey(key);
+      if (!includes(mainOf(key), subOf(key), isTombstoneKey(key), () => value)) return;
+      this.#add(key);
+      this.#add(value);
+    });
+  }
+
+  #covers(main: number, isTombstone: boolean, counts: boolean): boolean {
+    if (main > this.#compactRevision) return true;
+    // Older releases delete a tombstone at the compact revision, newer ones keep it.
+    return counts && !(main === this.#compactRevision && isTombstone);
   }
 
   #add(bytes: Uint8Array): void {
@@ -112,7 +146,7 @@ export function* hashKv(
   if (hashRevision > mvcc.revision) throw new RequestError("FutureRev");
   const { index } = mvcc;
   const record = new RecordReader();
-  const range = { start: encodeRevisionKey(0, 0), end: encodeRevisionKey(hashRevision + 1, 0) };
+  const end = encodeRevisionKey(hashRevision + 1, 0);
   for (;;) {
     const { compactRevision } = mvcc;
     if (hashRevision < compactRevision) throw new RequestError("Compacted");
@@ -120,26 +154,18 @@ export function* hashKv(
     // Only needed for records at or below the compact revision.
     const hasLiveKeys =
       compactRevision > 0 && (yield* hasLiveKeyAt(index, hashRevision, HASH_SLICE_RECORDS));
-    const slices = scanInSlices(mvcc.backend, "key", range, (key, value) => {
-      checkRevisionKey(key);
-      const main = mainOf(key);
-      const sub = subOf(key);
-      let counts = true;
-      if (main <= compactRevision) {
-        record.read(value);
-        const id = index.find(value, record.keyStart, record.keyEnd);
-        counts =
-          id >= 0 &&
-          (hasLiveKeys
-            ? index.findAt(id, hashRevision) && index.foundMain === main && index.foundSub === sub
-            : index.survives(id, main, sub, compactRevision));
-      }
-      hash.feed(key, value, { main, isTombstone: isTombstoneKey(key), counts });
-    });
+    const counts = (main: number, sub: number, value: Uint8Array): boolean => {
+      record.read(value);
+      const id = index.find(value, record.keyStart, record.keyEnd);
+      if (id < 0) return false;
+      return hasLiveKeys
+        ? index.findAt(id, hashRevision) && index.foundMain === main && index.foundSub === sub
+        : index.survives(id, main, sub, compactRevision);
+    };
+    let start: Uint8Array | null = encodeRevisionKey(0, 0);
     while (mvcc.compactRevision === compactRevision) {
-      if (slices.next().done === true) {
-        return { hash: hash.value, compactRevision, hashRevision };
-      }
+      start = hash.feedSlice(mvcc.backend, { start, end }, counts);
+      if (start === null) return { hash: hash.value, compactRevision, hashRevision };
       yield;
     }
   }

@@ -14,22 +14,32 @@ export function* scanInSlices(
   range: { readonly start: Uint8Array; readonly end: Uint8Array | null },
   visit: (key: Uint8Array, value: Uint8Array) => void,
 ): Generator<void, void> {
-  let next: Uint8Array | null = range.start;
+  let next = scanSlice(backend, bucket, range, visit);
   while (next !== null) {
-    const start: Uint8Array = next;
-    next = null;
-    let records = 0;
-    let bytes = 0;
-    backend.scan(bucket, { start, end: range.end }, (key, value) => {
-      if (records === HASH_SLICE_RECORDS || bytes >= HASH_SLICE_BYTES) {
-        next = key.slice();
-        return false;
-      }
-      records++;
-      bytes += value.length;
-      visit(key, value);
-      return true;
-    });
-    if (next !== null) yield;
+    yield;
+    next = scanSlice(backend, bucket, { start: next, end: range.end }, visit);
   }
+}
+
+/** Visits the first slice of a range. Returns the start of the next slice, or null if none remains. */
+export function scanSlice(
+  backend: Backend,
+  bucket: BucketName,
+  range: { readonly start: Uint8Array; readonly end: Uint8Array | null },
+  visit: (key: Uint8Array, value: Uint8Array) => void,
+): Uint8Array | null {
+  let next: Uint8Array | null = null;
+  let records = 0;
+  let bytes = 0;
+  backend.scan(bucket, range, (key, value) => {
+    if (records === HASH_SLICE_RECORDS || bytes >= HASH_SLICE_BYTES) {
+      next = key.slice();
+      return false;
+    }
+    records++;
+    bytes += value.length;
+    visit(key, value);
+    return true;
+  });
+  return next;
 }
