@@ -2,7 +2,6 @@
 
 import { createHmac } from "node:crypto";
 import { type AuditEvent, forEachAccess, type KeyAccess } from "./event.ts";
-import { formatEvent } from "./output/format.ts";
 import type { LogWriter } from "./output/log-writer.ts";
 import { Policy } from "./policy/policy.ts";
 
@@ -60,6 +59,6 @@ export class Auditor {
         if (access.digest !== "" && !this.wantsDigest(event, access)) access.digest = "";
       });
     }
-    if (this.#options.writer.append(formatEvent(event))) this.#options.onRecord();
+    if (this.#options.writer.append(event)) this.#options.onRecord();
   }
 }

@@ -24,6 +24,12 @@ export const MAX_AGENT_CHARS = 256;
  * even a nested transaction stays below this limit.
  */
 export const MAX_OPERATIONS = 16_384;
+/**
+ * The number of connections whose encoded caller and method are cached, and the size of each entry.
+ * The size is below MAX_KEY_BYTES, so a truncated name is never cached.
+ */
+export const MAX_CACHED_HEADS = 4096;
+export const MAX_CACHED_HEAD_BYTES = 512;
 /** The member fails to start if the HMAC key is shorter than this. */
 export const MIN_HMAC_KEY_BYTES = 16;
 

@@ -3,14 +3,17 @@
  * blocks.
  */
 
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { type Clock, EMPTY_BYTES, type TimerHandle, type Timers, utf8ToBytes } from "@kvorum/base";
+import type { AuditEvent } from "../event.ts";
 import { FLUSH_INTERVAL_MS } from "../limits.ts";
 import type { Destination } from "./destination.ts";
+import { formatEvent } from "./format.ts";
+import { RecordBuffer } from "./record-buffer.ts";
 
-const CHUNK_BYTES = 256 * 1024;
 /** Delay before writing to a pipe that was full. */
 const FULL_PIPE_RETRY_MS = 2;
 const NEWLINE = 0x0a;
+const RECORD_END = utf8ToBytes("}\n");
 
 export interface LogWriterOptions {
   readonly destination: Destination;
@@ -33,31 +36,28 @@ export class LogWriter {
    */
   isFailing = false;
   readonly #options: LogWriterOptions;
-  readonly #member: string;
+  readonly #member: Uint8Array;
   readonly #queue: Uint8Array[] = [];
-  /** Records are encoded immediately, so that their strings never leave V8's young generation. */
-  #chunk = Buffer.alloc(0);
-  #queuedEnd = 0;
-  #end = 0;
+  readonly #buffer = new RecordBuffer((records) => this.#queue.push(records));
   #startsLine = true;
   #sequence = 0;
   #droppedCount = 0;
   #stampMs = -1;
-  #stamp = "";
+  #stamp = EMPTY_BYTES;
   #timer: TimerHandle | null = null;
   #flushing: Promise<void> | null = null;
   #isClosed = false;
 
   constructor(options: LogWriterOptions) {
     this.#options = options;
-    this.#member = JSON.stringify(options.memberName);
+    this.#member = utf8ToBytes(`,"member":${JSON.stringify(options.memberName)}`);
   }
 
   /**
    * Appends a record. Returns false if the record is dropped.
-   * @param members - JSON members, each preceded by a comma.
+   * @param record - an event, or JSON members that are each preceded by a comma.
    */
-  append(members: string): boolean {
+  append(record: AuditEvent | string): boolean {
     if (this.pendingBytes >= this.#options.maxBytes || this.#isClosed) {
       this.#sequence++;
       this.#droppedCount++;
@@ -65,7 +65,7 @@ export class LogWriter {
       return false;
     }
     this.#reportGap();
-    this.#encode(members);
+    this.#encode(record);
     return true;
   }
 
@@ -96,29 +96,22 @@ export class LogWriter {
     this.#droppedCount = 0;
   }
 
-  #encode(members: string): void {
+  #encode(record: AuditEvent | string): void {
     const nowMs = Math.floor(this.#options.clock.wallMs());
     if (nowMs !== this.#stampMs) {
       this.#stampMs = nowMs;
-      this.#stamp = `{"ts":"${new Date(nowMs).toISOString()}","seq":`;
+      this.#stamp = utf8ToBytes(`{"ts":"${new Date(nowMs).toISOString()}","seq":`);
     }
-    const line = `${this.#stamp}${++this.#sequence},"member":${this.#member}${members}}\n`;
-    // A UTF-16 code unit takes at most three bytes.
-    if (this.#end + 3 * line.length > this.#chunk.length) {
-      this.#enqueue();
-      this.#chunk = Buffer.allocUnsafeSlow(Math.max(CHUNK_BYTES, Buffer.byteLength(line)));
-      this.#queuedEnd = this.#end = 0;
-    }
-    const length = this.#chunk.write(line, this.#end);
-    this.#end += length;
-    this.pendingBytes += length;
+    const buffer = this.#buffer;
+    buffer.start();
+    buffer.bytes(this.#stamp);
+    buffer.number(++this.#sequence);
+    buffer.bytes(this.#member);
+    if (typeof record === "string") buffer.text(record);
+    else formatEvent(record, buffer);
+    buffer.bytes(RECORD_END);
+    this.pendingBytes += buffer.finish();
     if (this.#timer === null) this.#schedule();
-  }
-
-  #enqueue(): void {
-    if (this.#end === this.#queuedEnd) return;
-    this.#queue.push(this.#chunk.subarray(this.#queuedEnd, this.#end));
-    this.#queuedEnd = this.#end;
   }
 
   #schedule(): void {
@@ -131,7 +124,7 @@ export class LogWriter {
 
   async #drain(): Promise<void> {
     const { destination, onFailure, timers } = this.#options;
-    this.#enqueue();
+    this.#buffer.flush();
     try {
       while (this.#queue.length > 0) {
         const bytes = this.#queue[0]!;
