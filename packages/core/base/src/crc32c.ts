@@ -63,11 +63,13 @@ export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed 
   return ~crc >>> 0;
 }
 
+const CARRY_ENTRIES = 4 * 256;
 /**
- * Tables for `carryCrc32c`. If byte k of a checksum difference has the value b, then carries[j][k *
- * 256 + b] is that byte's effect after 2^j more bytes of input.
+ * Tables for `carryCrc32c`, filled on first use. If byte k of a checksum difference has the value
+ * b, then entry [j * 1024 + k * 256 + b] is that byte's effect after 2^j more bytes of input.
  */
-const carries: Int32Array[] = [];
+const CARRIES = new Int32Array(32 * CARRY_ENTRIES);
+let carriesCount = 0;
 
 /**
  * Takes the XOR of the checksums of two inputs, and returns what that XOR becomes when the same
@@ -75,20 +77,23 @@ const carries: Int32Array[] = [];
  * checksums of parts can be combined without reading the data.
  */
 export function carryCrc32c(difference: number, length: number): number {
-  let left = difference;
-  for (let j = 0, rest = length; rest !== 0; j++, rest >>>= 1) {
-    if (j === carries.length) addCarry();
-    if ((rest & 1) !== 0) left = carried(carries[j]!, left);
+  while (carriesCount < 32 - Math.clz32(length)) addCarry();
+  let left = difference | 0;
+  // One step for each set bit of the length.
+  for (let rest = length | 0; rest !== 0; rest &= rest - 1) {
+    left = carried(31 - Math.clz32(rest & -rest), left);
   }
   return left >>> 0;
 }
 
-function carried(carry: Int32Array, difference: number): number {
+/** Carries a difference over 2^j bytes. */
+function carried(j: number, difference: number): number {
+  const table = j * CARRY_ENTRIES;
   return (
-    carry[difference & 0xff]! ^
-    carry[256 + ((difference >>> 8) & 0xff)]! ^
-    carry[512 + ((difference >>> 16) & 0xff)]! ^
-    carry[768 + (difference >>> 24)]!
+    CARRIES[table + (difference & 0xff)]! ^
+    CARRIES[table + 256 + ((difference >>> 8) & 0xff)]! ^
+    CARRIES[table + 512 + ((difference >>> 16) & 0xff)]! ^
+    CARRIES[table + 768 + (difference >>> 24)]!
   );
 }
 
@@ -97,8 +102,8 @@ function carried(carry: Int32Array, difference: number): number {
  * as many bytes.
  */
 function addCarry(): void {
-  const half = carries.at(-1);
-  const carry = new Int32Array(4 * 256);
+  const j = carriesCount++;
+  const carry = CARRIES.subarray(j * CARRY_ENTRIES, (j + 1) * CARRY_ENTRIES);
   for (let i = 0; i < carry.length; i++) {
     const value = i & 0xff;
     const lowestBit = value & -value;
@@ -109,9 +114,6 @@ function addCarry(): void {
     }
     const byte = value << (8 * (i >>> 8));
     carry[i] =
-      half === undefined
-        ? (byte >>> 8) ^ tables()[byte & 0xff]!
-        : carried(half, carried(half, byte));
+      j === 0 ? (byte >>> 8) ^ tables()[byte & 0xff]! : carried(j - 1, carried(j - 1, byte));
   }
-  carries.push(carry);
 }

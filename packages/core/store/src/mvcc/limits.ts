@@ -38,7 +38,7 @@ export const HASH_SLICE_RECORDS = 500;
  * A hash computation yields early after it has read this many bytes of values in one slice. The
  * limit is small because every page may require a disk read.
  */
-export const HASH_SLICE_BYTES = 128 * 1024;
+export const HASH_SLICE_BYTES = 256 * 1024;
 
 /** Small records are collected up to this size, and added to the checksum in one call. */
 export const HASH_BUFFER_BYTES = 64 * 1024;
