@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DATA, frame, GOAWAY, HEADERS, PING } from "../testing/frames.ts";
+import { frame, GOAWAY, PING } from "../testing/frames.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
-import { BDP_ACK_DELAY_MS, BDP_PING } from "./bdp-ping.ts";
+import { BDP_ACK_BYTES, BDP_PING } from "./bdp-ping.ts";
 import { ErrorCode, FLAG_ACK } from "./protocol.ts";
 
 const UNARY = "/test.Echo/Unary";
@@ -21,21 +21,18 @@ function acks(harness: ServerHarness): number[][] {
     .map(({ payload }) => [...payload]);
 }
 
-test("the ACK of a BDP ping follows the next response, and is sent once", () => {
+test("the ACK of a BDP ping follows the response that reaches the threshold, and is sent once", () => {
   const harness = pinged();
-  assert.deepEqual(harness.take(), []);
-  const frames = harness.request(3, UNARY).take();
-  assert.deepEqual(
-    frames.map(({ type }) => type),
-    [HEADERS, DATA, HEADERS, PING],
-  );
+  const half = new Uint8Array(BDP_ACK_BYTES / 2);
+  assert.deepEqual(acks(harness.request(3, UNARY, half)), []);
+  assert.equal(harness.request(5, UNARY, half).take().at(-1)!.type, PING);
   assert.deepEqual(acks(harness.advance(1000)), []);
 });
 
-test("a connection without output sends the ACK after the delay", () => {
+test("a connection with little output sends the ACK with its next tick", () => {
   const harness = pinged();
-  assert.deepEqual(acks(harness.advance(BDP_ACK_DELAY_MS - 1)), []);
-  assert.deepEqual(acks(harness.advance(11)), [[...BDP_PING]]);
+  assert.deepEqual(acks(harness.request(3, UNARY)), []);
+  assert.deepEqual(acks(harness.advance(1000)), [[...BDP_PING]]);
 });
 
 test("other pings are acknowledged immediately, and every ping in order", () => {
@@ -46,7 +43,7 @@ test("other pings are acknowledged immediately, and every ping in order", () => 
 
 test("no ACK follows the GOAWAY that closes the connection", () => {
   const harness = pinged();
-  harness.connection.end(ErrorCode.NO_ERROR, "shutdown", false);
+  harness.connection.end(ErrorCode.NO_ERROR, "x".repeat(BDP_ACK_BYTES), false);
   const frames = harness.advance(1000).take();
   assert.deepEqual(
     frames.map(({ type }) => type),

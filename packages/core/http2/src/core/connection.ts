@@ -128,7 +128,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       nowMs,
       onReady: (isResponse) => this.#host.outputReady(isResponse),
     });
-    this.#bdpAck = new DelayedBdpAck(options.wheel, this.writer);
+    this.#bdpAck = new DelayedBdpAck(this.writer);
     this.sending = new SendFlow({ limits, writer: this.writer, sink: this });
     this.#glitches = new TokenBucket({
       burst: limits.glitchBurst,
@@ -280,7 +280,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
 
   /** Takes the pending output. The caller owns the array and must return it to the pool. */
   takeOutput(): { bytes: Uint8Array; length: number } {
-    this.#bdpAck.send();
+    if (!this.isEnded) this.#bdpAck.beforeWrite();
     return this.writer.take();
   }
 
@@ -418,6 +418,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       return;
     }
     if (due === "ping") this.writer.ping(0, KEEPALIVE_PING);
+    this.#bdpAck.send();
     this.#giveUpSilent();
     this.#resetUnread(nowMs);
     if (!this.isEnded) this.#role.onTick(nowMs);
@@ -515,7 +516,6 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   }
 
   #release(): void {
-    this.#bdpAck.cancel();
     for (const stream of this.streams.clear()) {
       stream.isGone = true;
       this.#role.onStreamClosed();

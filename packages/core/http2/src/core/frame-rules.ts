@@ -453,8 +453,7 @@ export class FrameRules implements FrameSink {
     this.#host.controlReply();
     if (this.#host.isEnded) return;
     this.#bdpAck.send();
-    if (this.#role.isServer && isPing(buffer, start, BDP_PING))
-      this.#bdpAck.delay(this.#host.nowMs);
+    if (this.#role.isServer && isPing(buffer, start, BDP_PING)) this.#bdpAck.delay();
     else this.#writer.ping(FLAG_ACK, buffer.subarray(start, end));
     this.#role.onPing();
   }
