@@ -13,7 +13,7 @@
  * responds or a timeout expires. The same applies to a learner, which rejects most calls.
  */
 
-import type { Clock, Random, TimerHandle, Timers } from "@kvorum/base";
+import { type Clock, messageOf, type Random, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import type { Channel, Connect } from "./channel.ts";
 import {
@@ -369,7 +369,7 @@ export class EndpointPool {
   }
 
   #failed(slot: Slot, error: unknown): void {
-    this.lastFailure = error instanceof Error ? error.message : String(error);
+    this.lastFailure = messageOf(error);
     if (this.#isClosed || slot.isRetired) return;
     this.#setHealth(
       slot,

@@ -4,7 +4,7 @@
  */
 
 import type { SrvRecord as RawRecord } from "node:dns";
-import type { Random } from "@kvorum/base";
+import { messageOf, type Random } from "@kvorum/base";
 import { lookUpSrv, type SrvLookupOptions } from "@kvorum/net";
 import { systemRandom } from "./system-ports.ts";
 
@@ -76,7 +76,7 @@ export async function findEndpoints(
         endpoints.push(`${scheme}://${host.includes(":") ? `[${host}]` : host}:${port}`);
       }
     } catch (error) {
-      errors.push(error instanceof Error ? error.message : String(error));
+      errors.push(messageOf(error));
     }
   }
   return { endpoints, errors };

@@ -88,3 +88,20 @@ export function copySharedBytes(source: Uint8Array, target: Uint8Array, offset: 
   const { buffer, byteOffset } = target;
   Buffer.from(buffer as ArrayBuffer, byteOffset + offset, source.length).fill(source);
 }
+
+/** Reads a big-endian 32-bit integer. */
+export function readUint32(bytes: Uint8Array, offset: number): number {
+  return (
+    bytes[offset]! * 0x100_0000 +
+    ((bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!)
+  );
+}
+
+/** Writes a big-endian 32-bit integer at `offset` and returns the offset after it. */
+export function writeUint32(bytes: Uint8Array, offset: number, value: number): number {
+  bytes[offset] = value >>> 24;
+  bytes[offset + 1] = value >>> 16;
+  bytes[offset + 2] = value >>> 8;
+  bytes[offset + 3] = value;
+  return offset + 4;
+}

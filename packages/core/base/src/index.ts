@@ -11,10 +11,13 @@ export {
   EMPTY_BYTES,
   equalBytes,
   latin1ToBytes,
+  readUint32,
   utf8ToBytes,
+  writeUint32,
 } from "./bytes.ts";
 export { type Crc32c, carryCrc32c, crc32c, crc32cRange } from "./crc32c.ts";
 export { editDistance } from "./edit-distance.ts";
+export { messageOf } from "./error-message.ts";
 export { quoteBytes, quotedEnd, quoteText, unquote } from "./go-quote.ts";
 export {
   formatDuration,

@@ -12,7 +12,7 @@
 
 import { readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { Scheduler } from "@kvorum/base";
+import { messageOf, Scheduler } from "@kvorum/base";
 import {
   type GrpcRoutes,
   Http2Server,
@@ -88,7 +88,7 @@ class HandlerError extends Error {
   override readonly name = "HandlerError";
 
   constructor(path: string, cause: unknown) {
-    super(`handler of ${path}: ${cause instanceof Error ? cause.message : String(cause)}`, {
+    super(`handler of ${path}: ${messageOf(cause)}`, {
       cause,
     });
   }
@@ -430,7 +430,7 @@ async function startExtensions(
   try {
     await runtime.start(extensions);
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     logger.fatal("failed to start extension", { error: message });
     throw new StartRefused(message);
   }

@@ -1,6 +1,7 @@
 /** Loads koffi, the optional dependency through which Kvorum calls the C library. */
 
 import { createRequire } from "node:module";
+import { messageOf } from "@kvorum/base";
 
 export type Koffi = typeof import("koffi");
 
@@ -15,7 +16,7 @@ export function loadKoffi(): Koffi | Error {
   try {
     loaded ??= createRequire(import.meta.url)("koffi") as Koffi;
   } catch (cause) {
-    const [reason] = (cause instanceof Error ? cause.message : String(cause)).split("\n");
+    const [reason] = messageOf(cause).split("\n");
     loaded = new Error(`the optional package koffi is not available (${reason})`, { cause });
   }
   return loaded;

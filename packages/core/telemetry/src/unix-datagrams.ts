@@ -5,6 +5,7 @@
  */
 
 import { getSystemErrorMap } from "node:util";
+import { messageOf } from "@kvorum/base";
 import { loadKoffi } from "./koffi.ts";
 
 /** C library functions, and the errno of the last call. */
@@ -49,7 +50,7 @@ export function sendDatagram(path: string, text: string): string | null {
   try {
     calls ??= loadCalls();
   } catch (error) {
-    return failure(error instanceof Error ? error.message : String(error));
+    return failure(messageOf(error));
   }
   const descriptor = calls.socket(AF_UNIX, SOCK_DGRAM_CLOEXEC, 0);
   if (descriptor < 0) return failure(errorText(calls.errno()));

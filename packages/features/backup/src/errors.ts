@@ -26,12 +26,6 @@ export class ObjectError extends BackupError {
   }
 }
 
-export function messageOf(error: unknown): string {
-  // If a connection fails on every address of a host, the AggregateError has an empty message.
-  if (error instanceof AggregateError) return error.errors.map(messageOf).join("; ");
-  return error instanceof Error ? error.message : String(error);
-}
-
 /** Awaits `work`. If it rejects with an ObjectError, returns that error instead of throwing it. */
 export async function orObjectError<Result>(work: Promise<Result>): Promise<Result | ObjectError> {
   try {

@@ -5,7 +5,7 @@
 
 import { Session } from "node:inspector/promises";
 import { gzipSync } from "node:zlib";
-import type { Timers } from "@kvorum/base";
+import { messageOf, type Timers } from "@kvorum/base";
 import { type HttpExchange, plainError, type RouteHandler } from "@kvorum/server-core/extension";
 import { encodePprof } from "./cpu-profile.ts";
 
@@ -40,7 +40,7 @@ export function createPprof(options: PprofOptions): RouteHandler {
         isProfiling = true;
         profile(exchange, query, options.timers)
           .catch((error: unknown) => {
-            const reason = error instanceof Error ? error.message : String(error);
+            const reason = messageOf(error);
             plainError(exchange, 500, `Could not enable CPU profiling: ${reason}`);
           })
           .finally(() => {

@@ -6,6 +6,7 @@
 
 import { unescape as unescapeQuery } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@kvorum/base";
 import { defaultCas, HttpClient, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -92,7 +93,7 @@ export class DiscoveryClient {
         const seconds = 2 ** Math.min(attempt, MAX_BACKOFF_EXPONENT);
         this.#log.warn("failed to connect to discovery service; retrying", {
           url,
-          error: error instanceof Error ? error.message : String(error),
+          error: messageOf(error),
           "retry-in": `${seconds}s`,
         });
         await this.#pause(seconds * 1000);

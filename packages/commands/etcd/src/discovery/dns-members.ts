@@ -5,6 +5,7 @@
  * name, and the other members are numbered until they publish their names.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { ResolveSrv, SrvRecord } from "@kvorum/client";
 import type { DiscoveredCluster, DiscoveryPorts, ServerConfig } from "@kvorum/server-core";
 
@@ -34,7 +35,7 @@ export async function peerUrlsByDns(
       const records = await resolveSrv(recordName(service, discovery));
       urls.push(...records.map((record) => `${scheme}://${authority(record)}`));
     } catch (error) {
-      errors.push(error instanceof Error ? error.message : String(error));
+      errors.push(messageOf(error));
     }
   }
   if (urls.length > 0) return urls;
@@ -64,7 +65,7 @@ export async function membersByDns(
         members.push(`${name}=${scheme}://${authority(record)}`);
       }
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       const fullService = recordsName.slice(0, recordsName.indexOf("."));
       errors.push(`error querying DNS SRV records for ${fullService} ${reason}`);
     }

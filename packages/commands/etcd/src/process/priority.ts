@@ -5,6 +5,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
+import { messageOf } from "@kvorum/base";
 import { DEFAULT_NICENESS } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -77,7 +78,7 @@ export function applyNiceness(
     } catch (error) {
       log[isDefault ? "info" : "warn"](failureMessage, {
         nice: niceness,
-        error: error instanceof Error ? error.message : String(error),
+        error: messageOf(error),
       });
       return false;
     }

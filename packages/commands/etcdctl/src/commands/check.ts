@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { prefixEnd, textToBytes } from "@kvorum/base";
+import { messageOf, prefixEnd, textToBytes } from "@kvorum/base";
 import { type Client, kv, maintenance } from "@kvorum/client";
 import {
   badFeature,
@@ -332,7 +332,7 @@ async function residentBytes(session: Session, moment: "before" | "after"): Prom
   try {
     text = await fetchText(session, "/metrics");
   } catch (error) {
-    throw problem(`fetch error: ${error instanceof Error ? error.message : String(error)}`);
+    throw problem(`fetch error: ${messageOf(error)}`);
   }
   const match = new RegExp(`^${MEMORY_METRIC} (\\S+)$`, "m").exec(text);
   const bytes = match === null ? Number.NaN : Number(match[1]);

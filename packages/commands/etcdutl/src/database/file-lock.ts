@@ -10,6 +10,7 @@
 
 import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, statSync, writeSync } from "node:fs";
+import { messageOf } from "@kvorum/base";
 import type { Terminal } from "@kvorum/command-kit";
 import { writeLog } from "../log-line.ts";
 
@@ -111,7 +112,7 @@ function heldLock(held: {
           caller: "database/file-lock.ts",
           message:
             "restart any member started during this operation: it uses the replaced database",
-          fields: { path, error: error instanceof Error ? error.message : String(error) },
+          fields: { path, error: messageOf(error) },
         });
       }
     },

@@ -6,7 +6,7 @@
 
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import type { Timers } from "@kvorum/base";
+import { messageOf, type Timers } from "@kvorum/base";
 import { type CommandCall, CommandError, ExitCode, type Terminal } from "@kvorum/command-kit";
 import {
   type BackendView,
@@ -162,8 +162,7 @@ async function openForeign(call: CommandCall, path: string, ports: Ports): Promi
     database = openDatabaseFile(path, ports);
   } catch (error) {
     lock.release();
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CommandError(ExitCode.BadConnection, `invalid database: ${reason}`, error);
+    throw new CommandError(ExitCode.BadConnection, `invalid database: ${messageOf(error)}`, error);
   }
   const edited = new EditedView(database.view, { sizeBytes: database.sizeBytes });
   const rewrite = async (onProgress: (doneBytes: number) => void): Promise<number> => {

@@ -34,6 +34,7 @@ import {
   Wal,
 } from "@kvorum/storage";
 import { encodeSnapshotTree, readKeyspaceImage, Store, type StoredConfState } from "@kvorum/store";
+import { runToEnd } from "../database/load-state.ts";
 import type { LogFields } from "../log-line.ts";
 import { placeOfLog, publish, syncWayTo } from "../publish.ts";
 import { applyForeign } from "./foreign-entries.ts";
@@ -318,11 +319,4 @@ function flush(backend: LmdbBackend): Promise<void> {
   return new Promise((resolve, reject) => {
     backend.flush((error) => (error === null ? resolve() : reject(error)));
   });
-}
-
-function runToEnd<T>(work: Generator<unknown, T>): T {
-  for (;;) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-  }
 }

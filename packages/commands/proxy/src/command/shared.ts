@@ -1,6 +1,7 @@
 /** Helpers shared by the gateway and grpc-proxy commands. */
 
 import { readFileSync } from "node:fs";
+import { messageOf } from "@kvorum/base";
 import { CommandError, type FlagSet } from "@kvorum/command-kit";
 import { Logger, ServiceManager } from "@kvorum/telemetry";
 import type { EndpointSource } from "../endpoints/member-endpoints.ts";
@@ -21,7 +22,7 @@ export function readFile(path: string): Uint8Array {
   try {
     return readFileSync(path);
   } catch (error) {
-    throw new CommandError(1, error instanceof Error ? error.message : String(error), error);
+    throw new CommandError(1, messageOf(error), error);
   }
 }
 
@@ -60,7 +61,7 @@ export function listenFailure(address: string, error: unknown): CommandError {
   if (error instanceof CommandError) return error;
   const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? "") : "";
   const reason = REASONS[code];
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   return new CommandError(
     1,
     reason === undefined ? text : `listen tcp ${address}: ${reason}`,

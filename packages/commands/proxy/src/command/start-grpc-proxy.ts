@@ -1,6 +1,7 @@
 /** `etcd grpc-proxy start`. docs/spec/proxies.md 2. */
 
 import type { Server as HttpServer } from "node:http";
+import { messageOf } from "@kvorum/base";
 import { parseEndpoint, type ReadTls, type TlsOptions, usesTls } from "@kvorum/client";
 import { CommandError, type FlagSet } from "@kvorum/command-kit";
 import { defaultCas, leafCertificate, TlsInputError, watchTlsFiles } from "@kvorum/net";
@@ -27,7 +28,7 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     if (endpoints.length === 0) throw new Error("no endpoints found");
     endpoints.forEach(parseEndpoint);
   } catch (error) {
-    throw new CommandError(1, error instanceof Error ? error.message : String(error), error);
+    throw new CommandError(1, messageOf(error), error);
   }
   const tls = clusterTls(flags, endpoints);
   const listenTls = listenTlsOf(flags);

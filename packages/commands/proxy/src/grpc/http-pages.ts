@@ -1,7 +1,7 @@
 /** The proxy's HTTP endpoints: metrics and health, for both the cluster and the proxy. */
 
 import { createServer, type Server } from "node:http";
-import { utf8ToBytes } from "@kvorum/base";
+import { messageOf, utf8ToBytes } from "@kvorum/base";
 import { type Client, endpointUrl, type ReadTls, usesTls } from "@kvorum/client";
 import type { HttpHandler } from "@kvorum/http2";
 import { HttpClient } from "@kvorum/net";
@@ -75,7 +75,7 @@ export class HttpPages {
         }
       }
     } catch (error) {
-      return textResponse(500, error instanceof Error ? error.message : String(error));
+      return textResponse(500, messageOf(error));
     }
   }
 }
@@ -111,7 +111,7 @@ async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageRespon
       if (status !== 200) throw new Error(`status ${status}`);
       return pageResponse(200, headers["content-type"] ?? "text/plain", body);
     } catch (error) {
-      failure = `${url}/metrics: ${error instanceof Error ? error.message : String(error)}`;
+      failure = `${url}/metrics: ${messageOf(error)}`;
     }
   }
   throw new Error(`failed to get the metrics of a member: ${failure}`);

@@ -1,5 +1,6 @@
 /** Forwards calls to the cluster as raw bytes, on behalf of the calling client. */
 
+import { messageOf } from "@kvorum/base";
 import { type Client, ClientError, type Method } from "@kvorum/client";
 import type { CallContext, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
@@ -99,6 +100,6 @@ export function serveCall(call: UnaryCall | StreamCall, work: () => Promise<void
   work().catch((error: unknown) => {
     if (!call.isOpen) return;
     if (error instanceof ClientError) call.fail(error.status, error.description);
-    else call.fail(GrpcStatus.Internal, error instanceof Error ? error.message : String(error));
+    else call.fail(GrpcStatus.Internal, messageOf(error));
   });
 }

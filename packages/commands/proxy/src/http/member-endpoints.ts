@@ -3,6 +3,7 @@
  * responds, and is shuffled after each refresh. URLs that failed recently are skipped.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import { EMPTY_REFRESH_MS, MEMBERS_TIMEOUT_MS } from "./limits.ts";
 
@@ -116,7 +117,7 @@ export class MemberEndpoints {
     } catch (error) {
       log.warn("could not store the members' addresses", {
         urls: peerUrls,
-        error: error instanceof Error ? error.message : String(error),
+        error: messageOf(error),
       });
     }
   }

@@ -226,14 +226,6 @@ export class FrameReader {
   }
 }
 
-/** Reads four bytes, big-endian. */
-export function readUint32(bytes: Uint8Array, offset: number): number {
-  return (
-    bytes[offset]! * 0x100_0000 +
-    ((bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!)
-  );
-}
-
 /**
  * Reads a big-endian 32-bit integer, ignoring the top bit, which is reserved in stream IDs and
  * window increments.

@@ -8,8 +8,9 @@
  * hpack-decoder.ts (HPACK) and peer-settings.ts (SETTINGS values).
  */
 
+import { readUint32 } from "@kvorum/base";
 import { BDP_PING, type DelayedBdpAck } from "./bdp-ping.ts";
-import { type FrameSink, readInt31, readUint32 } from "./frame-reader.ts";
+import { type FrameSink, readInt31 } from "./frame-reader.ts";
 import type { FrameWriter } from "./frame-writer.ts";
 import { HeaderBlock } from "./header-block.ts";
 import { HpackDecoder } from "./hpack-decoder.ts";

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { writeUint32 } from "@kvorum/base";
 import { ascii, hex } from "../testing/frames.ts";
-import { FrameWriter, writeFrameHeader, writeUint32 } from "./frame-writer.ts";
+import { FrameWriter, writeFrameHeader } from "./frame-writer.ts";
 import { BufferPool } from "./output-buffer.ts";
 import { ErrorCode, MAX_INT31 } from "./protocol.ts";
 

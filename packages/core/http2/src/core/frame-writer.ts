@@ -4,6 +4,7 @@
  * write.
  */
 
+import { writeUint32 } from "@kvorum/base";
 import { type BufferPool, OutputBuffer } from "./output-buffer.ts";
 import {
   CLIENT_PREFACE,
@@ -163,13 +164,4 @@ export function writeFrameHeader(
   bytes[offset + 6] = streamId >>> 16;
   bytes[offset + 7] = streamId >>> 8;
   bytes[offset + 8] = streamId;
-}
-
-/** Writes a big-endian 32-bit integer at `offset` and returns the offset after it. */
-export function writeUint32(bytes: Uint8Array, offset: number, value: number): number {
-  bytes[offset] = value >>> 24;
-  bytes[offset + 1] = value >>> 16;
-  bytes[offset + 2] = value >>> 8;
-  bytes[offset + 3] = value;
-  return offset + 4;
 }

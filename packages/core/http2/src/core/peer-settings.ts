@@ -6,7 +6,7 @@
  * settings are ignored.
  */
 
-import { readUint32 } from "./frame-reader.ts";
+import { readUint32 } from "@kvorum/base";
 import type { FrameWriter } from "./frame-writer.ts";
 import {
   DEFAULT_MAX_FRAME_BYTES,

@@ -3,7 +3,7 @@
  * always receives the messages in order, followed by exactly one `onEnd`.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, messageOf } from "@kvorum/base";
 import type { HeaderList } from "../core/hpack-decoder.ts";
 import { ErrorCode } from "../core/protocol.ts";
 import { Http2Stream } from "../core/stream.ts";
@@ -286,7 +286,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
         `grpc: received message after decompression larger than max ${this.maxMessageBytes}`,
       );
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       this.abort(GrpcStatus.Internal, `grpc: failed to decompress the received message: ${text}`);
     }
     return null;

@@ -3,9 +3,9 @@
  * message with status OK, is written in a single step from a template.
  */
 
-import { concatBytes } from "@kvorum/base";
+import { concatBytes, writeUint32 } from "@kvorum/base";
 import { copyBytes } from "../core/byte-copy.ts";
-import { type FrameWriter, writeUint32 } from "../core/frame-writer.ts";
+import type { FrameWriter } from "../core/frame-writer.ts";
 import { encodeHeaderBlock, HeaderBlockWriter } from "../core/hpack-encoder.ts";
 import {
   FLAG_END_HEADERS,

@@ -7,7 +7,7 @@
  * `onCancel`. Otherwise, a canceled call holds its slot for `canceledHandlerHoldMs`.
  */
 
-import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
+import { assert, concatBytes, EMPTY_BYTES, messageOf } from "@kvorum/base";
 import { SlabCopier } from "../core/byte-copy.ts";
 import type { HeaderList } from "../core/hpack-decoder.ts";
 import { MAX_NOTED_REQUEST_BYTES } from "../core/limits.ts";
@@ -259,7 +259,7 @@ export class ServerCall
         `grpc: received message after decompression larger than max ${this.maxMessageBytes}`,
       );
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       this.fail(GrpcStatus.Internal, `grpc: failed to decompress the received message: ${text}`);
     }
     return null;

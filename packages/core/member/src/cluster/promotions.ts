@@ -3,6 +3,7 @@
  * members forward the request to the leader's peer URLs. docs/spec/apply.md 11.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { PeerRequests } from "@kvorum/peer";
 import { type etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
@@ -56,7 +57,7 @@ export class Promotions {
       metrics.learnerPromoteSuccesses.increment();
       return members;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       metrics.learnerPromoteFailures.child(reason).increment();
       throw error;
     }

@@ -5,6 +5,7 @@
  */
 
 import { type MessagePort, Worker } from "node:worker_threads";
+import { messageOf } from "@kvorum/base";
 import { type CommitPart, type CommitThread, ReceivedBatch } from "@kvorum/storage";
 import { readerThreadUrl } from "./thread-readers.ts";
 
@@ -56,7 +57,7 @@ export function serveCommit(port: MessagePort): void {
     batch.commit(message.commit).then(
       () => end(null),
       (error: unknown) => {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         end({ reason, code: (error as { code?: unknown }).code });
       },
     );

@@ -6,7 +6,7 @@
  */
 
 import { join } from "node:path";
-import { type Clock, formatSize } from "@kvorum/base";
+import { type Clock, formatSize, messageOf } from "@kvorum/base";
 import { SnapshotRejected, type SnapshotSink } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import {
@@ -207,7 +207,7 @@ function treeOf(snapshot: raftpb.Snapshot): SnapshotTree | null {
   try {
     tree = decodeSnapshotTree(snapshot.data);
   } catch (error) {
-    throw new SnapshotRejected(error instanceof Error ? error.message : String(error));
+    throw new SnapshotRejected(messageOf(error));
   }
   return tree.members.length === 0 ? null : tree;
 }

@@ -10,7 +10,7 @@
 
 import type { LookupAddress } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { type Clock, messageOf, type TimerHandle, type Timers } from "@kvorum/base";
 import {
   FRESH_MS,
   LOOKUP_DEADLINE_MS,
@@ -179,7 +179,7 @@ function fits(family: number, options: Parameters<LookupFunction>[1]): boolean {
 }
 
 function noAddress(name: string, reason: unknown): Error {
-  const text = reason instanceof Error ? reason.message : String(reason);
+  const text = messageOf(reason);
   const error = new Error(`lookup ${name}: ${text}`, { cause: reason });
   return Object.assign(error, { code: "ENOTFOUND" });
 }

@@ -4,6 +4,7 @@
  * request, so only idempotent requests use the pool.
  */
 
+import { messageOf } from "@kvorum/base";
 import { type CachingResolver, HttpClient, type HttpResponse, type TlsSettings } from "@kvorum/net";
 import { PeerRequestError } from "../requests-port.ts";
 import {
@@ -50,8 +51,7 @@ export class PeerConnections {
       return await this.#client.send(url, { maxBodyBytes: MAX_RESPONSE_BYTES, ...request, signal });
     } catch (error) {
       const cause: unknown = signal.aborted ? signal.reason : error;
-      const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new PeerRequestError(`${request.method} ${url}${request.path}: ${reason}`);
+      throw new PeerRequestError(`${request.method} ${url}${request.path}: ${messageOf(cause)}`);
     }
   }
 

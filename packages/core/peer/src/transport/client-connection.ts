@@ -8,7 +8,7 @@
  */
 
 import { connect as connectTcp, type Socket } from "node:net";
-import type { TimerHandle } from "@kvorum/base";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import { connectTls } from "@kvorum/net";
 import { ResponseReader, type ResponseSink } from "./http-response.ts";
 import { chunksTo } from "./socket-io.ts";
@@ -48,7 +48,7 @@ export class ClientConnection {
       socket = this.#dial();
     } catch (error) {
       // Treat errors such as unreadable certificates like any other connection failure.
-      context.timers.soon(() => this.#lost(reasonOf(error)));
+      context.timers.soon(() => this.#lost(messageOf(error)));
       return;
     }
     this.#socket = socket;
@@ -58,7 +58,7 @@ export class ClientConnection {
       // ENOENT means that a Unix socket was removed.
       this.wasRefused =
         error.syscall === "connect" && (error.code === "ECONNREFUSED" || error.code === "ENOENT");
-      this.#lost(reasonOf(error));
+      this.#lost(messageOf(error));
     });
     socket.on("end", () => this.#ended());
     socket.on("close", () => this.#ended());
@@ -145,7 +145,7 @@ export class ClientConnection {
     try {
       this.#reader.feed(chunk);
     } catch (error) {
-      failure = reasonOf(error);
+      failure = messageOf(error);
     }
     // Data that preceded the malformed bytes is still valid.
     this.#owner.chunkRead();
@@ -165,13 +165,4 @@ export class ClientConnection {
     this.close();
     this.#owner.closed(reason);
   }
-}
-
-export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  // Node's AggregateError for multiple addresses has an empty message.
-  if (error instanceof AggregateError && error.message === "") {
-    return error.errors.map(reasonOf).join("; ");
-  }
-  return error.message;
 }

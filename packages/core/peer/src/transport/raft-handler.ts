@@ -6,8 +6,8 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
-import { reasonOf } from "./client-connection.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   ACCEPTED_SNAPSHOT_HEADER,
@@ -225,7 +225,7 @@ export class RaftHandler {
     } catch (error) {
       logger.warn("failed to unmarshal Raft message", {
         "local-member-id": identity.localText,
-        error: reasonOf(error),
+        error: messageOf(error),
       });
       this.#failed(request);
       plainText(response, 400, "error unmarshalling raft message");

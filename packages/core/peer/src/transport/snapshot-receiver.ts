@@ -7,10 +7,9 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { TimerHandle } from "@kvorum/base";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { SnapshotRejected, type SnapshotSink } from "../transport-port.ts";
-import { reasonOf } from "./client-connection.ts";
 import { FrameCursor, uint64Of } from "./frame-cursor.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { readMessage } from "./message-codec.ts";
@@ -86,7 +85,7 @@ export class SnapshotReceiver {
     try {
       this.#sink!.write(rest);
     } catch (error) {
-      this.#reject(500, `failed to save KV snapshot (${reasonOf(error)})`);
+      this.#reject(500, `failed to save KV snapshot (${messageOf(error)})`);
     }
   }
 
@@ -116,7 +115,7 @@ export class SnapshotReceiver {
     try {
       message = readMessage(bytes);
     } catch (error) {
-      this.#reject(400, `failed to decode raft message (${reasonOf(error)})`);
+      this.#reject(400, `failed to decode raft message (${messageOf(error)})`);
       return false;
     }
     if (message.type !== raftpb.MessageType.MsgSnap) {
@@ -148,7 +147,7 @@ export class SnapshotReceiver {
       const format = this.#request.headers[SNAPSHOT_HEADER.toLowerCase()];
       this.#sink = receiver.openSnapshot(message, typeof format === "string" ? format : null);
     } catch (error) {
-      this.#reject(500, `failed to save KV snapshot (${reasonOf(error)})`);
+      this.#reject(500, `failed to save KV snapshot (${messageOf(error)})`);
       return false;
     }
     return true;
@@ -172,7 +171,7 @@ export class SnapshotReceiver {
         emptyResponse(this.#response, 204);
       },
       (error: unknown) => {
-        const reason = reasonOf(error);
+        const reason = messageOf(error);
         const action =
           error instanceof SnapshotRejected ? "process raft message" : "save KV snapshot";
         this.#failed(reason);

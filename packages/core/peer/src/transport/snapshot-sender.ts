@@ -7,10 +7,10 @@
  * reported exactly once, unless the peer is removed during the transfer.
  */
 
-import type { TimerHandle } from "@kvorum/base";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { SnapshotBody } from "../transport-port.ts";
-import { ClientConnection, type ConnectionOwner, reasonOf } from "./client-connection.ts";
+import { ClientConnection, type ConnectionOwner } from "./client-connection.ts";
 import type { ResponseHead } from "./http-response.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { writeMessageFrame } from "./message-frames.ts";
@@ -142,7 +142,7 @@ export class SnapshotSender implements ConnectionOwner {
     try {
       chunk = body.read(this.#offset, Math.min(PIECE_BYTES, missing));
     } catch (error) {
-      this.#fail(`read the database: ${reasonOf(error)}`);
+      this.#fail(`read the database: ${messageOf(error)}`);
       return;
     }
     if (chunk.length === 0 || chunk.length > missing) {

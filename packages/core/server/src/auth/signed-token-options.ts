@@ -5,6 +5,7 @@
  */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
+import { messageOf } from "@kvorum/base";
 import { parseDurationMs } from "../config/go-values.ts";
 import { type SignedTokenOptions, SignedTokens } from "./signed-tokens.ts";
 
@@ -17,7 +18,7 @@ export class TokenOptionsError extends Error {
 
   constructor(cause: unknown) {
     super("auth: invalid auth options", { cause });
-    this.reason = cause instanceof Error ? cause.message : String(cause);
+    this.reason = messageOf(cause);
   }
 }
 

@@ -4,7 +4,7 @@
  * names share one deadline.
  */
 
-import type { Clock } from "@kvorum/base";
+import { type Clock, messageOf } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 
@@ -36,7 +36,7 @@ export function retryingResolver(lookup: ResolveHost, ports: ResolverPorts): Res
         log.warn("failed to resolve URL Host", {
           host,
           "retry-interval": `${RETRY_MS / 1000}s`,
-          error: error instanceof Error ? error.message : String(error),
+          error: messageOf(error),
         });
         await pause(RETRY_MS);
       }

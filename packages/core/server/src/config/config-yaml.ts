@@ -1,6 +1,7 @@
 /** Parses the YAML (or JSON) of a configuration file, with etcd's error messages. */
 
 import { createRequire } from "node:module";
+import { messageOf } from "@kvorum/base";
 import type * as yaml from "yaml";
 import { ConfigFileError } from "./config-file-error.ts";
 
@@ -61,8 +62,7 @@ export function parseYaml(text: string): unknown {
     content = document.toJS({ mapAsMap: true, maxAliasCount: 100 });
   } catch (error) {
     if (error instanceof ConfigFileError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new ConfigFileError(`error converting YAML to JSON: yaml: ${reason}`);
+    throw new ConfigFileError(`error converting YAML to JSON: yaml: ${messageOf(error)}`);
   }
   return content ?? null;
 }

@@ -4,7 +4,7 @@
  * JSON.
  */
 
-import { bytesToUtf8, GrpcStatus, utf8ToBytes } from "@kvorum/base";
+import { bytesToUtf8, GrpcStatus, messageOf, utf8ToBytes } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { ServedMember } from "../services/served-member.ts";
 import { learnerGate, unary } from "../services/unary.ts";
@@ -33,11 +33,7 @@ export function registerAdminCall(
       member.callers.admin(call);
       respond(json).then(
         (response) => call.respond(response),
-        (error: unknown) =>
-          call.fail(
-            GrpcStatus.FailedPrecondition,
-            error instanceof Error ? error.message : `${error}`,
-          ),
+        (error: unknown) => call.fail(GrpcStatus.FailedPrecondition, messageOf(error)),
       );
     },
     learnerGate,

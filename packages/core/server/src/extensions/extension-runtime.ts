@@ -6,7 +6,7 @@
 
 import { setMaxListeners } from "node:events";
 import type { LookupFunction } from "node:net";
-import { assert, type Clock, type Timers } from "@kvorum/base";
+import { assert, type Clock, messageOf, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { PeerRequests } from "@kvorum/peer";
@@ -105,8 +105,7 @@ export class ExtensionRuntime {
         const module = await extension.load();
         await module.start(this.#createHost(extension.name, settings));
       } catch (cause) {
-        const reason = cause instanceof Error ? cause.message : String(cause);
-        throw new Error(`${extension.name}: ${reason}`, { cause });
+        throw new Error(`${extension.name}: ${messageOf(cause)}`, { cause });
       }
     }
   }

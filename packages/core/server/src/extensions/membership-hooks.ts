@@ -3,6 +3,7 @@
  * and after its removal from the cluster.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { Logger } from "@kvorum/telemetry";
 import type { FindCluster } from "../cluster/first-start.ts";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -24,7 +25,7 @@ export async function clusterFinder(
       try {
         return await findCluster({ ...settings, ...dependencies, log });
       } catch (error) {
-        const message = error instanceof Error ? error.message : String(error);
+        const message = messageOf(error);
         log.fatal("failed to join the cluster", { error: message });
         throw new StartRefused(message);
       }

@@ -3,6 +3,7 @@
  * docs/spec/http.md 12 and 13.
  */
 
+import { messageOf } from "@kvorum/base";
 import type { ServerMetrics } from "../metrics/families.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { AlarmKind, MemberProbe } from "./member-probe.ts";
@@ -47,7 +48,7 @@ async function readFailure(
     await probe.read(consistency);
     return null;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return messageOf(error);
   }
 }
 

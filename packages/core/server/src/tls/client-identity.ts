@@ -11,7 +11,7 @@
  * host's networks, or 127.0.1.1.
  */
 
-import { quoteText } from "@kvorum/base";
+import { messageOf, quoteText } from "@kvorum/base";
 import { type Certificate, canonicalIp, formatIp, matchesHost } from "@kvorum/net";
 import type { RevocationList } from "./revocation-list.ts";
 import type { SerialNumbers } from "./revoked-serials.ts";
@@ -87,7 +87,7 @@ export async function checkAddressByName(
     try {
       return await found;
     } catch (error) {
-      failures.push(error instanceof Error ? error.message : String(error));
+      failures.push(messageOf(error));
       return [];
     }
   };

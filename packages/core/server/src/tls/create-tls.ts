@@ -7,7 +7,7 @@
 
 import { join } from "node:path";
 import type { SecureVersion } from "node:tls";
-import type { Clock, Timers } from "@kvorum/base";
+import { type Clock, messageOf, type Timers } from "@kvorum/base";
 import {
   listedNamesOfAddress,
   namesBeyondHostsFile,
@@ -50,7 +50,7 @@ export class TlsRejected extends Error {
   readonly logMessage: "failed to set up TLS" | "listener failed";
 
   constructor(logMessage: TlsRejected["logMessage"], cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    super(messageOf(cause), { cause });
     this.logMessage = logMessage;
   }
 }

@@ -4,7 +4,7 @@
  * The list's signature and age are not checked, because the file is trusted as operator input.
  */
 
-import type { Timers } from "@kvorum/base";
+import { messageOf, type Timers } from "@kvorum/base";
 import { TlsInputError, watchFile } from "@kvorum/net";
 import { revokedSerials, type SerialNumbers } from "./revoked-serials.ts";
 
@@ -55,7 +55,7 @@ export class RevocationList {
         await new Promise<void>((resolve) => this.#timers.soon(resolve));
       }
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       throw new TlsInputError(`x509: malformed crl in ${this.#path}: ${reason}`, { cause });
     }
   }

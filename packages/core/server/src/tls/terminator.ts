@@ -9,7 +9,7 @@
 
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
-import type { TimerHandle } from "@kvorum/base";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import { rawSocketOf } from "@kvorum/base/node-internals";
 import {
   type Certificate,
@@ -358,10 +358,6 @@ const SILENT_DISCONNECT =
 function serverNameOf(socket: TLSSocket): string {
   const { servername } = socket as TLSSocket & { readonly servername?: string | false | null };
   return typeof servername === "string" ? servername : "";
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function ignoreError(): void {

@@ -3,7 +3,7 @@
  * messages match etcd's. docs/spec/etcd-command.md 6.4.
  */
 
-import { quoteText } from "@kvorum/base";
+import { messageOf, quoteText } from "@kvorum/base";
 
 /** A peer URL, split into the parts needed for comparison. */
 export interface PeerUrl {
@@ -130,7 +130,7 @@ class UnresolvedUrl extends Error {
   override readonly name = "UnresolvedUrl";
 
   constructor(url: PeerUrl, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     super(`failed to resolve ${quoteText(url.text)} (${reason})`, { cause });
   }
 }

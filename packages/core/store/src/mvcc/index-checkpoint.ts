@@ -34,12 +34,14 @@ import {
   compareBytes,
   concatBytes,
   EMPTY_BYTES,
+  readUint32,
   utf8ToBytes,
+  writeUint32,
 } from "@kvorum/base";
 import type { Backend } from "../backend-port.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CHECKPOINT_PAGE_BYTES } from "./limits.ts";
-import { decodeUint64, encodeUint64, readUint32, writeUint32 } from "./revision-key.ts";
+import { decodeUint64, encodeUint64 } from "./revision-key.ts";
 import { copyBytes, writeCounter, writePair } from "./varint.ts";
 
 const HEADER_KEY = utf8ToBytes("index");

@@ -5,7 +5,7 @@
  *   17: 't', only for a tombstone
  */
 
-import { CorruptionError } from "@kvorum/base";
+import { CorruptionError, readUint32, writeUint32 } from "@kvorum/base";
 
 const TWO_32 = 0x1_0000_0000;
 const SEPARATOR = 0x5f;
@@ -48,20 +48,6 @@ export function subOf(key: Uint8Array): number {
 
 export function isTombstoneKey(key: Uint8Array): boolean {
   return key.length > REVISION_KEY_BYTES;
-}
-
-export function writeUint32(bytes: Uint8Array, offset: number, value: number): void {
-  bytes[offset] = value >>> 24;
-  bytes[offset + 1] = value >>> 16;
-  bytes[offset + 2] = value >>> 8;
-  bytes[offset + 3] = value;
-}
-
-export function readUint32(bytes: Uint8Array, offset: number): number {
-  return (
-    bytes[offset]! * 0x100_0000 +
-    ((bytes[offset + 1]! << 16) | (bytes[offset + 2]! << 8) | bytes[offset + 3]!)
-  );
 }
 
 /** Encodes a counter as stored in bucket `meta`: unsigned, 8 bytes, big-endian. */

@@ -3,7 +3,8 @@
  * because a newer full snapshot replaces it, never because something is missing from a listing.
  */
 
-import { type Damage, messageOf, orObjectError } from "../errors.ts";
+import { messageOf } from "@kvorum/base";
+import { type Damage, orObjectError } from "../errors.ts";
 import type { Manifest, Point } from "../format/metadata.ts";
 import { chainStartMs, fullDataName, manifestName, parseName } from "../format/names.ts";
 import type { Archive } from "./archive.ts";

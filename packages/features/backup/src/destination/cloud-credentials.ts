@@ -4,9 +4,9 @@
  */
 
 import { readFile } from "node:fs/promises";
-import { decodeTextFile } from "@kvorum/base";
+import { decodeTextFile, messageOf } from "@kvorum/base";
 import { HttpClient, type HttpRequest, type TlsSettings } from "@kvorum/net";
-import { BackupError, messageOf } from "../errors.ts";
+import { BackupError } from "../errors.ts";
 import { CREDENTIALS_BYTES, CREDENTIALS_TIMEOUT_MS, METADATA_TIMEOUT_MS } from "../limits.ts";
 import { proxyFor } from "./https-proxy.ts";
 import { awsEndpoint, type Environment } from "./location.ts";

@@ -8,9 +8,9 @@ import { readFile } from "node:fs/promises";
 import type { OutgoingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { decodeTextFile } from "@kvorum/base";
+import { decodeTextFile, messageOf } from "@kvorum/base";
 import { HttpClient, type HttpResponse, pemCertificates, type TlsSettings } from "@kvorum/net";
-import { BackupError, messageOf } from "../errors.ts";
+import { BackupError } from "../errors.ts";
 import {
   CHUNK_BYTES,
   S3_ATTEMPTS,

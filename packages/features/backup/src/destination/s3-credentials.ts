@@ -5,8 +5,8 @@
 
 import { exec } from "node:child_process";
 import { readFile } from "node:fs/promises";
-import { decodeTextFile } from "@kvorum/base";
-import { BackupError, messageOf } from "../errors.ts";
+import { decodeTextFile, messageOf } from "@kvorum/base";
+import { BackupError } from "../errors.ts";
 import { CREDENTIALS_TIMEOUT_MS } from "../limits.ts";
 import { type CloudContext, cloudSource, type FetchCredentials } from "./cloud-credentials.ts";
 import type { Environment, S3Settings } from "./location.ts";

@@ -1,6 +1,7 @@
 /** An archive below a prefix of an S3 bucket. */
 
-import { BackupError, messageOf } from "../errors.ts";
+import { messageOf } from "@kvorum/base";
+import { BackupError } from "../errors.ts";
 import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS, S3_UPLOAD_ATTEMPTS } from "../limits.ts";
 import { type Destination, type ListedObject, openSource, type Source } from "./destination.ts";
 import type { S3Settings } from "./location.ts";

@@ -2,8 +2,8 @@
 
 import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
-import { decodeTextFile } from "@kvorum/base";
-import { BackupError, messageOf } from "../errors.ts";
+import { decodeTextFile, messageOf } from "@kvorum/base";
+import { BackupError } from "../errors.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
 

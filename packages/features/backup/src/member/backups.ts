@@ -1,11 +1,10 @@
 /** Drives a member's backups: decides whether it is the writer, and tracks the state of the archive. */
 
-import { parseSize } from "@kvorum/base";
+import { messageOf, parseSize } from "@kvorum/base";
 import { pause } from "@kvorum/client";
 import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
 import type { ChainSummary } from "../archive/summary.ts";
 import { endpointOrigin } from "../destination/location.ts";
-import { messageOf } from "../errors.ts";
 import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
 import {
   type BackupState,

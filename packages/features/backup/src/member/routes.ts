@@ -1,5 +1,6 @@
 /** The backup routes of the plain API, which the console uses. */
 
+import { messageOf } from "@kvorum/base";
 import {
   type ApiFeature,
   jsonReply,
@@ -9,7 +10,6 @@ import {
   route,
   schema,
 } from "@kvorum/feature-kit";
-import { messageOf } from "../errors.ts";
 import type { Backups } from "./backups.ts";
 
 const BACKUP_FAILED: ProblemType = {

@@ -1,10 +1,10 @@
 /** Appends the member's committed log entries to a chain, as segments. */
 
+import { messageOf } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
 import type { Archive } from "../archive/archive.ts";
 import type { UsableChain } from "../archive/chains.ts";
-import { messageOf } from "../errors.ts";
 import {
   type Anchor,
   encodeMetadata,

@@ -1,11 +1,12 @@
 /** Reads the simulated archive as the `kvorum backup` commands do, and compares it with the history. */
 
 import assert from "node:assert/strict";
+import { messageOf } from "@kvorum/base";
 import { Archive } from "../../archive/archive.ts";
 import type { Chain } from "../../archive/chains.ts";
 import { findRestorePoint, type Target } from "../../archive/restore-point.ts";
 import { summarize } from "../../archive/summary.ts";
-import { BackupError, messageOf } from "../../errors.ts";
+import { BackupError } from "../../errors.ts";
 import { parseName } from "../../format/names.ts";
 import { HEARTBEAT_INTERVALS } from "../../limits.ts";
 import { replayTo } from "../../replay/replay.ts";
