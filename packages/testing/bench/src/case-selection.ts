@@ -14,6 +14,7 @@ export const DEFAULT_CASES: readonly string[] = [
   "mutual TLS put 256 B",
   "mutual TLS put 8 KB",
   "mutual TLS range",
+  "Go client range 1000x1",
   "range 100x10",
   "range 1000x1",
   "page of 20000 keys",

@@ -42,6 +42,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     { ...READS, ...CPU },
   ],
   plain: [
+    one("Reads", "Go client, 1,000 connections", "Go client range 1000x1", "throughput"),
     { title: "Reads", case: "range 1000x1", ...rate("one member, 1,000 connections") },
     { title: "Puts", case: "put 1000x1", ...rate("one member, 1,000 connections") },
     { title: "Watch events", case: "watch 100x10", ...rate("one member, 1,000 watchers") },

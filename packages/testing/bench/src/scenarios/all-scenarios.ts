@@ -9,6 +9,7 @@ import { dnsScenarios } from "./dns.ts";
 import { failoverScenario } from "./failover.ts";
 import { callerScenarios } from "./first-callers.ts";
 import { floodScenario } from "./flood.ts";
+import { goClientRangeScenario } from "./go-client-range.ts";
 import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { idleScenario } from "./idle.ts";
@@ -27,6 +28,7 @@ import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
   ...mutualTlsScenarios,
+  goClientRangeScenario,
   idleScenario,
   ...catchUpScenarios,
   memoryScenario,
