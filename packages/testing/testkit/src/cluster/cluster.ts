@@ -289,7 +289,9 @@ export class Cluster {
    */
   async place(index: number): Promise<MemberPlace> {
     if (this.network === null) {
-      const [clientPort, peerPort, tlsClientPort] = await this.#unassignedPorts(this.#hasTls ? 3 : 2);
+      const [clientPort, peerPort, tlsClientPort] = await this.#unassignedPorts(
+        this.#hasTls ? 3 : 2,
+      );
       return {
         host: "127.0.0.1",
         clientPort: clientPort!,
