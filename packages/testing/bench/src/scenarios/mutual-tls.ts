@@ -76,5 +76,5 @@ function scenario(name: string, load: Load): Scenario {
 export const mutualTlsScenarios: readonly Scenario[] = [
   scenario("put 256 B", { args: put(256), clients: 1000, nominalPerSecond: 10_000 }),
   scenario("put 8 KB", { args: put(8192), clients: 100, nominalPerSecond: 7500 }),
-  scenario("range", { args: ["range", RANGE_KEY], clients: 1000, nominalPerSecond: 15_000 }),
+  scenario("range", { args: ["range", RANGE_KEY], clients: 1000, nominalPerSecond: 50_000 }),
 ];
