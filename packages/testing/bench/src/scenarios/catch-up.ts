@@ -67,5 +67,5 @@ async function revisionOf(member: ClusterMember): Promise<number> {
 export const catchUpScenarios: readonly Scenario[] = [
   // With default settings, neither server retains enough log entries, so the leader sends a snapshot.
   scenario("snapshot", []),
-  scenario("log", ["--snapshot-count", "10000000"]),
+  scenario("log", ["--snapshot-count=10000000", "--snapshot-catchup-entries=10000000"]),
 ];
