@@ -106,8 +106,8 @@ async function writeDatabase(
 }
 
 /**
- * Like `exportDatabase`, but in LMDB format, for Kvorum peers. If the store is corrupt, `read`
- * throws a CorruptionError.
+ * Like `exportDatabase`, but in LMDB format, for Kvorum peers. Rejects with a CorruptionError if
+ * the store is corrupt.
  */
 export async function copyDatabase(
   disk: Disk,
@@ -115,7 +115,7 @@ export async function copyDatabase(
   signal: AbortSignal,
 ): Promise<ExportedDatabase> {
   signal.throwIfAborted();
-  const copy = await copies.open(disk.backend, temporaryPath(disk));
+  const copy = await copies.open(disk.backend, temporaryPath(disk), signal);
   try {
     signal.throwIfAborted();
     return {

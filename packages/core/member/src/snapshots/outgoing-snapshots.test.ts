@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CorruptionError } from "@kvorum/base";
 import { FakeTime, settled } from "@kvorum/base/testing";
 import type { PeerTransport, SnapshotBody } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import type { ProgressState } from "@kvorum/raft";
 import { FileJobs } from "../disk/file-jobs.ts";
-import { OutgoingSnapshots, type OutgoingSnapshotsOptions } from "./outgoing-snapshots.ts";
+import { OutgoingSnapshots } from "./outgoing-snapshots.ts";
 import {
   SNAP_DIRECTORY,
   silentLogger,
@@ -15,10 +14,7 @@ import {
   soonTimers,
 } from "./testing/snapshot-fixture.ts";
 
-function sender(
-  options: Parameters<typeof snapshotFixture>[0] = {},
-  overrides: Partial<OutgoingSnapshotsOptions> = {},
-) {
+function sender(options: Parameters<typeof snapshotFixture>[0] = {}) {
   const site = snapshotFixture(options);
   for (let i = 1; i <= 7; i++) site.put(i, "k", `v${i}`);
   const sent: { message: raftpb.Message; body: SnapshotBody }[] = [];
@@ -37,10 +33,8 @@ function sender(
     copies: null,
     checkpointed: () => Promise.resolve(),
     failed: (error) => assert.fail(String(error)),
-    ...overrides,
   });
   outgoing.attach({
-    snapshotFormatOf: () => overrides.copies?.format,
     sendSnapshot: (message: raftpb.Message, body: SnapshotBody) => sent.push({ message, body }),
   } as unknown as PeerTransport);
   return { site, outgoing, files, sent, dropped, reported, time };
@@ -183,33 +177,4 @@ test("stop() drops pending snapshots, and an export in progress leaves no file b
   assert.deepEqual(sent, []);
   assert.deepEqual(dropped, [0xcn]);
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
-});
-
-test("corruption that is found during a transfer stops the member, but a read error does not", async () => {
-  const failures: unknown[] = [];
-  let error = new Error("read failed");
-  const { outgoing, sent } = sender(
-    {},
-    {
-      failed: (failure) => failures.push(failure),
-      copies: {
-        format: "copy",
-        take: () => assert.fail("nothing is received"),
-        open: async (backend) => {
-          await new Promise((resolve) => backend.flush(resolve));
-          const read = (): never => {
-            throw error;
-          };
-          return { sizeBytes: 10, view: backend.openView(), read, close: () => {} };
-        },
-      },
-    },
-  );
-  outgoing.add(snapshotMessage(2));
-  await settled();
-  assert.throws(() => sent[0]!.body.read(0, 10), error);
-  error = new CorruptionError("bad page", { file: "store", offset: 0 });
-  assert.throws(() => sent[0]!.body.read(0, 10), error);
-  await settled();
-  assert.deepEqual(failures, [error]);
 });

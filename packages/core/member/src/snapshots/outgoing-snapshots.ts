@@ -12,7 +12,7 @@
  * are therefore reported with exponential backoff.
  */
 
-import { type Clock, CorruptionError, type TimerHandle, type Timers } from "@kvorum/base";
+import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { PeerTransport, SnapshotBody } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import type { Progress } from "@kvorum/raft";
@@ -235,7 +235,7 @@ export class OutgoingSnapshots {
       const body: SnapshotBody = {
         sizeBytes: database.sizeBytes,
         ...(database.format === undefined ? {} : { format: database.format }),
-        read: (offset, length) => this.#read(database, offset, length),
+        read: (offset, length) => database.read(offset, length),
         close: () => {
           if (!isOpen) return;
           isOpen = false;
@@ -243,18 +243,6 @@ export class OutgoingSnapshots {
         },
       };
       this.#transport.sendSnapshot({ ...message, snapshot }, body);
-    }
-  }
-
-  /** Any error fails the transfer. Corruption also stops this member. */
-  #read(database: ExportedDatabase, offset: number, length: number): Uint8Array {
-    try {
-      return database.read(offset, length);
-    } catch (error) {
-      const { failed, timers } = this.#options;
-      // Stopping closes the transport, which is the caller.
-      if (error instanceof CorruptionError) timers.soon(() => failed(error));
-      throw error;
     }
   }
 }

@@ -65,32 +65,6 @@ export function* verifyLmdbFile(
   return yield* new Verifier(file, level).run();
 }
 
-/**
- * Returns a `read` function for one or more sequential readers of `file`. Each call verifies about
- * as many bytes as it advances, so that verification overlaps with a transfer instead of delaying
- * it. Every record is verified before the last byte is returned. After a failure, all calls throw.
- */
-export function verifyingReader(file: ReadableFile): ReadableFile["read"] {
-  const slices = verifyLmdbFile(file, "records");
-  let verifiedBytes = 0;
-  let isVerified = false;
-  let failure: unknown = null;
-  return (offset, length) => {
-    if (failure !== null) throw failure;
-    const end = offset + length;
-    try {
-      while (!isVerified && (verifiedBytes < end || end >= file.sizeBytes())) {
-        isVerified = slices.next().done === true;
-        verifiedBytes += VERIFY_SLICE_BYTES;
-      }
-    } catch (error) {
-      failure = error;
-      throw error;
-    }
-    return file.read(offset, length);
-  };
-}
-
 const USED = 1;
 const FREE = 2;
 const MAX_DEPTH = 32;

@@ -161,30 +161,7 @@ test("both the sender and the receiver of a copy detect a corrupt record", async
   await assert.rejects(copies.take({ path, directory }), { file: path, message });
   assert.ok(fs.readFileSync(path).equals(received));
   backend = openAt(directory);
-  const copy = await copies.open(backend, `${path}.tmp`);
-  copy.view.close();
-  assert.throws(() => save(copy, `${path}.sent`), { file: store, message });
-  assert.throws(() => copy.read(copy.sizeBytes - 1, 1), { file: store, message });
-  copy.close();
+  await assert.rejects(copies.open(backend, `${path}.tmp`), { file: store, message });
   assert.ok(!fs.existsSync(`${path}.tmp`));
-  await backend.close();
-});
-
-test("a copy is verified while it is read, and a corrupt copy is never read to its end", async () => {
-  const directory = freshDirectory();
-  let backend = openAt(directory);
-  for (let main = 2; main < 3000; main++) {
-    backend.putRevision(main, 0, false, utf8ToBytes(`value ${main}`.padEnd(1000, ".")));
-  }
-  await backend.close();
-  const store = join(directory, "kvorum.mdb");
-  const content = fs.readFileSync(store, "latin1").replaceAll("value 2999", "value 2998");
-  fs.writeFileSync(store, content, "latin1");
-  backend = openAt(directory);
-  const copy = await copies.open(backend, join(directory, "copy"));
-  copy.view.close();
-  assert.equal(copy.read(0, 1 << 20).length, 1 << 20);
-  assert.throws(() => copy.read(1 << 20, copy.sizeBytes - (1 << 20)), CorruptionError);
-  copy.close();
   await backend.close();
 });

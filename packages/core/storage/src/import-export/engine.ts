@@ -13,8 +13,9 @@ import type { CommitThread } from "../backend/commit-parts.ts";
 import { openFailure } from "../backend/engine-failure.ts";
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { LmdbEngine } from "../backend/lmdb-engine.ts";
+import type { ReadableFile } from "../backend/lmdb-format.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
-import { verifyingReader, verifyLmdbFile } from "../backend/lmdb-verifier.ts";
+import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
 import { writeStoreReadme } from "../backend/store-readme.ts";
 import type { FileSystem } from "../file-system.ts";
@@ -51,13 +52,11 @@ export interface StoreCopies {
   /**
    * Commits pending changes, then opens the contents of `backend` as one file. `backend` must have
    * been opened by this engine. If the live store file cannot be used, a copy is written to `path`.
-   * On failure, no copy is left on disk, and the promise rejects with a StorageError.
-   *
-   * Every page and record is verified while the copy is read, so that corruption does not spread to
-   * other members. If the store is corrupt, `read` throws a CorruptionError before it has returned
-   * the last byte.
+   * Every page and record is verified, so that corruption does not spread to other members. On
+   * failure, no copy is left on disk, and the promise rejects with a StorageError, a
+   * CorruptionError or the signal's reason.
    */
-  open(backend: Backend, path: string): Promise<StoreCopy>;
+  open(backend: Backend, path: string, signal?: AbortSignal): Promise<StoreCopy>;
   /**
    * Verifies every page and record of the copy at `path` and returns the copy as a built store.
    * `install` moves the file at `path`, and `discard` removes it. Rejects with a CorruptionError or
@@ -95,21 +94,29 @@ export function lmdbEngine(ports: {
 }
 
 function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
+  const verify = async (file: ReadableFile, signal: AbortSignal | undefined): Promise<void> => {
+    for (const _slice of verifyLmdbFile(file, "records")) await yieldOrAbort({ timers, signal });
+  };
   return {
     format: LMDB_COPY_FORMAT,
-    open: async (backend, path) => {
+    open: async (backend, path, signal) => {
       assert(backend instanceof LmdbBackend, "the backend uses a different storage engine");
       const copy = await backend.copy(path);
-      const { sizeBytes, read } = copy;
-      // Report corruption with the store's path, because a temporary copy is deleted afterwards.
-      const file = { path: backend.path, sizeBytes: () => sizeBytes, read };
-      return { ...copy, read: verifyingReader(file) };
+      try {
+        // Report corruption with the store's path, because a temporary copy is deleted below.
+        const { sizeBytes, read } = copy;
+        await verify({ path: backend.path, sizeBytes: () => sizeBytes, read }, signal);
+        return copy;
+      } catch (error) {
+        copy.view.close();
+        copy.close();
+        throw error;
+      }
     },
     take: async ({ path, directory, signal }) => {
       const file = fileSystem.open(path, "read");
       try {
-        for (const _slice of verifyLmdbFile(file, "records"))
-          await yieldOrAbort({ timers, signal });
+        await verify(file, signal);
       } finally {
         file.close();
       }
