@@ -289,9 +289,7 @@ export class Cluster {
    */
   async place(index: number): Promise<MemberPlace> {
     if (this.network === null) {
-      const [clientPort, peerPort, tlsClientPort] = await this.#unassignedPorts(
-        this.#hasTls ? 3 : 2,
-      );
+      const [clientPort, peerPort, tlsClientPort] = await freePorts(this.#hasTls ? 3 : 2);
       return {
         host: "127.0.0.1",
         clientPort: clientPort!,
@@ -308,19 +306,6 @@ export class Cluster {
       launcher: this.network.launcher(index),
       advertisedPeerUrl: null,
     };
-  }
-
-  /** A port that was assigned to a member still looks free while that member is not running. */
-  async #unassignedPorts(count: number): Promise<number[]> {
-    const assigned = this.members.flatMap(({ place }) => [
-      place.clientPort,
-      place.peerPort,
-      place.tlsClientPort,
-    ]);
-    for (;;) {
-      const ports = await freePorts(count);
-      if (!ports.some((port) => assigned.includes(port))) return ports;
-    }
   }
 
   async #relayed(place: MemberPlace): Promise<MemberPlace> {
