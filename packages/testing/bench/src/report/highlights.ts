@@ -60,8 +60,11 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Flood", "large reads", "flood", "large ranges, p99", { chart: "costs" }),
   ],
   operations: [
-    one("Idle CPU", "after startup", "idle", "CPU after startup"),
-    one("Idle CPU", "settled", "idle", "CPU when settled", { chart: "costs", isInReadme: true }),
+    one("Idle CPU", "after startup", "idle", "CPU after startup", {
+      chart: "costs",
+      isInReadme: true,
+    }),
+    one("Idle CPU", "11 to 16 s later", "idle", "CPU from 11 to 16 s"),
     one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
       chart: "costs",
       isInReadme: true,

@@ -1,12 +1,12 @@
-/** Measures the CPU time of three members without clients, just after startup and once settled. */
+/** Measures the CPU time of three members without clients, just after startup and 11 s later. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { startPreciseCpuMeter } from "../process-usage.ts";
 import { type Figure, pidsOf, type Scenario } from "./scenario.ts";
 
 const WINDOW_MS = 5000;
-/** The delay between the windows. V8 shrinks an idle heap about 8 s after startup. */
-const SETTLE_MS = 6000;
+/** The delay between the windows. V8 shrinks an idle heap once, from about 8 to 16 s after startup. */
+const GAP_MS = 6000;
 
 export const idleScenario: Scenario = {
   name: "idle",
@@ -21,7 +21,7 @@ export const idleScenario: Scenario = {
       return { name, value, unit: "ms/s", better: "less" };
     };
     const first = await measure("CPU after startup");
-    await sleep(isQuick ? 0 : SETTLE_MS);
-    return [first, await measure("CPU when settled")];
+    await sleep(isQuick ? 0 : GAP_MS);
+    return [first, await measure("CPU from 11 to 16 s")];
   },
 };
