@@ -45,7 +45,8 @@ const optionalSources = {
   etcd: /^packages\//,
   "test-server": /^packages\//,
   // The offline tools are half of the code that etcdctl can reach.
-  etcdctl: /^packages\/(commands\/etcdutl|core\/(storage|store))\/|^node_modules\/lmdb\//,
+  etcdctl:
+    /^packages\/(commands\/etcdutl|tooling\/offline|core\/(storage|store))\/|^node_modules\/lmdb\//,
 };
 
 /** Returns the chunks that `main` imports statically, directly or indirectly. */

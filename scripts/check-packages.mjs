@@ -5,7 +5,7 @@ import { builtinModules } from "node:module";
 import { dirname, join, relative, sep } from "node:path";
 import { citationFindings } from "./citations.mjs";
 import { folderCircles } from "./import-circles.mjs";
-import { folderLayers, layers } from "./layers.mjs";
+import { folderLayers, groupOrderFindings, layers } from "./layers.mjs";
 import {
   isTestCode,
   packagesFolder,
@@ -190,6 +190,8 @@ function checkPublished({ id, manifest }, report) {
 
 /** @param report - called with a file and a description of each problem. */
 export function checkPackages(report) {
+  for (const finding of groupOrderFindings(layers))
+    report(join(root, "scripts/layers.mjs"), finding);
   for (const workspace of workspaces) {
     const layer = layers[workspace.id];
     if (layer === undefined) {

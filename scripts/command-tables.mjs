@@ -16,8 +16,8 @@ const { extensions } = await compiled("features/registry/dist/index.js");
 const { flagsOf } = await compiled("core/server/dist/extensions/index.js");
 const { flagsByGroup } = await compiled("core/server/dist/command/help.js");
 
-export const { defaultText } = await compiled("commands/kit/dist/help.js");
-export const { variableName } = await compiled("commands/etcdctl/dist/environment.js");
+export const { defaultText } = await compiled("tooling/command-kit/dist/help.js");
+export const { variableName } = await compiled("tooling/connection/dist/environment.js");
 export const { featureGates } = await compiled("core/server/dist/config/feature-gates.js");
 
 /** The flags of a member, including those of every feature, by the title of their group. */
@@ -26,7 +26,7 @@ export const { root: proxies } = await compiled("commands/proxy/dist/command/com
 export const etcdctlV2 = await compiled("commands/etcdctl/dist/v2/command-table.js");
 export const etcdctl = await tool(
   "commands/etcdctl/dist/command-table.js",
-  "commands/etcdctl/dist/global-flags.js",
+  "tooling/connection/dist/global-flags.js",
 );
 export const etcdutl = await tool(
   "commands/etcdutl/dist/command-table.js",

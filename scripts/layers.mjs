@@ -1,6 +1,9 @@
 // The rules for imports between packages, and between the folders of the two largest packages.
 // Packages are named by their path below packages/.
 
+/** The groups of packages, lowest first. No package may import from a group above its own. */
+const GROUPS = ["core", "client", "tooling", "features", "commands", "compat", "testing"];
+
 const core = (...names) => names.map((name) => `core/${name}`);
 
 /** The core packages other than `member` and `server`, which are built from them. */
@@ -9,20 +12,20 @@ const coreParts = core(
 );
 const wholeCore = [...coreParts, "core/member", "core/server"];
 const clients = ["client/transport", "client/library"];
-const CATALOG = "features/discovery/catalog";
+const COMMAND_KIT = "tooling/command-kit";
 const KUBERNETES_OBJECTS = "features/kubernetes/objects";
-const commandBase = [...core("base", "proto", "net", "http2"), "client/transport", "commands/kit"];
+const commandBase = [...core("base", "proto", "net", "http2"), "client/transport", COMMAND_KIT];
 
 /** A feature imports the kit, and never another feature. */
 const feature = (...more) => ({
-  imports: [...wholeCore, ...clients, "features/kit", "commands/kit", ...more],
+  imports: [...wholeCore, ...clients, "features/kit", COMMAND_KIT, ...more],
 });
 const features = {
   "features/audit": feature(),
-  "features/backup": feature("commands/etcdutl"),
+  "features/backup": feature("tooling/offline"),
   "features/console": { ...feature(KUBERNETES_OBJECTS), browser: true },
-  "features/discovery": feature(CATALOG),
-  "features/doctor": feature("commands/etcdctl"),
+  "features/discovery": feature("client/catalog"),
+  "features/doctor": feature("tooling/connection"),
   "features/example": feature(),
   "features/join": feature(),
   "features/kubernetes": feature(KUBERNETES_OBJECTS),
@@ -55,21 +58,28 @@ export const layers = {
   },
   "core/server": { imports: [...coreParts, "core/member"] },
 
+  "client/catalog": { pure: true, imports: core("base") },
   "client/transport": { imports: core("base", "proto", "locks", "net", "http2") },
   "client/library": {
-    imports: [...core("base", "proto", "locks", "net"), "client/transport", CATALOG],
+    imports: [...core("base", "proto", "locks", "net"), "client/transport", "client/catalog"],
   },
 
-  [CATALOG]: { pure: true, imports: core("base") },
+  [COMMAND_KIT]: { imports: core("base", "proto") },
+  "tooling/connection": { imports: [...core("base", "net"), "client/transport", COMMAND_KIT] },
+  "tooling/offline": { imports: [...core("base", "proto", "store", "storage"), COMMAND_KIT] },
+
   [KUBERNETES_OBJECTS]: { imports: [] },
-  "features/kit": { imports: [...wholeCore, ...clients, "commands/kit", "commands/etcdctl"] },
+  "features/kit": { imports: [...wholeCore, ...clients, COMMAND_KIT, "tooling/connection"] },
   ...features,
   "features/registry": { imports: ["core/server", ...Object.keys(features)] },
 
-  "commands/kit": { imports: core("base", "proto") },
   "commands/proxy": { imports: [...commandBase, "core/telemetry"] },
-  "commands/etcdutl": { imports: [...commandBase, "core/store", "core/storage"] },
-  "commands/etcdctl": { imports: [...commandBase, "commands/etcdutl"] },
+  "commands/etcdutl": {
+    imports: [...commandBase, "core/store", "core/storage", "tooling/offline"],
+  },
+  "commands/etcdctl": {
+    imports: [...commandBase, "tooling/connection", "tooling/offline", "commands/etcdutl"],
+  },
   "commands/etcd": {
     imports: [
       ...wholeCore,
@@ -79,7 +89,7 @@ export const layers = {
       "features/pprof",
     ],
   },
-  "commands/kvorum": { imports: ["commands/kit", "features/kit", ...Object.keys(features)] },
+  "commands/kvorum": { imports: [COMMAND_KIT, "features/kit", ...Object.keys(features)] },
 
   "compat/server": { imports: [...wholeCore, "features/pprof", "features/tracing"] },
 
@@ -89,6 +99,23 @@ export const layers = {
   "testing/bench": { testOnly: true },
   "testing/end-to-end": { testOnly: true },
 };
+
+/**
+ * Yields the entries of a table such as `layers` that break the order of the groups. The table is
+ * therefore unable to grant an exception.
+ */
+export function* groupOrderFindings(table) {
+  const rankOf = (id) => GROUPS.indexOf(id.split("/")[0]);
+  for (const [id, { imports = [], testOnly }] of Object.entries(table)) {
+    if (rankOf(id) < 0) yield `${id} is in none of the groups: ${GROUPS.join(", ")}`;
+    if (testOnly && !id.startsWith("testing/"))
+      yield `${id} is test-only, so it belongs in testing`;
+    for (const imported of imports) {
+      if (rankOf(imported) > rankOf(id))
+        yield `${id} may not import ${imported} from a higher group`;
+    }
+  }
+}
 
 /**
  * The folders of a package, lowest layer first. A file may import from its own folder and from

@@ -11,7 +11,7 @@ import {
   text,
   unsupportedCommand,
 } from "@kvorum/command-kit";
-import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
+import { restoreFlags } from "@kvorum/offline/restore-flags";
 import { consistencyFlag, delFlags, getFlags, putFlags, watchFlags } from "./flag-specs.ts";
 
 const endpointCluster = bool("cluster", "use all endpoints from the cluster member list");

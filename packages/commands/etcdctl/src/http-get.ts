@@ -1,8 +1,9 @@
 /** Fetches a page from a member's client port with the session's TLS settings. */
 
 import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
+import { withSystemCas } from "@kvorum/connection";
 import { HttpClient } from "@kvorum/net";
-import { type Session, withSystemCas } from "./session.ts";
+import type { Session } from "./session.ts";
 
 /**
  * Fetches `path` from the first endpoint and returns the body. Rejects if the status is not 200.

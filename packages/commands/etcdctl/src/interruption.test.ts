@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { run } from "./run.ts";
 import { ScriptedMember } from "./testing/scripted-member.ts";
-import { ScriptedTerminal } from "./testing/scripted-terminal.ts";
 
 test("lock and elect exit on an interrupt while the cluster is unresponsive", async () => {
   for (const words of [

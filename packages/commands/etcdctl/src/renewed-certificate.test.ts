@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createServer } from "node:tls";
+import { readTlsSettings } from "@kvorum/connection";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import {
@@ -14,8 +15,7 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { readTlsSettings } from "./session.ts";
-import { runWords } from "./testing/scripted-terminal.ts";
+import { runWords } from "./testing/run-words.ts";
 
 const plain = { serverName: "", isPlain: true, isVerified: true };
 

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { root } from "./command-table.ts";
 import { run } from "./run.ts";
-import { runWords, ScriptedTerminal } from "./testing/scripted-terminal.ts";
+import { runWords } from "./testing/run-words.ts";
 
 const HELP_END =
   'Use "etcdctl options" for a list of global command-line options (applies to all commands).\n';

@@ -4,9 +4,8 @@
  */
 
 import { dispatch, ExitCode, helpText, type Terminal, type Tool } from "@kvorum/command-kit";
+import { API_VARIABLE, globalFlags } from "@kvorum/connection/flags";
 import { root } from "./command-table.ts";
-import { API_VARIABLE } from "./environment.ts";
-import { globalFlags } from "./global-flags.ts";
 import { hasV2Command } from "./v2/command-names.ts";
 
 const etcdctl: Tool = {

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { runWords } from "./testing/run-words.ts";
 import { ScriptedMember } from "./testing/scripted-member.ts";
-import { runWords } from "./testing/scripted-terminal.ts";
 
 test("a zero or unparsable dial timeout means no timeout", async () => {
   await using member = await ScriptedMember.start({

@@ -9,37 +9,36 @@ import {
   addressText,
   Client,
   ClientError,
-  type ClientOptions,
   type Credentials,
   cluster,
-  DEFAULT_MAX_REQUEST_BYTES,
-  DEFAULT_MAX_RESPONSE_BYTES,
   type Endpoint,
   type FailedAttempt,
   parseEndpoint,
   type ReadTls,
-  renewingConnector,
   statusText,
   usesTls,
 } from "@kvorum/client";
 import {
-  badArguments,
   badFeature,
   type CommandCall,
   CommandError,
   callFailed,
   ExitCode,
   type FlagSet,
+  logLine,
   OUTPUT_FORMATS,
   type OutputFormat,
   type Rendering,
   render,
   type Terminal,
 } from "@kvorum/command-kit";
-import { defaultCas, keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
-import { discoverEndpoints } from "./discovery.ts";
-import { applyEnvironment, variableName } from "./environment.ts";
-import { logLine } from "./log-line.ts";
+import {
+  type ConnectionOptions,
+  clientOptions,
+  dialLimitMs,
+  reachServer,
+  readConnection,
+} from "@kvorum/connection";
 
 export interface Session {
   readonly terminal: Terminal;
@@ -69,44 +68,10 @@ export interface Session {
   close(): void;
 }
 
-export interface SessionOptions {
-  /** Additional environment variables that the command reads directly. */
-  readonly knownVariables?: readonly string[];
-  /** Skips discovery, for commands that iterate over `--endpoints` themselves. */
-  readonly usesRawEndpoints?: boolean;
-}
-
-/** The endpoints, TLS settings and credentials that the flags and environment variables select. */
-export interface Connection {
-  readonly endpoints: readonly string[];
-  readonly tls: ReadTls | null;
-  readonly credentials: Credentials | null;
-}
-
-/** @throws CommandError for invalid settings. */
-export async function readConnection(
-  call: CommandCall,
-  options: SessionOptions = {},
-): Promise<Connection> {
-  const { flags, terminal } = call;
-  applyEnvironment(call, options.knownVariables);
-  if (flags.bool("debug")) showSettings(call);
-  const discovered =
-    options.usesRawEndpoints === true ? null : await discoverEndpoints(flags, terminal);
-  const tls = tlsSettings(flags, discovered?.serverName ?? "");
-  const credentials = await readCredentials(terminal, {
-    user: flags.string("user"),
-    password: flags.string("password"),
-    token: flags.string("auth-jwt-token"),
-    prompt: "Password: ",
-  });
-  return { endpoints: discovered?.endpoints ?? flags.list("endpoints"), tls, credentials };
-}
-
 /** @throws CommandError for invalid settings. */
 export async function openSession(
   call: CommandCall,
-  options: SessionOptions = {},
+  options: ConnectionOptions = {},
 ): Promise<Session> {
   const { flags, terminal } = call;
   const connection = await readConnection(call, options);
@@ -118,7 +83,7 @@ export async function openSession(
 export async function withSession(
   call: CommandCall,
   body: (session: Session) => Promise<number>,
-  options: SessionOptions = {},
+  options: ConnectionOptions = {},
 ): Promise<number> {
   const session = await openSession(call, options);
   try {
@@ -205,47 +170,6 @@ class OpenSession implements Session {
 }
 
 /**
- * Waits until the client is connected.
- * @throws CommandError if that takes longer than `--dial-timeout`.
- */
-export async function reachServer(client: Client, flags: FlagSet): Promise<void> {
-  try {
-    await client.connect({ timeoutMs: dialLimitMs(flags) });
-  } catch (error) {
-    if (!(error instanceof ClientError)) throw error;
-    const message = `${error.message}: no server reached (${error.description})`;
-    throw new CommandError(ExitCode.BadConnection, message, error);
-  }
-}
-
-/** Returns the timeout for connecting and logging in, or null for no timeout. */
-export function dialLimitMs(flags: FlagSet): number | null {
-  const limitMs = flags.durationMs("dial-timeout");
-  return limitMs > 0 ? limitMs : null;
-}
-
-/** @throws EndpointError */
-export function clientOptions(
-  { terminal, flags }: Pick<CommandCall, "terminal" | "flags">,
-  { endpoints, tls, credentials }: Connection,
-): ClientOptions {
-  const maxRequestBytes = flags.counter("max-request-bytes");
-  const maxResponseBytes = flags.counter("max-recv-bytes");
-  const isTls = usesTls(endpoints.map(parseEndpoint), tls !== null);
-  return {
-    endpoints,
-    connect: renewingConnector(isTls ? withSystemCas(tls, terminal.env) : null, {
-      dialTimeoutMs: flags.durationMs("dial-timeout"),
-      keepaliveTimeMs: flags.durationMs("keepalive-time"),
-      keepaliveTimeoutMs: flags.durationMs("keepalive-timeout"),
-      maxResponseBytes: maxResponseBytes > 0 ? maxResponseBytes : DEFAULT_MAX_RESPONSE_BYTES,
-    }),
-    credentials,
-    maxRequestBytes: maxRequestBytes > 0 ? maxRequestBytes : DEFAULT_MAX_REQUEST_BYTES,
-  };
-}
-
-/**
  * Creates a logged-in client. The client is passed to `register` before the login, so that the
  * caller can close the client if the login fails.
  */
@@ -277,15 +201,6 @@ export async function openClient(options: {
   }
 }
 
-/** Falls back to the system's CAs if no CA file is configured. */
-export function withSystemCas(read: ReadTls | null, env: Terminal["env"]): ReadTls {
-  let systemCa: Uint8Array | null = null;
-  return () => {
-    const tls = read?.() ?? {};
-    return tls.ca === undefined ? { ...tls, ca: (systemCa ??= defaultCas(env)) } : tls;
-  };
-}
-
 function failedAttemptLine(
   terminal: Terminal,
   options: { failed: FailedAttempt; logger: string; isTls: boolean; target: Endpoint },
@@ -314,94 +229,6 @@ function outputFormat(name: string): OutputFormat {
   const format = OUTPUT_FORMATS.find((candidate) => candidate === name);
   if (format === undefined) throw badFeature("unsupported output format");
   return format;
-}
-
-function tlsSettings(flags: FlagSet, serverName: string): ReadTls | null {
-  return readTlsSettings({
-    files: (["cert", "key", "cacert"] as const).map((name) => {
-      const path = flags.string(name);
-      if (flags.isChanged(name) && path === "") {
-        throw badArguments(`empty string is passed to --${name} option`);
-      }
-      return path;
-    }) as [string, string, string],
-    serverName,
-    isPlain: flags.bool("insecure-transport"),
-    isVerified: !flags.bool("insecure-skip-tls-verify"),
-  });
-}
-
-/**
- * Returns a function that reads the TLS files named in `options`, or null if TLS is not requested.
- * The function re-reads the files on each call. If the files are temporarily unusable, for example
- * while a key pair is being replaced, it returns the last valid configuration.
- *
- * @throws CommandError if a file is missing, or if only one of certificate and key is set.
- */
-export function readTlsSettings(options: {
-  /** Paths of the certificate, key and CA bundle; "" if unset. */
-  files: readonly [cert: string, key: string, ca: string];
-  serverName: string;
-  isPlain: boolean;
-  isVerified: boolean;
-}): ReadTls | null {
-  const [cert, key, ca] = options.files;
-  const hasAny = cert !== "" || key !== "" || ca !== "" || options.serverName !== "";
-  if (!hasAny && options.isPlain && options.isVerified) return null;
-  try {
-    const read = keepingLastValid(watchTlsFiles({ certFile: cert, keyFile: key, caFile: ca }));
-    return () => ({
-      ...read(),
-      isServerVerified: options.isVerified,
-      serverName: options.serverName,
-    });
-  } catch (error) {
-    throw error instanceof TlsInputError ? badArguments(error.message) : error;
-  }
-}
-
-const ERRNO_TEXTS: { readonly [code: string]: string } = {
-  ENOENT: "no such file or directory",
-  EACCES: "permission denied",
-  EISDIR: "is a directory",
-  ENOTDIR: "not a directory",
-  EEXIST: "file exists",
-  ENOSPC: "no space left on device",
-  EROFS: "read-only file system",
-};
-
-/** Returns Go's error message for a failed system call. */
-export function errnoText(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return ERRNO_TEXTS[(error as NodeJS.ErrnoException).code ?? ""] ?? error.message;
-}
-
-/** Returns the token or the name and password from `options`. Prompts for a missing password. */
-export async function readCredentials(
-  terminal: Terminal,
-  options: { user: string; password: string; token: string; prompt: string },
-): Promise<Credentials | null> {
-  const { user, password, token, prompt } = options;
-  if (token !== "") return { kind: "token", token };
-  if (user === "") return null;
-  if (password !== "") return { kind: "password", name: user, password };
-  const colon = user.indexOf(":");
-  if (colon >= 0) {
-    const name = user.slice(0, colon);
-    return passwordCredentials(name, user.slice(colon + 1));
-  }
-  return passwordCredentials(user, (await terminal.readSecret(prompt)) ?? "");
-}
-
-function passwordCredentials(name: string, password: string): Credentials | null {
-  return name === "" || password === "" ? null : { kind: "password", name, password };
-}
-
-function showSettings(call: CommandCall): void {
-  const lines = [...call.inheritedFlags]
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map((flag) => `${variableName(flag)}=${call.flags.text(flag)}\n`);
-  call.terminal.writeError(lines.join(""));
 }
 
 /**

@@ -5,8 +5,7 @@
 
 import { createHash, randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, statSync, writeSync } from "node:fs";
-import { CommandError, ExitCode } from "@kvorum/command-kit";
-import { errnoText } from "./session.ts";
+import { CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
 
 const PRIVATE_MODE = 0o600;
 /**

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CommandError } from "@kvorum/command-kit";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { ScriptedTerminal } from "./testing/scripted-terminal.ts";
 import { parseComparison, readTransaction } from "./txn-script.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -6,10 +6,8 @@
 
 import { randomBytes } from "node:crypto";
 import { systemTimers } from "@kvorum/http2";
+import { handBack, Release, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { wrapExpectedError } from "./commands/expected-errors.ts";
-import { handBack } from "./hand-back/hand-back.ts";
-import { Release } from "./hand-back/release.ts";
 
 /**
  * The release whose format the backup uses. Every supported release that has the v2 API accepts

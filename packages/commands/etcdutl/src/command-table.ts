@@ -1,8 +1,8 @@
 /** All commands and their flags. Implementations are loaded lazily. */
 
 import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-kit";
+import { restoreFlags, statusFlags } from "@kvorum/offline/restore-flags";
 import { globalFlags } from "./global-flags.ts";
-import { restoreFlags, statusFlags } from "./restore/restore-flags.ts";
 
 const walDirFlag = text("wal-dir", "WAL directory of the member, if separate");
 

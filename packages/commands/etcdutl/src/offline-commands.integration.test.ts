@@ -20,10 +20,10 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { CapturedTerminal } from "@kvorum/command-kit/testing";
+import { type SampleStore, sampleStore } from "@kvorum/offline/testing";
 import { NodeFileSystem } from "@kvorum/storage";
 import { run } from "./run.ts";
-import { CapturedTerminal } from "./testing/captured-terminal.ts";
-import { type SampleStore, sampleStore } from "./testing/sample-store.ts";
 
 let root: string;
 let sample: SampleStore;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { CapturedTerminal } from "@kvorum/command-kit/testing";
 import { run } from "./run.ts";
-import { CapturedTerminal } from "./testing/captured-terminal.ts";
 
 async function runWords(
   ...words: readonly string[]

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "@kvorum/command-kit";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { defineRun } from "@kvorum/feature-kit/command";
 import { startEtcd } from "@kvorum/test-server";
 import { runKvorum } from "@kvorum/testkit/features";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { etcdserverpb } from "@kvorum/proto";
 import { enableAuth, runKvorum, startTestMember, until } from "@kvorum/testkit/features";

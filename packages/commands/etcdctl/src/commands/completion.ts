@@ -5,7 +5,7 @@ import {
   completionScripts,
   usageText,
 } from "@kvorum/command-kit";
-import { globalFlags } from "../global-flags.ts";
+import { globalFlags } from "@kvorum/connection/flags";
 
 /** `completion <shell>` */
 export async function run(call: CommandCall): Promise<number> {

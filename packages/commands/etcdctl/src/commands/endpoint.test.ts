@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
+import { runWords } from "../testing/run-words.ts";
 import { type Responder, ScriptedMember } from "../testing/scripted-member.ts";
-import { runWords } from "../testing/scripted-terminal.ts";
 
 const AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
 const header = { memberId: 1n };

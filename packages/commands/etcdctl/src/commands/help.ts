@@ -1,5 +1,5 @@
 import { type CommandCall, findCommand, helpFlag, helpText } from "@kvorum/command-kit";
-import { globalFlags } from "../global-flags.ts";
+import { globalFlags } from "@kvorum/connection/flags";
 
 /** `help [command...]` */
 export async function run(call: CommandCall): Promise<number> {

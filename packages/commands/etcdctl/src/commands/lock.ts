@@ -1,9 +1,14 @@
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { acquireLock, type HeldLock, kv, LeaseSession } from "@kvorum/client";
-import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
+import {
+  badArguments,
+  type CommandCall,
+  CommandError,
+  ExitCode,
+  logLine,
+} from "@kvorum/command-kit";
 import { childEnvironment, childProblem } from "../child.ts";
 import { interrupted, withInterruptibleSession } from "../interruption.ts";
-import { logLine } from "../log-line.ts";
 import { unlessLost } from "../lost-lease.ts";
 import { getRendering } from "../render/kv.ts";
 import type { Session } from "../session.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToText } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { runWords } from "../testing/run-words.ts";
 import { ScriptedMember } from "../testing/scripted-member.ts";
-import { runWords } from "../testing/scripted-terminal.ts";
 import { destinationPrefix } from "./make-mirror.ts";
 
 test("make-mirror uses the source prefix unless --dest-prefix or --no-dest-prefix is set", () => {

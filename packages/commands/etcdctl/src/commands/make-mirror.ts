@@ -8,16 +8,10 @@ import {
   ExitCode,
   type FlagSet,
 } from "@kvorum/command-kit";
+import { reachServer, readCredentials, readTlsSettings } from "@kvorum/connection";
 import { errorTable, type Init, type mvccpb, type etcdserverpb as pb } from "@kvorum/proto";
 import { WHOLE_KEYSPACE } from "../key-range.ts";
-import {
-  openClient,
-  reachServer,
-  readCredentials,
-  readTlsSettings,
-  type Session,
-  withSession,
-} from "../session.ts";
+import { openClient, type Session, withSession } from "../session.ts";
 
 const REPORT_INTERVAL_MS = 30_000;
 /** Keys per page during the initial copy. */

@@ -5,7 +5,7 @@
 
 import type { CommandCall } from "@kvorum/command-kit";
 import { run } from "@kvorum/etcdutl";
-import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
+import { restoreFlags } from "@kvorum/offline/restore-flags";
 
 export async function runOffline(call: CommandCall): Promise<number> {
   const { path, args, flags, terminal } = call;

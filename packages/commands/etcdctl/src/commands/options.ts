@@ -1,5 +1,5 @@
 import { type CommandCall, optionsText } from "@kvorum/command-kit";
-import { globalFlags } from "../global-flags.ts";
+import { globalFlags } from "@kvorum/connection/flags";
 
 /** `options` */
 export async function run(call: CommandCall): Promise<number> {

@@ -7,8 +7,9 @@ import {
   callFailed,
   ExitCode,
   formatSize,
+  type LogEntry,
+  logLine,
 } from "@kvorum/command-kit";
-import { type LogEntry, logLine } from "../log-line.ts";
 import { type Session, withSession } from "../session.ts";
 import { SnapshotFile } from "../snapshot-file.ts";
 

@@ -23,7 +23,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "@kvorum/base/system";
-import { runWords } from "./scripted-terminal.ts";
+import { runWords } from "./run-words.ts";
 
 export interface GoldenLine {
   readonly n: number;

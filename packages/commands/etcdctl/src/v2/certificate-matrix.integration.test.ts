@@ -6,7 +6,7 @@ import {
   kvorumAccepts,
   writeCaseFiles,
 } from "@kvorum/net/testing";
-import { runWords } from "../testing/scripted-terminal.ts";
+import { runWords } from "../testing/run-words.ts";
 
 test("etcdctl v2 accepts or rejects each case of the certificate matrix as Go does", (t) =>
   assertVerdicts(

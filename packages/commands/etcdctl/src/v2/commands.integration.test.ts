@@ -6,13 +6,13 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import {
   goEtcdCommand,
   kvorumCommand,
   type MemberProcess,
   startMember,
 } from "../testing/member-process.ts";
-import { ScriptedTerminal } from "../testing/scripted-terminal.ts";
 import { runV2 } from "./run.ts";
 
 /**

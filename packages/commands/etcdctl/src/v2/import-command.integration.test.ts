@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { kvorumCommand, startMember } from "../testing/member-process.ts";
-import { ScriptedTerminal } from "../testing/scripted-terminal.ts";
 import { runV2 } from "./run.ts";
 
 const NEVER = "0001-01-01T00:00:00Z";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { ScriptedTerminal } from "../testing/scripted-terminal.ts";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { runV2 } from "./run.ts";
 
 test("set explains how to read a v2 key, only on a terminal and without ETCDCTL_API=2", async (t) => {

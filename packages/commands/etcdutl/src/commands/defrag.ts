@@ -4,14 +4,14 @@ import {
   CommandError,
   ExitCode,
   formatSize,
+  type LogFields,
   Progress,
+  writeLog,
 } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
+import { databasePath, openMemberDatabase, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { databasePath, openMemberDatabase } from "../database/member-database.ts";
 import { requireArguments, requireFlags } from "../framework-error.ts";
-import { type LogFields, writeLog } from "../log-line.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
 
 /** `defrag --data-dir <dir>` */
 export async function run(call: CommandCall): Promise<number> {

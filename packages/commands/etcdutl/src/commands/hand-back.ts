@@ -1,12 +1,9 @@
 import { join } from "node:path";
-import { type CommandCall, ExitCode } from "@kvorum/command-kit";
+import { type CommandCall, ExitCode, writeLog } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
+import { handBack, parseRelease, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 import { requireArguments, requireFlags } from "../framework-error.ts";
-import { handBack } from "../hand-back/hand-back.ts";
-import { writeLog } from "../log-line.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
-import { parseRelease } from "./parse-release.ts";
 
 /** `hand-back --data-dir D --output-dir O` */
 export async function run(call: CommandCall): Promise<number> {

@@ -5,10 +5,9 @@ import {
   type Rendering,
   render,
 } from "@kvorum/command-kit";
+import { loadState, runToEnd, wrapExpectedError } from "@kvorum/offline";
 import { RequestError } from "@kvorum/proto";
-import { loadState, runToEnd } from "../database/load-state.ts";
 import { requireArguments } from "../framework-error.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";

@@ -5,31 +5,35 @@ import {
   parseInt64,
   ValueError,
 } from "@kvorum/base";
-import { badArguments, type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
-import type { raftpb } from "@kvorum/proto";
-import { type FileSystem, LMDB_FILE, LockedLog, NodeFileSystem, Wal } from "@kvorum/storage";
-import { Members } from "@kvorum/store";
 import {
-  databasePath,
-  type MemberDatabase,
-  openMemberDatabase,
-  walDirectoryOf,
-} from "../database/member-database.ts";
-import { requireArguments, requireFlags } from "../framework-error.ts";
-import { lowerVersions } from "../hand-back/lower-versions.ts";
-import { Release } from "../hand-back/release.ts";
-import { type LogFields, writeLog } from "../log-line.ts";
+  badArguments,
+  type CommandCall,
+  CommandError,
+  ExitCode,
+  type LogFields,
+  writeLog,
+} from "@kvorum/command-kit";
+import { systemTimers } from "@kvorum/http2";
 import {
   checkLog,
+  databasePath,
+  lowerVersions,
+  type MemberDatabase,
   MigrationError,
   OLDEST_SCHEMA,
+  openMemberDatabase,
   planMigration,
+  Release,
   schemaVersion,
   schemaVersionText,
   setSchemaVersion,
-} from "../migrate/schema.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
+  walDirectoryOf,
+  wrapExpectedError,
+} from "@kvorum/offline";
+import type { raftpb } from "@kvorum/proto";
+import { type FileSystem, LMDB_FILE, LockedLog, NodeFileSystem, Wal } from "@kvorum/storage";
+import { Members } from "@kvorum/store";
+import { requireArguments, requireFlags } from "../framework-error.ts";
 import { requireFile } from "./open-file.ts";
 
 /** `migrate --data-dir <dir> --target-version X.Y` */

@@ -1,10 +1,8 @@
 /** Opens the file argument of a command that inspects a backup or a member's database. */
 
 import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/command-kit";
+import { RestoreError, verifySnapshotChecksum, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { RestoreError } from "../restore/restore-error.ts";
-import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
 import { type LockedFile, openToRead } from "./open-file.ts";
 
 /**

@@ -3,13 +3,16 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
-import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
+import { type CommandCall, CommandError, ExitCode, writeLog } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
+import {
+  type DatabaseFile,
+  type FileLock,
+  lockDatabase,
+  openDatabaseFile,
+  wrapExpectedError,
+} from "@kvorum/offline";
 import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/storage";
-import { type DatabaseFile, openDatabaseFile } from "../database/database-file.ts";
-import { type FileLock, lockDatabase } from "../database/file-lock.ts";
-import { writeLog } from "../log-line.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
 
 /**
  * Returns the path of the database that the command's argument refers to. Runbooks for Go etcd pass

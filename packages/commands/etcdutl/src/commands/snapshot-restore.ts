@@ -5,15 +5,18 @@ import {
   CommandError,
   ExitCode,
   Progress,
+  writeLog,
 } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
-import { writeLog } from "../log-line.ts";
-import { leaveMark, restore } from "../restore/restore.ts";
-import { RestoreError } from "../restore/restore-error.ts";
-import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
+import {
+  leaveMark,
+  RestoreError,
+  readRestoreTarget,
+  restore,
+  verifySnapshotChecksum,
+  wrapExpectedError,
+} from "@kvorum/offline";
 import { databaseArgument, openToRead } from "./open-file.ts";
-import { readRestoreTarget } from "./restore-target.ts";
 
 /** `snapshot restore <file>` */
 export async function run(call: CommandCall): Promise<number> {

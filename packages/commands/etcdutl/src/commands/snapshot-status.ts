@@ -9,10 +9,8 @@ import {
   type Rendering,
   render,
 } from "@kvorum/command-kit";
+import { type DatabaseFile, lastRevision, loadState, wrapExpectedError } from "@kvorum/offline";
 import { fastCrc32c } from "@kvorum/storage";
-import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
-import { loadState } from "../database/load-state.ts";
-import { wrapExpectedError } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";

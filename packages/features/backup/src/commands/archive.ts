@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { formatSize } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
-import { asCommandError } from "@kvorum/etcdutl/restore";
 import type { Session } from "@kvorum/feature-kit/command";
+import { wrapExpectedError } from "@kvorum/offline";
 import { Archive } from "../archive/archive.ts";
 import { lastConfirmed } from "../archive/chains.ts";
 import { findRestorePoint, type RestorePoint, type Target } from "../archive/restore-point.ts";
@@ -68,7 +68,7 @@ export async function withArchive<Result>(
     return await body(archive);
   } catch (error) {
     if (error instanceof BackupError) throw new CommandError(ExitCode.Error, error.message, error);
-    throw asCommandError(error);
+    throw wrapExpectedError(error);
   } finally {
     archive?.destination.close();
   }

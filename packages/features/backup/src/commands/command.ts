@@ -1,5 +1,5 @@
 import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-kit";
-import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
+import { restoreFlags } from "@kvorum/offline/restore-flags";
 
 /** Except for `--from` and `--work-dir`, these flags have the same names as the member's flags. */
 export const archiveFlags: readonly FlagSpec[] = [

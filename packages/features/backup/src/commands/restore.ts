@@ -1,7 +1,7 @@
 import { systemTimers } from "@kvorum/base/system";
 import { badArguments, type FlagSet } from "@kvorum/command-kit";
-import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/etcdutl/restore";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
+import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/offline";
 import { readKeyspaceImage } from "@kvorum/store";
 import type { Chain } from "../archive/chains.ts";
 import { describePoint } from "../format/metadata.ts";

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import type { RestoreTarget } from "@kvorum/etcdutl/restore";
+import type { RestoreTarget } from "@kvorum/offline";
 import type { StateDigest } from "../format/metadata.ts";
 
 type Cluster = RestoreTarget["cluster"];

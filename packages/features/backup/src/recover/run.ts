@@ -1,6 +1,6 @@
 import { badArguments } from "@kvorum/command-kit";
-import { asCommandError } from "@kvorum/etcdutl/restore";
 import { defineRun } from "@kvorum/feature-kit/command";
+import { wrapExpectedError } from "@kvorum/offline";
 import { compareEndpoints } from "./compare-endpoints.ts";
 import { recoverDirectory } from "./recover-directory.ts";
 
@@ -9,7 +9,7 @@ const DIRECTORY_FLAGS = ["apply", "wal-dir", "if-member", "assume-lost"];
 export const run = defineRun(async (session) => {
   if (session.flags.string("data-dir") !== "") {
     return await recoverDirectory(session).catch((error: unknown) => {
-      throw asCommandError(error);
+      throw wrapExpectedError(error);
     });
   }
   const stray = DIRECTORY_FLAGS.find((name) => session.flags.isChanged(name));

@@ -4,7 +4,6 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { systemTimers } from "@kvorum/base/system";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
-import { databasePath, openDatabaseFile, ownerOf } from "@kvorum/etcdutl/restore";
 import {
   type RecoveryIntent,
   RecoveryIntentFile,
@@ -12,6 +11,7 @@ import {
   recover,
   type Survivor,
 } from "@kvorum/member";
+import { databasePath, openDatabaseFile, ownerOf } from "@kvorum/offline";
 import {
   type DataDirectory,
   lmdbEngine,

@@ -1,5 +1,5 @@
 /**
- * Tests health checks while real members fail. The simulation in packages/features/discovery/catalog covers many more
+ * Tests health checks while real members fail. The simulation in packages/client/catalog covers many more
  * schedules.
  */
 

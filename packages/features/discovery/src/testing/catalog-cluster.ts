@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { startEtcd, type TestEtcdOptions } from "@kvorum/test-server";
 import { runKvorum } from "@kvorum/testkit/features";
 

@@ -1,7 +1,7 @@
 /** The global flags, and helpers for declaring a command's flags. */
 
 import type { FlagSpec } from "@kvorum/command-kit";
-import { globalFlags as etcdctlFlags } from "@kvorum/etcdctl/global-flags";
+import { globalFlags as etcdctlFlags } from "@kvorum/connection/flags";
 
 export const FORMATS = ["simple", "table", "json"] as const;
 export type Format = (typeof FORMATS)[number];

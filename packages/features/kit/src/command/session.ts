@@ -20,7 +20,7 @@ import {
   reachServer,
   readConnection,
   withSystemCas,
-} from "@kvorum/etcdctl/session";
+} from "@kvorum/connection";
 import { Etcd } from "@kvorum/library";
 import { FORMATS, type Format } from "./flags.ts";
 import { type Block, blocksText, jsonText, printable } from "./output.ts";

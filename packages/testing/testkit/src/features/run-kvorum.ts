@@ -2,7 +2,7 @@
 
 import { run } from "@kvorum/cli";
 import type { Command } from "@kvorum/command-kit";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 
 export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;

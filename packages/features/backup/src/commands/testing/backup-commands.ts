@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { kvorumServer, MemberProcess } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
 import type { ClusterBackupStatus } from "../../writer/status.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { clusterFlags, enableAuth, runKvorum, until } from "@kvorum/testkit/features";
 import { sendTo, startWithChecker, startWithConsul } from "../../consul/testing/consul-member.ts";

@@ -4,7 +4,7 @@
  */
 
 import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
-import { type Connection, withSystemCas } from "@kvorum/etcdctl/session";
+import { type Connection, withSystemCas } from "@kvorum/connection";
 import { readMetrics, readSettings } from "@kvorum/feature-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";

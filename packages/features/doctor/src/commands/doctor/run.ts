@@ -3,8 +3,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { KVORUM_VERSION } from "@kvorum/base";
 import { EndpointError } from "@kvorum/client";
-import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
-import { errnoText } from "@kvorum/etcdctl/session";
+import { badArguments, CommandError, ExitCode, errnoText } from "@kvorum/command-kit";
 import { type Block, defineRun, jsonText, type Session } from "@kvorum/feature-kit/command";
 import { type Diagnosis, diagnose } from "../../diagnose.ts";
 import type { Evidence } from "../../evidence/evidence.ts";

@@ -1,0 +1,41 @@
+/**
+ * Code shared by etcdctl, etcdutl and kvorum: command-line parsing, and formatting of results, help
+ * and errors.
+ */
+
+export { formatSize } from "@kvorum/base";
+export type { Command, CommandCall, Run } from "./command.ts";
+export { findCommand, firstPositional, suggestions } from "./command-lookup.ts";
+export { completionResponse } from "./completion.ts";
+export { completionScripts } from "./completion-scripts.ts";
+export { type LogFields, writeLog } from "./console-log.ts";
+export { dispatch, type Tool } from "./dispatch.ts";
+export { errnoText } from "./errno-text.ts";
+export {
+  badArguments,
+  badFeature,
+  CommandError,
+  callFailed,
+  ExitCode,
+  invalidInput,
+} from "./exit.ts";
+export { bool, int, text } from "./flag-kinds.ts";
+export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
+export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";
+export { helpFlag } from "./help-flag.ts";
+export { type LogEntry, logLine } from "./json-log.ts";
+export { type JsonOptions, jsonBytes, jsonMembers, jsonMessage, jsonString } from "./json-text.ts";
+export {
+  messageRendering,
+  OUTPUT_FORMATS,
+  Output,
+  type OutputFormat,
+  type Rendering,
+  render,
+} from "./output.ts";
+export { ProcessTerminal, processArguments } from "./process-terminal.ts";
+export { writeProductNote } from "./product-note.ts";
+export { Progress } from "./progress.ts";
+export { displayWidth, tableText } from "./table.ts";
+export type { ChildResult, Terminal } from "./terminal.ts";
+export { unsupportedCommand } from "./unsupported-command.ts";

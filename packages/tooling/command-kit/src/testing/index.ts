@@ -1,0 +1,2 @@
+export { CapturedTerminal } from "./captured-terminal.ts";
+export { ScriptedTerminal } from "./scripted-terminal.ts";

@@ -1,0 +1,30 @@
+/** Operations on snapshots and on the data directories of stopped members. */
+
+export { type DatabaseFile, lastRevision, openDatabaseFile } from "./database/database-file.ts";
+export { type FileLock, lockDatabase } from "./database/file-lock.ts";
+export { ownerOf } from "./database/file-owner.ts";
+export { loadState, runToEnd } from "./database/load-state.ts";
+export {
+  databasePath,
+  type MemberDatabase,
+  openMemberDatabase,
+  walDirectoryOf,
+} from "./database/member-database.ts";
+export { wrapExpectedError } from "./expected-errors.ts";
+export { handBack } from "./hand-back/hand-back.ts";
+export { lowerVersions } from "./hand-back/lower-versions.ts";
+export { parseRelease } from "./hand-back/parse-release.ts";
+export { Release } from "./hand-back/release.ts";
+export {
+  checkLog,
+  MigrationError,
+  OLDEST_SCHEMA,
+  planMigration,
+  schemaVersion,
+  schemaVersionText,
+  setSchemaVersion,
+} from "./migrate/schema.ts";
+export { leaveMark, restore } from "./restore/restore.ts";
+export { RestoreError } from "./restore/restore-error.ts";
+export { type RestoreTarget, readRestoreTarget } from "./restore/restore-target.ts";
+export { verifySnapshotChecksum } from "./restore/snapshot-checksum.ts";
