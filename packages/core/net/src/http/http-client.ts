@@ -1,4 +1,4 @@
-/** The HTTP/1.1 client for everything except Raft messages, which have a dedicated transport. */
+/** The HTTP/1.1 client for everything except the long-lived streams of Raft messages. */
 
 import {
   Agent,
@@ -10,14 +10,17 @@ import {
   type OutgoingHttpHeaders,
 } from "node:http";
 import { connect, type LookupFunction, type Socket } from "node:net";
+import type { Writable } from "node:stream";
 import type { TimerHandle } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
-import { connectTls, type TlsSettings } from "../tls/connect.ts";
+import { connectTls, type TlsSettings, type TlsTarget } from "../tls/connect.ts";
 
 export interface HttpClientOptions {
   /** Called for each new TLS connection, so that renewed certificates are used. May throw. */
   readonly tls?: (() => TlsSettings) | null;
   readonly lookup?: LookupFunction | undefined;
+  /** Opens connections, in place of `tls`. Calls `onReady` once the socket is writable. May throw. */
+  readonly dial?: (target: TlsTarget, isSecure: boolean, onReady: () => void) => Socket;
   /** Keeps connections open between requests. By default, each request opens a new connection. */
   readonly pool?: Pick<AgentOptions, "maxSockets" | "maxFreeSockets">;
   /** A forward proxy. TLS is tunneled through it with CONNECT. */
@@ -32,6 +35,8 @@ export interface HttpRequest {
   readonly headers?: OutgoingHttpHeaders;
   /** The request body. It is sent with any method, including GET. */
   readonly body?: string | Uint8Array | null | undefined;
+  /** Writes a chunked body in place of `body`, and then ends or destroys the stream. */
+  readonly writeBody?: (stream: Writable) => void;
   readonly signal?: AbortSignal | undefined;
   /**
    * Whether the request can safely be retried. This matters because a server may close a pooled
@@ -165,7 +170,9 @@ export class HttpClient {
         request.onSending?.();
         phaseTimer?.cancel();
         phaseTimer = expire(outgoing, request.writeTimeoutMs, "the request to be written");
-        outgoing.end(body ?? undefined, () => phaseTimer?.cancel());
+        outgoing.once("finish", () => phaseTimer?.cancel());
+        if (request.writeBody === undefined) outgoing.end(body ?? undefined);
+        else request.writeBody(outgoing);
       };
       const onResponse = (incoming: IncomingMessage): void => {
         response = incoming;
@@ -177,6 +184,10 @@ export class HttpClient {
         else write();
       });
       outgoing.on("response", onResponse).on("connect", onResponse);
+      outgoing.on("upgrade", (_, socket) => {
+        socket.destroy();
+        outgoing.emit("error", new Error("unexpected protocol switch"));
+      });
       outgoing.on("timeout", () => (response ?? outgoing).destroy(timeoutError("data")));
       outgoing.on("error", (error: NodeJS.ErrnoException) => {
         cancelTimers();
@@ -209,7 +220,7 @@ export class HttpClient {
 
   /** TLS sessions are not resumed, because a session would outlive a renewed certificate. */
   #createAgent(isSecure: boolean, options: AgentOptions, tunnel?: Socket): Agent {
-    const { tls, lookup } = this.#options;
+    const { tls, lookup, dial } = this.#options;
     const agent = new Agent(options);
     agent.createConnection = ({ host, port, socketPath, timeout }, onCreated) => {
       const address =
@@ -225,9 +236,9 @@ export class HttpClient {
         // Do not offer ALPN, because the peer port of Go etcd would select h2 even though it serves
         // HTTP/1.1.
         const route = tunnel === undefined ? address : { ...address, socket: tunnel };
-        socket = isSecure
-          ? connectTls(route, tls?.() ?? RUNTIME_DEFAULTS, onReady)
-          : connect(address, onReady);
+        if (dial !== undefined) socket = dial(route, isSecure, onReady);
+        else if (isSecure) socket = connectTls(route, tls?.() ?? RUNTIME_DEFAULTS, onReady);
+        else socket = connect(address, onReady);
       } catch (error) {
         onCreated?.(error as Error, undefined as never);
         return undefined;

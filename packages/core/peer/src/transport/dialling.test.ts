@@ -146,7 +146,7 @@ test("heartbeats keep idle streams open, and a stream without them times out", a
   await a.until("silence is noticed", () => a.logger.count("i/o timeout") >= 2);
 });
 
-test("Prober probes over two connections every four seconds and reports round-trip times", async (t) => {
+test("Prober probes over one connection every four seconds and reports round-trip times", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   let driftMs = 0;
@@ -161,14 +161,14 @@ test("Prober probes over two connections every four seconds and reports round-tr
   );
   a.transport.addPeer(B, [peer.url]);
   const probe = async (): Promise<void> => {
-    const count = peer.count(PROBE) + 2;
+    const count = peer.count(PROBE) + 1;
     time.advance(4_000);
-    await a.until("both probes have arrived", () => peer.count(PROBE) === count);
+    await a.until("the probe has arrived", () => peer.count(PROBE) === count);
     for (let i = 0; i < 20; i++) await turn();
   };
   await probe();
   time.advance(1_000);
-  assert.equal(a.observer.total("round trips b2"), 2, "after five seconds, for each connection");
+  assert.equal(a.observer.total("round trips b2"), 2, "after five seconds, under each name");
   assert.equal(a.logger.count("prober"), 0);
   // This drift is far larger than the apparent drift that the fake round trips cause.
   driftMs = 30_000;
@@ -178,7 +178,7 @@ test("Prober probes over two connections every four seconds and reports round-tr
   const connections = new Set(
     peer.requests.filter(({ line }) => line === PROBE).map(({ connection }) => connection),
   );
-  assert.equal(connections.size, 2, "connections are reused between probes");
+  assert.equal(connections.size, 1, "the connection is reused between probes");
 });
 
 test("Prober logs an unhealthy peer every five seconds", async (t) => {
@@ -210,9 +210,11 @@ test("Prober does not report a peer as unhealthy before the first probe times ou
   const peer = await ScriptedPeer.listen(t, () => null, a);
   a.transport.addPeer(B, [peer.url]);
   time.advance(4_000);
-  await a.until("both probes have arrived", () => peer.count(PROBE) === 2);
+  await a.until("the probe has arrived", () => peer.count(PROBE) === 1);
   time.advance(1_000);
   assert.equal(a.logger.count("prober"), 0);
-  time.advance(5_000);
+  time.advance(4_000);
+  for (let i = 0; i < 20; i++) await turn();
+  time.advance(1_000);
   assert.equal(a.logger.count("prober detected unhealthy status"), 2);
 });

@@ -48,8 +48,8 @@ test("parsePeerUrl reads addresses of each kind", () => {
   assert.deepEqual(target("http://10.0.0.1:2380"), { host: "10.0.0.1", port: 2380 });
   assert.deepEqual(target("http://[::1]:2380"), { host: "::1", port: 2380 });
   assert.deepEqual(target("https://peer.example"), { host: "peer.example", port: 443 });
-  assert.deepEqual(target("unix://localhost:m10"), { socketPath: "localhost:m10" });
-  assert.deepEqual(target("unixs:///run/peer.sock"), { socketPath: "/run/peer.sock" });
+  assert.deepEqual(target("unix://localhost:m10"), { path: "localhost:m10" });
+  assert.deepEqual(target("unixs:///run/peer.sock"), { path: "/run/peer.sock" });
   assert.equal(parsePeerUrl("http://[::1]:2380")!.authority, "[::1]:2380");
   assert.deepEqual(
     ["http://a:1", "https://a:1", "unix://a", "unixs://a"].map((text) => parsePeerUrl(text)!.isTls),

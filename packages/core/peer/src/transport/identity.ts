@@ -80,20 +80,19 @@ export const SNAPSHOT_HEADER = "X-Kvorum-Snapshot";
  */
 export const ACCEPTED_COMMITS_HEADER = "X-Kvorum-Accept-Commits";
 
-/** Returns the CRLF-terminated header lines sent with every request to a Raft path. */
+/** Returns the headers sent with every request to a Raft path. */
 export function requestHeaders(
   identity: Identity,
   peerUrls: readonly string[],
   snapshotFormat: string | null,
-): string {
-  const accepted =
-    snapshotFormat === null ? "" : `${ACCEPTED_SNAPSHOT_HEADER}: ${snapshotFormat}\r\n`;
-  return (
-    accepted +
-    `X-Server-From: ${identity.localText}\r\n` +
-    `X-Server-Version: ${identity.serverVersion}\r\n` +
-    `X-Min-Cluster-Version: ${identity.minClusterVersion}\r\n` +
-    `X-Etcd-Cluster-ID: ${identity.clusterText}\r\n` +
-    `X-PeerURLs: ${peerUrls.join(",")}\r\n`
-  );
+): Readonly<Record<string, string>> {
+  return {
+    ...(snapshotFormat === null ? {} : { [ACCEPTED_SNAPSHOT_HEADER]: snapshotFormat }),
+    "X-Server-From": identity.localText,
+    "X-Server-Version": identity.serverVersion,
+    "X-Min-Cluster-Version": identity.minClusterVersion,
+    "X-Etcd-Cluster-ID": identity.clusterText,
+    // Node rejects header characters above U+00FF, which the path of a Unix socket may contain.
+    "X-PeerURLs": Buffer.from(peerUrls.join(",")).toString("latin1"),
+  };
 }

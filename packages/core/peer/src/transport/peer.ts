@@ -13,7 +13,7 @@ import type { SnapshotBody } from "../transport-port.ts";
 import { idText } from "./identity.ts";
 import { PeerStatus } from "./peer-status.ts";
 import { Pipeline } from "./pipeline.ts";
-import { PROBE_NAMES, Prober } from "./prober.ts";
+import { Prober } from "./prober.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
 import { StreamDialer } from "./stream-dialer.ts";
 import { STREAM_KINDS, type StreamKind, streamLogName } from "./stream-kind.ts";
@@ -61,7 +61,7 @@ export class Peer implements Target, StreamWriterOwner {
   readonly #pipeline: Pipeline;
   readonly #snapshots: Snapshots;
   readonly #dialers: readonly StreamDialer[];
-  readonly #probers: readonly Prober[];
+  readonly #prober: Prober;
   /** The snapshot format that the member advertised when it last connected. */
   snapshotFormat: string | null = null;
   /** The release that the member ran when it last connected. */
@@ -89,9 +89,7 @@ export class Peer implements Target, StreamWriterOwner {
       (kind) =>
         new StreamDialer(context, { kind, peerId: id, urls: rotation, status, connectionRefused }),
     );
-    this.#probers = PROBE_NAMES.map(
-      (name) => new Prober(context, { name, peerId: id, urls: rotation }),
-    );
+    this.#prober = new Prober(context, { peerId: id, urls: rotation });
     for (const dialer of this.#dialers) dialer.start();
   }
 
@@ -195,7 +193,7 @@ export class Peer implements Target, StreamWriterOwner {
   stop(): void {
     this.#isStopped = true;
     for (const dialer of this.#dialers) dialer.stop();
-    for (const prober of this.#probers) prober.stop();
+    this.#prober.stop();
     this.#messageWriter?.end();
     this.#appendWriter?.end();
     this.#messageWriter = null;

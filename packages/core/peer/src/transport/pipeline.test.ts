@@ -43,6 +43,7 @@ test("Pipeline sends one message per POST, with all headers, over keep-alive con
     "x-min-cluster-version": "3.0.0",
     "x-etcd-cluster-id": "ba727bc531d249a5",
     "x-peerurls": a.url,
+    connection: "keep-alive",
     "content-type": "application/protobuf",
     "content-length": String(body.length),
   });
@@ -146,24 +147,25 @@ test("Pipeline reports rejected and timed-out POSTs, and continues", async (t) =
     plainResponse(412, "incompatible version"),
     plainResponse(500, "error processing raft message"),
     "garbage\r\n\r\n",
+    "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n",
     null,
     NO_CONTENT,
   ];
   const peer = await ScriptedPeer.listen(t, () => responses[peer.requests.length - 1]!, a);
   a.transport.addRemote(B, [peer.url]);
-  for (let failures = 1; failures <= 5; failures++) {
+  for (let failures = 1; failures <= 6; failures++) {
     a.transport.send([vote(failures)]);
     await a.until("it was posted", () => peer.requests.length === failures);
-    if (failures === 5) {
+    if (failures === 6) {
       time.advance(29_999);
       await turn();
-      assert.equal(a.observer.total("send failures b2"), 4);
+      assert.equal(a.observer.total("send failures b2"), 5);
       time.advance(1);
     }
     await a.until("raft is told", () => a.receiver.unreachable.length === failures);
     assert.equal(a.observer.total("send failures b2"), failures);
   }
-  a.transport.send([vote(6)]);
+  a.transport.send([vote(7)]);
   await a.until("the last was taken", () => a.observer.total("sent b2") > 0);
   assert.equal(a.logger.count("due to cluster ID mismatch"), 1);
   assert.equal(a.logger.count("due to server version incompatibility"), 1);

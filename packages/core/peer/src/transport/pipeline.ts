@@ -3,12 +3,13 @@
  * per member run concurrently, so order is not preserved. See docs/spec/peer-protocol.md 4.
  */
 
+import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { CLUSTER_ID_MISMATCH, INCOMPATIBLE_VERSION, idText } from "./identity.ts";
 import { writeMessage } from "./message-codec.ts";
 import { OutputBuffer } from "./output-buffer.ts";
+import { PeerClient, type PeerResponse } from "./peer-client.ts";
 import type { PeerStatus } from "./peer-status.ts";
-import { type PeerResponse, RequestConnection, type RequestFailure } from "./request-connection.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
@@ -18,24 +19,18 @@ interface Post {
    * Whether the message is safe to retry. The peer may have received it even if no response
    * arrived. Raft tolerates duplicate messages, but a forwarded proposal would be applied twice.
    */
-  readonly mayRepeat: boolean;
-  /**
-   * Whether this is a retry. A message is retried if the first attempt used a pooled connection
-   * that the peer had closed.
-   */
-  isRepeated: boolean;
+  readonly isIdempotent: boolean;
 }
 
 export class Pipeline {
   readonly #context: TransportContext;
   readonly #peerId: bigint;
-  readonly #urls: UrlRotation;
+  readonly #client: PeerClient;
   /** Null for remotes, whose connection state is not tracked. */
   readonly #status: PeerStatus | null;
   readonly #queue: Post[] = [];
   #queuedBytes = 0;
   #inFlight = 0;
-  readonly #connections = new Set<RequestConnection>();
   #isStopped = false;
 
   constructor(
@@ -44,7 +39,7 @@ export class Pipeline {
   ) {
     this.#context = context;
     this.#peerId = options.peerId;
-    this.#urls = options.urls;
+    this.#client = new PeerClient(context, options.urls);
     this.#status = options.status;
   }
 
@@ -61,8 +56,8 @@ export class Pipeline {
     const output = new OutputBuffer(512);
     writeMessage(message, output);
     const body = output.take(output.length);
-    const mayRepeat = message.type !== raftpb.MessageType.MsgProp;
-    this.#queue.push({ body, mayRepeat, isRepeated: false });
+    const isIdempotent = message.type !== raftpb.MessageType.MsgProp;
+    this.#queue.push({ body, isIdempotent });
     this.#queuedBytes += body.length;
     this.#next();
     return true;
@@ -72,8 +67,7 @@ export class Pipeline {
     this.#isStopped = true;
     this.#queue.length = 0;
     this.#queuedBytes = 0;
-    for (const connection of this.#connections) connection.close();
-    this.#connections.clear();
+    this.#client.close();
   }
 
   #next(): void {
@@ -85,62 +79,41 @@ export class Pipeline {
     }
   }
 
-  #post(post: Post): void {
-    const connection = this.#connection(post.isRepeated);
-    if (connection === null) {
-      // Report the failure asynchronously. Reporting it within `send` would drain the whole queue
-      // in one loop.
-      this.#context.timers.soon(() => {
-        if (!this.#isStopped) this.#ended(null, { reason: "no usable URL", wasStale: false }, post);
+  #post({ body, isIdempotent }: Post): void {
+    this.#client
+      .sendWithin(this.#context.limits.postTimeoutMs, {
+        method: "POST",
+        path: "/raft",
+        headers: { "Content-Type": "application/protobuf" },
+        body,
+        // A proposal uses the pool too, but is not retried.
+        ...(isIdempotent ? { isIdempotent } : {}),
+      })
+      .then(
+        (response) => this.#onResponse(response, body.length),
+        (error: unknown) => this.#failed(messageOf(error)),
+      )
+      .finally(() => {
+        this.#inFlight--;
+        this.#next();
       });
-      return;
-    }
-    const head =
-      `POST /raft HTTP/1.1\r\n${this.#context.requestHeaders}` +
-      `Content-Type: application/protobuf\r\nContent-Length: ${post.body.length}\r\n`;
-    const { postTimeoutMs } = this.#context.limits;
-    connection.send({ head, body: post.body }, postTimeoutMs, (response, failure) => {
-      if (this.#isStopped) return;
-      if (!connection.isUsable) this.#connections.delete(connection);
-      if (failure?.wasStale === true && post.mayRepeat && !post.isRepeated) {
-        post.isRepeated = true;
-        this.#post(post);
-        return;
-      }
-      if (failure !== null) this.#urls.failed(connection.url);
-      this.#ended(response, failure, post);
-    });
   }
 
-  /** Returns a pooled or new connection to the current URL, or null if there is no URL. */
-  #connection(mustBeNew: boolean): RequestConnection | null {
-    const url = this.#urls.pick();
-    for (const connection of this.#connections) {
-      if (!connection.isUsable) {
-        if (!connection.isBusy) this.#connections.delete(connection);
-      } else if (connection.url !== url) {
-        connection.close();
-        this.#connections.delete(connection);
-      } else if (!mustBeNew) return connection;
-    }
-    if (url === null) return null;
-    const connection = new RequestConnection(this.#context, url);
-    this.#connections.add(connection);
-    return connection;
-  }
-
-  #ended(response: PeerResponse | null, failure: RequestFailure | null, post: Post): void {
-    this.#inFlight--;
-    if (response?.status === 204) {
+  #onResponse(response: PeerResponse, sentBytes: number): void {
+    if (this.#isStopped) return;
+    if (response.status === 204) {
       this.#status?.activate();
-      this.#context.observer.sentBytes(this.#peerId, post.body.length);
+      this.#context.observer.sentBytes(this.#peerId, sentBytes);
     } else {
-      const reason = failure?.reason ?? rejectionOf(this.#context, this.#peerId, response!);
-      this.#status?.deactivate("write", reason);
-      this.#context.lost(this.#peerId, 1);
-      if (response?.status === 403) this.#context.removedFromCluster();
+      this.#failed(rejectionOf(this.#context, this.#peerId, response));
+      if (response.status === 403) this.#context.removedFromCluster();
     }
-    if (!this.#isStopped) this.#next();
+  }
+
+  #failed(reason: string): void {
+    if (this.#isStopped) return;
+    this.#status?.deactivate("write", reason);
+    this.#context.lost(this.#peerId, 1);
   }
 }
 

@@ -3,19 +3,14 @@
  * used only for logs and metrics. See docs/spec/peer-protocol.md 8.7.
  */
 
-import type { TimerHandle } from "@kvorum/base";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import { idText } from "./identity.ts";
-import { type PeerResponse, RequestConnection } from "./request-connection.ts";
+import { PeerClient, type PeerResponse } from "./peer-client.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
-/** The kind of connection that is probed, as Go's log lines name it. */
-export type ProbeName = "ROUND_TRIPPER_RAFT_MESSAGE" | "ROUND_TRIPPER_SNAPSHOT";
-
-export const PROBE_NAMES: readonly ProbeName[] = [
-  "ROUND_TRIPPER_RAFT_MESSAGE",
-  "ROUND_TRIPPER_SNAPSHOT",
-];
+/** Go probes through two HTTP clients with these names. One probe is reported under both. */
+const PROBE_NAMES = ["ROUND_TRIPPER_RAFT_MESSAGE", "ROUND_TRIPPER_SNAPSHOT"];
 
 /** The weight of the latest probe in the smoothed round-trip time. */
 const SMOOTHING = 0.125;
@@ -26,10 +21,9 @@ const MAX_DRIFT_MS = 1_000;
 
 export class Prober {
   readonly #context: TransportContext;
-  readonly #name: ProbeName;
   readonly #peerId: bigint;
-  readonly #urls: UrlRotation;
-  #connection: RequestConnection | null = null;
+  readonly #client: PeerClient;
+  #isProbing = false;
   #probeTimer: TimerHandle;
   #reportTimer: TimerHandle;
   #smoothedMs: number | null = null;
@@ -41,14 +35,10 @@ export class Prober {
   #failure: string | null = null;
   #isStopped = false;
 
-  constructor(
-    context: TransportContext,
-    options: { name: ProbeName; peerId: bigint; urls: UrlRotation },
-  ) {
+  constructor(context: TransportContext, options: { peerId: bigint; urls: UrlRotation }) {
     this.#context = context;
-    this.#name = options.name;
     this.#peerId = options.peerId;
-    this.#urls = options.urls;
+    this.#client = new PeerClient(context, options.urls);
     this.#probeTimer = this.#armProbe();
     this.#reportTimer = this.#armReport(UNHEALTHY_REPORT_MS);
   }
@@ -57,51 +47,38 @@ export class Prober {
     this.#isStopped = true;
     this.#probeTimer.cancel();
     this.#reportTimer.cancel();
-    this.#connection?.close();
+    this.#client.close();
   }
 
   #armProbe(): TimerHandle {
     return this.#context.timers.after(this.#context.limits.probeIntervalMs, () => {
       if (this.#isStopped || this.#context.isStopped) return;
       this.#probeTimer = this.#armProbe();
-      this.#probe();
+      if (!this.#isProbing) void this.#probe();
     });
   }
 
   #armReport(delayMs: number): TimerHandle {
     return this.#context.timers.after(delayMs, () => {
       if (this.#isStopped || this.#context.isStopped) return;
-      this.#report();
+      for (const name of PROBE_NAMES) this.#report(name);
       const isHealthy = this.#failure === null && this.#smoothedMs !== null;
       this.#reportTimer = this.#armReport(isHealthy ? HEALTHY_REPORT_MS : UNHEALTHY_REPORT_MS);
     });
   }
 
-  #probe(isRepeated = false): void {
-    const url = this.#urls.pick();
-    if (url === null) {
-      this.#failure = "no usable URL";
-      return;
-    }
-    let connection = this.#connection;
-    if (connection?.isBusy === true) return;
-    if (connection === null || isRepeated || !connection.isUsable || connection.url !== url) {
-      connection?.close();
-      connection = new RequestConnection(this.#context, url);
-      this.#connection = connection;
-    }
-    const { clock, limits, requestHeaders } = this.#context;
+  async #probe(): Promise<void> {
+    const { clock, limits } = this.#context;
     const startedMs = clock.monotonicMs();
-    const head = `GET /raft/probing HTTP/1.1\r\n${requestHeaders}`;
-    connection.send({ head, body: null }, limits.stalledMs, (response, failure) => {
-      if (this.#isStopped) return;
-      if (response !== null) this.#onResponse(response, clock.monotonicMs() - startedMs);
-      else if (failure!.wasStale && !isRepeated) this.#probe(true);
-      else {
-        this.#failure = failure!.reason;
-        this.#urls.failed(url);
-      }
-    });
+    this.#isProbing = true;
+    try {
+      const request = { path: "/raft/probing", isIdempotent: true };
+      const response = await this.#client.sendWithin(limits.stalledMs, request);
+      this.#onResponse(response, clock.monotonicMs() - startedMs);
+    } catch (error) {
+      this.#failure = messageOf(error);
+    }
+    this.#isProbing = false;
   }
 
   #onResponse(response: PeerResponse, roundTripMs: number): void {
@@ -118,10 +95,10 @@ export class Prober {
     this.#driftMs = this.#context.clock.wallMs() - remoteMs - this.#smoothedMs / 2;
   }
 
-  #report(): void {
+  #report(name: string): void {
     const { logger, observer } = this.#context;
     const fields = {
-      "round-tripper-name": this.#name,
+      "round-tripper-name": name,
       "remote-peer-id": idText(this.#peerId),
       rtt: milliseconds(this.#smoothedMs ?? 0),
     };

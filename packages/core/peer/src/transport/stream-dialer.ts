@@ -8,11 +8,11 @@
  * are passed to Raft in one call.
  */
 
-import type { TimerHandle } from "@kvorum/base";
+import type { Socket } from "node:net";
+import { messageOf, type TimerHandle } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { AppendDecoder } from "./append-frames.ts";
-import { ClientConnection, type ConnectionOwner } from "./client-connection.ts";
-import type { ResponseHead } from "./http-response.ts";
+import { dial } from "./dial.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   CLUSTER_ID_MISMATCH,
@@ -23,7 +23,9 @@ import {
 import { isLocalType } from "./message-codec.ts";
 import { MessageDecoder } from "./message-frames.ts";
 import type { PeerStatus } from "./peer-status.ts";
+import { chunksTo } from "./socket-io.ts";
 import { type FrameDecoder, type StreamKind, streamLogName } from "./stream-kind.ts";
+import { ResponseReader, type ResponseSink } from "./stream-response.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 
@@ -42,14 +44,16 @@ export interface StreamDialerOptions {
   readonly connectionRefused: (url: PeerUrl) => void;
 }
 
-export class StreamDialer implements ConnectionOwner {
+export class StreamDialer implements ResponseSink {
   readonly #context: TransportContext;
   readonly #kind: StreamKind;
   readonly #peerId: bigint;
   readonly #urls: UrlRotation;
   readonly #status: PeerStatus;
   readonly #connectionRefused: (url: PeerUrl) => void;
-  #connection: ClientConnection | null = null;
+  #socket: Socket | null = null;
+  /** When the last byte was received. */
+  #lastReadMs = 0;
   /** The URL of the last attempt. */
   #dialled: PeerUrl | null = null;
   #decoder: FrameDecoder | null = null;
@@ -83,32 +87,58 @@ export class StreamDialer implements ConnectionOwner {
 
   stop(): void {
     this.#isStopped = true;
-    this.#timer?.cancel();
-    this.#connection?.close();
-    this.#connection = null;
+    this.#disconnect();
     this.#decoder = null;
   }
 
-  // ---- ConnectionOwner.
+  // ---- The connection.
 
-  opened(): void {
-    const connection = this.#connection!;
-    const { identity, requestHeaders } = this.#context;
-    connection.socket.write(
+  #connect(url: PeerUrl): void {
+    const reader = new ResponseReader(this, this.#context.limits.responseBytes);
+    const onread = chunksTo((chunk) => {
+      if (this.#socket === socket) this.#received(reader, chunk);
+    });
+    const socket: Socket = dial(this.#context, { ...url.target, onread }, url.isTls, () => {
+      if (this.#socket === socket) this.#request(socket, url);
+    });
+    this.#socket = socket;
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      if (this.#socket !== socket) return;
+      this.#close(messageOf(error));
+      // ENOENT means that a Unix socket was removed.
+      const isAbsent = error.code === "ECONNREFUSED" || error.code === "ENOENT";
+      if (error.syscall === "connect" && isAbsent) this.#connectionRefused(url);
+    });
+    const onEnd = (): void => {
+      if (this.#socket === socket) this.#close("EOF");
+    };
+    socket.on("end", onEnd).on("close", onEnd);
+  }
+
+  #disconnect(): void {
+    this.#timer?.cancel();
+    this.#socket?.destroy();
+    this.#socket = null;
+  }
+
+  #request(socket: Socket, url: PeerUrl): void {
+    const { identity, requestHeaders, clock } = this.#context;
+    const lines = Object.entries(requestHeaders).map(([name, value]) => `${name}: ${value}\r\n`);
+    socket.write(
       `GET /raft/stream/${this.#kind}/${identity.localText} HTTP/1.1\r\n` +
-        `Host: ${connection.url.authority}\r\n${requestHeaders}` +
+        `Host: ${url.authority}\r\n${lines.join("")}` +
         `${ACCEPTED_COMMITS_HEADER}: 1\r\nX-Raft-To: ${idText(this.#peerId)}\r\n\r\n`,
       "latin1",
     );
-    this.#watch(connection, this.#context.limits.stalledMs);
+    this.#lastReadMs = clock.monotonicMs();
+    this.#watch();
   }
 
-  responseHead(head: ResponseHead): void {
-    if (head.status !== 200) {
-      this.#rejection = { status: head.status, text: "" };
+  responseHead(status: number, version: string | undefined): void {
+    if (status !== 200) {
+      this.#rejection = { status, text: "" };
       return;
     }
-    const version = head.headers.get("x-server-version");
     if (!speaksStreams(version)) {
       this.#rejection = { status: 200, text: `server version ${version ?? "unknown"}` };
       return;
@@ -141,24 +171,32 @@ export class StreamDialer implements ConnectionOwner {
     }
   }
 
-  responseEnd(): void {
-    if (this.#decoder !== null) this.#connection?.fail("EOF");
+  #received(reader: ResponseReader, chunk: Uint8Array): void {
+    this.#lastReadMs = this.#context.clock.monotonicMs();
+    let failure: string | null = null;
+    try {
+      if (reader.feed(chunk)) failure = "EOF";
+    } catch (error) {
+      failure = messageOf(error);
+    }
+    // Data that preceded the malformed bytes is still valid.
+    if (this.#receivedBytes > 0) this.#deliver(this.#receivedBytes);
+    const rejection = this.#rejection;
+    // A 412 is identified by its body, which may arrive in several chunks.
+    if (rejection !== null && (rejection.status !== 412 || rejection.text.includes("\n"))) {
+      failure = "rejected";
+    }
+    if (failure !== null) this.#close(failure);
   }
 
-  chunkRead(): void {
-    const received = this.#receivedBytes;
-    if (received > 0) this.#deliver(received);
-    if (this.#rejection !== null) this.#rejected(this.#rejection);
-  }
-
-  closed(reason: string): void {
-    const connection = this.#connection;
-    this.#connection = null;
+  /** Closes the connection, reports why, and schedules the next attempt. */
+  #close(reason: string): void {
+    if (this.#isStopped) return;
+    this.#disconnect();
     if (this.#rejection !== null) {
       this.#rejected(this.#rejection);
       return;
     }
-    this.#timer?.cancel();
     const wasStreaming = this.#decoder !== null;
     this.#decoder = null;
     if (wasStreaming) {
@@ -175,7 +213,6 @@ export class StreamDialer implements ConnectionOwner {
       });
     }
     this.#failed(wasStreaming ? "read" : "dial", reason);
-    if (connection?.wasRefused) this.#connectionRefused(connection.url);
   }
 
   // ---- Messages.
@@ -225,31 +262,28 @@ export class StreamDialer implements ConnectionOwner {
       this.#failed("dial", "no usable URL");
       return;
     }
-    this.#connection = new ClientConnection(this.#context, url, this);
+    try {
+      this.#connect(url);
+    } catch (error) {
+      // Treat errors such as unreadable certificates like any other connection failure.
+      this.#failed("dial", messageOf(error));
+    }
   }
 
   /** Fails the connection once it has been idle for too long. */
-  #watch(connection: ClientConnection, delayMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.timers.after(delayMs, () => {
-      if (this.#connection !== connection || connection.isClosed) return;
-      const { clock, limits } = this.#context;
-      const leftMs = connection.lastReadMs + limits.stalledMs - clock.monotonicMs();
-      if (leftMs > 0) this.#watch(connection, leftMs);
-      else this.#giveUp(connection);
-    });
-  }
-
-  /**
-   * Checks for incoming data once more before timing out. If this process was suspended, unread
-   * bytes may be waiting in the kernel.
-   */
-  #giveUp(connection: ClientConnection): void {
-    const { lastReadMs } = connection;
-    this.#timer = this.#context.timers.soon(() => {
-      if (this.#connection !== connection || connection.isClosed) return;
-      if (connection.lastReadMs === lastReadMs) connection.fail("i/o timeout");
-      else this.#watch(connection, this.#context.limits.stalledMs);
+  #watch(): void {
+    const { clock, limits, timers } = this.#context;
+    const lastReadMs = this.#lastReadMs;
+    const leftMs = lastReadMs + limits.stalledMs - clock.monotonicMs();
+    if (leftMs > 0) {
+      this.#timer = timers.after(leftMs, () => this.#watch());
+      return;
+    }
+    // Check for incoming data once more before timing out. If this process was suspended, unread
+    // bytes may be waiting in the kernel.
+    this.#timer = timers.soon(() => {
+      if (this.#lastReadMs === lastReadMs) this.#close("i/o timeout");
+      else this.#watch();
     });
   }
 
@@ -277,19 +311,9 @@ export class StreamDialer implements ConnectionOwner {
     this.#timer = timers.after(Math.max(0, waitMs), () => this.#dial());
   }
 
-  /**
-   * Handles a response that did not open a stream. A 412 is identified by its body, which may
-   * arrive in several chunks.
-   */
+  /** Handles a response that did not open a stream. */
   #rejected(rejection: { status: number; text: string }): void {
-    const connection = this.#connection;
-    if (rejection.status === 412 && connection !== null && !rejection.text.includes("\n")) {
-      if (!connection.isIdle) return;
-    }
-    connection?.close();
-    this.#connection = null;
     this.#rejection = null;
-    this.#timer?.cancel();
     this.#leaveUrl();
     const { logger } = this.#context;
     const text = rejection.text.trim().slice(0, 200);

@@ -40,7 +40,7 @@ export class TransportContext {
   readonly limits: TransportLimits;
   readonly dialTimeoutMs: number;
   /** The headers sent with every request to a Raft path. */
-  readonly requestHeaders: string;
+  readonly requestHeaders: Readonly<Record<string, string>>;
   readonly #sockets = new Set<Socket>();
   readonly #unreachable = new Set<bigint>();
   #isReporting = false;

@@ -8,9 +8,7 @@ export interface PeerUrl {
   readonly text: string;
   readonly isTls: boolean;
   /** Host and port, or the path of a socket. */
-  readonly target:
-    | { readonly host: string; readonly port: number }
-    | { readonly socketPath: string };
+  readonly target: { readonly host: string; readonly port: number } | { readonly path: string };
   /** For the Host header. */
   readonly authority: string;
 }
@@ -22,7 +20,7 @@ export interface PeerUrl {
 export function parsePeerUrl(text: string): PeerUrl | null {
   const socket = /^unix(s?):\/\/([^\0-\x20\x7f]+)$/.exec(text);
   if (socket !== null) {
-    const target = { socketPath: socket[2]! };
+    const target = { path: socket[2]! };
     return { text, isTls: socket[1] === "s", target, authority: "localhost" };
   }
   if (!/^https?:\/\/[^\0-\x20\x7f]+$/.test(text) || !URL.canParse(text)) return null;
