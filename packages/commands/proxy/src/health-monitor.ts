@@ -1,29 +1,61 @@
 /** Monitors members through their `/health` endpoint, for the proxies that do not interpret gRPC. */
 
 import type { Timers } from "@kvorum/base";
-import { type HttpClient, MemberMonitor } from "@kvorum/net";
+import { CertificateError, type HttpClient, MemberMonitor } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
+
+/** A member logs each handshake that it rejects, so the checks of such a member back off. */
+const MAX_SKIPPED_CHECKS = 256;
+/** A single rejection may come from a member that is exiting. */
+const REJECTIONS_BEFORE_WARNING = 3;
 
 export function healthMonitor<Member>(options: {
   readonly members: () => readonly Member[];
   readonly urlOf: (member: Member) => string;
-  readonly client: HttpClient;
+  readonly client: Pick<HttpClient, "send">;
   readonly timers: Timers;
-  readonly log: Logger;
+  readonly log: Pick<Logger, "warn">;
 }): MemberMonitor<Member> {
   const { members, urlOf, client, timers, log } = options;
+  const backoffs = new Map<string, { readonly rejections: number; skips: number }>();
   return new MemberMonitor({
     members,
     timers,
     async isHealthy(member, timeoutMs) {
-      const signal = AbortSignal.timeout(timeoutMs);
-      const response = await client.send(urlOf(member), {
-        isIdempotent: true,
-        path: "/health?exclude=NOSPACE",
-        signal,
-      });
-      return response.status === 200;
+      const endpoint = urlOf(member);
+      const backoff = backoffs.get(endpoint);
+      if (backoff !== undefined && backoff.skips-- > 0) return null;
+      try {
+        const response = await client.send(endpoint, {
+          isIdempotent: true,
+          path: "/health?exclude=NOSPACE",
+          signal: AbortSignal.timeout(timeoutMs),
+        });
+        backoffs.delete(endpoint);
+        return response.status === 200;
+      } catch (error) {
+        if (!isRejection(error as Error)) return false;
+        const rejections = (backoff?.rejections ?? 0) + 1;
+        backoffs.set(endpoint, {
+          rejections,
+          skips: Math.min(2 ** (rejections - 1), MAX_SKIPPED_CHECKS),
+        });
+        if (rejections === REJECTIONS_BEFORE_WARNING)
+          log.warn("cannot check the health of a member", {
+            endpoint,
+            error: (error as Error).message,
+          });
+        return null;
+      }
     },
     onAvoided: (member) => log.warn("avoiding an unhealthy member", { endpoint: urlOf(member) }),
   });
+}
+
+/** Whether the member responded, but the TLS handshake failed or the port does not serve HTTP/1.1. */
+function isRejection(error: NodeJS.ErrnoException): boolean {
+  return (
+    error instanceof CertificateError ||
+    /^(?:ERR_SSL_|HPE_|EPROTO|ECONNRESET|EPIPE)/.test(error.code ?? "")
+  );
 }

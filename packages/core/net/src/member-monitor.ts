@@ -11,8 +11,8 @@ const CHECK_TIMEOUT_MS = 2000;
 
 export interface MemberMonitorOptions<Member> {
   readonly members: () => readonly Member[];
-  /** A rejection means that the member is unhealthy. */
-  readonly isHealthy: (member: Member, timeoutMs: number) => Promise<boolean>;
+  /** Resolves with null if the member cannot be checked. A rejection means that it is unhealthy. */
+  readonly isHealthy: (member: Member, timeoutMs: number) => Promise<boolean | null>;
   readonly onAvoided: (member: Member) => void;
   readonly timers: Timers;
 }
@@ -75,13 +75,13 @@ export class MemberMonitor<Member> {
 
   async #shouldLeave(member: Member): Promise<boolean> {
     const others = this.#options.members().filter((other) => other !== member);
-    if (others.length === 0 || (await this.#check(member))) return false;
+    if (others.length === 0 || (await this.#check(member)) !== false) return false;
     const results = await Promise.all(others.map((other) => this.#check(other)));
     // Check again, because an election may have finished since the first check.
-    return results.includes(true) && !(await this.#check(member)) && !this.#isClosed;
+    return results.includes(true) && (await this.#check(member)) === false && !this.#isClosed;
   }
 
-  async #check(member: Member): Promise<boolean> {
+  async #check(member: Member): Promise<boolean | null> {
     return (
       !this.#isClosed &&
       (await this.#options.isHealthy(member, CHECK_TIMEOUT_MS).catch(() => false))

@@ -28,7 +28,9 @@ const members: readonly FlagSpec[] = [
 const gateway: readonly FlagSpec[] = [
   text("listen-addr", "address to listen on", "127.0.0.1:23790"),
   ...members,
-  text("trusted-ca-file", "CA bundle for verifying endpoints discovered through SRV records"),
+  text("trusted-ca-file", "CA bundle for verifying members in SRV discovery and health checks"),
+  text("cert", "client certificate file for health checks of members that require one"),
+  text("key", "TLS key file for --cert"),
   duration("retry-delay", "delay before retrying a failed endpoint", 60n * SECOND_NS),
 ];
 

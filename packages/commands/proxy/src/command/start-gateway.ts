@@ -1,6 +1,15 @@
 /** `etcd gateway start`. docs/spec/proxies.md 1. */
 
 import { lookup } from "node:dns/promises";
+import { CommandError, type FlagSet } from "@kvorum/command-kit";
+import {
+  keepingLastValid,
+  memoizeLast,
+  type TlsCredentials,
+  TlsInputError,
+  type TlsSettings,
+  watchTlsFiles,
+} from "@kvorum/net";
 import { followEndpoints, initialEndpoints } from "../endpoints/member-endpoints.ts";
 import { parseRemote, type Remote, Remotes } from "../gateway/remotes.ts";
 import { TcpGateway } from "../gateway/tcp-gateway.ts";
@@ -56,6 +65,7 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   const gateway = new TcpGateway({
     ...listen,
     remotes: members,
+    tls: healthCheckTls(flags, source.discoveryCa),
     timers,
     log,
     retryDelayMs: flags.durationMs("retry-delay"),
@@ -79,6 +89,27 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   log.info("ready to proxy client requests", { endpoints: remotes.map(({ address }) => address) });
   return await forEver();
 };
+
+/**
+ * A health check sends no secret and only selects among members that clients verify themselves, so
+ * it also works without a CA. Host names are not checked, because a member's certificate may name
+ * only the gateway.
+ * @throws CommandError if the certificate or the key is unusable.
+ */
+function healthCheckTls(flags: FlagSet, ca: Uint8Array | null): () => TlsSettings {
+  const trust = ca === null ? { isServerVerified: false } : { ca, checkIdentity() {} };
+  const settingsOf = memoizeLast((pair: TlsCredentials) => ({ ...pair, ...trust }));
+  try {
+    const read = watchTlsFiles({
+      certFile: flags.string("cert"),
+      keyFile: flags.string("key"),
+      caFile: "",
+    });
+    return keepingLastValid(() => settingsOf(read()));
+  } catch (error) {
+    throw error instanceof TlsInputError ? new CommandError(1, error.message, error) : error;
+  }
+}
 
 async function addressOf(host: string): Promise<string | null> {
   if (host === "") return "0.0.0.0";

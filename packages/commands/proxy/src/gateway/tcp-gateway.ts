@@ -5,7 +5,13 @@
 
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import type { TimerHandle, Timers } from "@kvorum/base";
-import { HttpClient, listening, listenTcp, type MemberMonitor } from "@kvorum/net";
+import {
+  HttpClient,
+  listening,
+  listenTcp,
+  type MemberMonitor,
+  type TlsSettings,
+} from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import { healthMonitor } from "../health-monitor.ts";
 import { GATEWAY_DIAL_TIMEOUT_MS, GATEWAY_KEEP_ALIVE_MS } from "../limits.ts";
@@ -21,6 +27,8 @@ export interface TcpGatewayOptions {
   readonly remotes: Remotes;
   /** Delay between attempts to reconnect to inactive members. */
   readonly retryDelayMs: number;
+  /** For the health checks of members that use TLS. */
+  readonly tls?: () => TlsSettings;
   readonly timers: Timers;
   readonly log: Logger;
 }
@@ -29,18 +37,22 @@ export class TcpGateway {
   readonly #options: TcpGatewayOptions;
   #servers: readonly Server[] = [];
   readonly #sockets = new Set<Socket>();
-  readonly #client = new HttpClient({ pool: {} });
-  readonly #monitor: MemberMonitor<Remote>;
+  readonly #client: HttpClient;
+  /** Endpoints need no scheme, so a member is checked with the protocol that its clients use. */
+  readonly #monitors: Readonly<Record<"http" | "https", MemberMonitor<Remote>>>;
   #timer: TimerHandle | null = null;
 
   constructor(options: TcpGatewayOptions) {
     this.#options = options;
-    this.#monitor = healthMonitor({
-      ...options,
-      client: this.#client,
-      members: () => options.remotes.all,
-      urlOf: ({ address }) => `http://${address}`,
-    });
+    this.#client = new HttpClient({ pool: {}, tls: options.tls ?? null });
+    const monitor = (scheme: string) =>
+      healthMonitor({
+        ...options,
+        client: this.#client,
+        members: () => options.remotes.all,
+        urlOf: ({ address }) => `${scheme}://${address}`,
+      });
+    this.#monitors = { http: monitor("http"), https: monitor("https") };
   }
 
   /** Resolves with the bound port. @throws the system's error */
@@ -58,7 +70,7 @@ export class TcpGateway {
   /** Stops listening and closes all connections. */
   close(): void {
     this.#timer?.cancel();
-    this.#monitor.close();
+    for (const monitor of Object.values(this.#monitors)) monitor.close();
     this.#client.close();
     for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
@@ -67,7 +79,8 @@ export class TcpGateway {
   async #forward(client: Socket): Promise<void> {
     this.#keep(client);
     const { remotes } = this.#options;
-    for (const remote of this.#monitor.order(remotes.candidates())) {
+    const { http, https } = this.#monitors;
+    for (const remote of http.order(https.order(remotes.candidates()))) {
       let member: Socket;
       try {
         member = await dial(remote);
@@ -83,11 +96,11 @@ export class TcpGateway {
       }
       splice(client, member);
       client.once("data", (bytes: Buffer) => {
-        // The gateway has no certificates with which to check a member that uses TLS.
-        if (bytes[0] === TLS_HANDSHAKE || member.destroyed) return;
+        if (member.destroyed) return;
+        const monitor = bytes[0] === TLS_HANDSHAKE ? https : http;
         member.once(
           "close",
-          this.#monitor.guard(remote, () => member.destroy()),
+          monitor.guard(remote, () => member.destroy()),
         );
       });
       return;
