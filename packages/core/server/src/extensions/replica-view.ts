@@ -169,6 +169,11 @@ export class ReplicaView {
     return this.#member.expectsLeader;
   }
 
+  /** Whether this member is cut off from the leader, or is installing a snapshot. */
+  get isIsolated(): boolean {
+    return this.#member.replica.isolation.state !== "connected";
+  }
+
   /**
    * Calls `callback` once if this member stays cut off from the leader for several election
    * timeouts. Every long wait must then end. Returns a function that unregisters the callback.

@@ -6,6 +6,7 @@
 import { MAX_CNAME_HOPS, MAX_TCP_BYTES, MIN_UDP_BYTES } from "./limits.ts";
 import { resolveAddresses, type Upstream } from "./recursor.ts";
 import type { Protocol, Response } from "./transport/listener.ts";
+import { isHealthQuery } from "./wire/health-query.ts";
 import {
   HEADER_BYTES,
   isRecursionDesired,
@@ -34,6 +35,8 @@ export interface ResponderOptions {
   isAllowed(clientAddress: string): boolean;
   /** Whether the data may be served. If not, names in the zones yield SERVFAIL. */
   isFresh(): boolean;
+  /** Whether agents should prefer another member. */
+  isIsolated(): boolean;
   /** Returns a number from 0 (inclusive) to 1 (exclusive). */
   random(): number;
   onResponse(protocol: Protocol, rcode: Rcode, isTruncated: boolean): void;
@@ -81,6 +84,11 @@ export class Responder {
     const request = { query, protocol, client, maxBytes, recursor };
     if (!isAllowed) return this.#finish(request, "REFUSED");
     if (query.error !== null) return this.#finish(request, query.error);
+    // Health queries are not counted as responses.
+    if (isHealthQuery(query.question))
+      return new ResponseWriter(query, maxBytes).finish(
+        options.isIsolated() ? "SERVFAIL" : "NOERROR",
+      );
     try {
       const response = this.#resolve(request, query.question);
       return response instanceof Promise

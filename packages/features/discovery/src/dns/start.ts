@@ -59,6 +59,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     },
     isAllowed,
     isFresh: () => maxStaleMs === 0 || host.replica.leaderSilenceMs <= maxStaleMs,
+    isIsolated: () => !index.view.isLoaded || host.replica.isIsolated,
     random: Math.random,
     onResponse(protocol, rcode, isTruncated) {
       metrics.responses.child(protocol, rcode).increment();

@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Client, grpcConnector, kv, WatchConnection } from "@kvorum/client";
@@ -12,6 +14,7 @@ import {
   clusterPrograms,
   freePorts,
   HANG_LIMIT_MS,
+  OpensslCa,
   pause,
   repositoryRoot,
   TemporaryDirectory,
@@ -19,6 +22,7 @@ import {
 } from "@kvorum/testkit";
 
 const KEY = Buffer.from("a");
+const rotation = (first: number) => [0, 1, 2].map((step) => (first + step) % 3);
 const local = (port: number) => `http://127.0.0.1:${port}`;
 
 function request(url: string, init: RequestInit = {}): Promise<Response> {
@@ -38,31 +42,78 @@ async function serve(
   const closed = once(child, "close");
   t.after(() => child.kill("SIGKILL") && closed);
   const isListening = () =>
-    request(`${local(port!)}/version`).then(
-      () => true,
-      () => false,
-    );
+    new Promise<boolean>((resolve) => {
+      const socket = connect(port!, "127.0.0.1", () => socket.destroy());
+      socket.on("error", () => {}).on("close", (hadError) => resolve(!hadError));
+    });
   await until(isListening, { limitMs: HANG_LIMIT_MS, what: child.spawnargs.join(" ") });
   return local(port!);
 }
 
+async function register(consulUrl: string, Address: string): Promise<void> {
+  const body = JSON.stringify({
+    Node: "n2",
+    Address,
+    Service: { Service: "web", Address, Port: 80 },
+  });
+  const response = await request(`${consulUrl}/v1/catalog/register`, { method: "PUT", body });
+  assert.equal(response.status, 200);
+}
+
+function untilResolved(port: number, name: string, address: string): Promise<void> {
+  const resolver = new Resolver({ timeout: 3000, tries: 1 });
+  resolver.setServers([`127.0.0.1:${port}`]);
+  return until(async () => String(await resolver.resolve4(name).catch(String)) === address, {
+    limitMs: HANG_LIMIT_MS,
+    what: `${name} at ${address}`,
+  });
+}
+
 for (const fault of ["cut off", "frozen"] as const) {
   test(`waits leave a member that is ${fault}`, { timeout: 4 * HANG_LIMIT_MS }, async (t) => {
+    const directory = TemporaryDirectory.create({ name: "proxy" });
+    t.after(() => directory.remove());
+    const ca = new OpensslCa(directory.path);
+    const { cert, key } = ca.issue({
+      name: "a",
+      commonName: "a",
+      alternativeNames: "IP:127.0.0.1",
+    });
+    const tls = { ca: readFileSync(ca.cert), cert: readFileSync(cert), key: readFileSync(key) };
     const cluster = await Cluster.start({
       programs: clusterPrograms(["kvorum", "kvorum", "kvorum"]),
       peerLink: {},
     });
     t.after(() => cluster.dispose());
-    const consulUrls = (await freePorts(3)).map(local);
+    const consulUrls = (await freePorts(4)).map(local);
+    const dnsPorts = await freePorts(4);
+    const tlsUrls = (await freePorts(3)).map((port) => `https://127.0.0.1:${port}`);
+    const discoveryFlags = (i: number) => [
+      `--listen-consul-urls=${consulUrls[i]}`,
+      `--listen-dns-urls=udp://127.0.0.1:${dnsPorts[i]}`,
+      "--dns-domain=consul",
+    ];
+    const otherSite = await Cluster.start({
+      programs: clusterPrograms(["kvorum"]),
+      flags: discoveryFlags(3),
+    });
+    t.after(() => otherSite.dispose());
+    const otherUrl = otherSite.members[0]!.clientUrl;
     for (const [i, member] of cluster.members.entries()) {
       await member.kill();
-      member.flags = ["--enable-v2", "--enable-plain-api", `--listen-consul-urls=${consulUrls[i]}`];
+      member.flags = [
+        "--enable-v2",
+        "--enable-plain-api",
+        ...discoveryFlags(i),
+        `--listen-client-urls=${member.clientUrl},${tlsUrls[i]}`,
+        `--cert-file=${cert}`,
+        `--key-file=${key}`,
+        `--trusted-ca-file=${ca.cert}`,
+      ];
       member.launch();
     }
     await cluster.allServing();
     const urls = cluster.members.map(({ clientUrl }) => clientUrl);
-    const directory = TemporaryDirectory.create({ name: "proxy" });
-    t.after(() => directory.remove());
     const httpProxy = await serve(t, "etcd", (address) => [
       "--proxy=on",
       `--data-dir=${directory.path}`,
@@ -79,7 +130,27 @@ for (const fault of ["cut off", "frozen"] as const) {
     await cluster.moveLeader(healthy);
     const agentConfig = join(directory.path, "agent.json");
     writeFileSync(agentConfig, JSON.stringify({ node: "n1", address: "127.0.0.1" }));
-    const [gateway, grpcProxy, agent] = await Promise.all([
+    const victimFirst = rotation(index);
+    const [dnsAgent, tlsGateway, gateway, grpcProxy, agent] = await Promise.all([
+      serve(t, "kvorum", (address) => [
+        "agent",
+        `--endpoints=${otherUrl}`,
+        // Several imports make it likely that one of them watches the victim.
+        ...victimFirst.map(
+          (first) => `--import=main${first}=${rotation(first).map((i) => urls[i])}`,
+        ),
+        `--dns-servers=${victimFirst.map((i) => `127.0.0.1:${dnsPorts[i]}`)}`,
+        `--dns-listen=${address}`,
+      ]),
+      serve(t, "etcd", (address) => [
+        "gateway",
+        "start",
+        `--endpoints=${tlsUrls}`,
+        `--listen-addr=${address}`,
+        `--trusted-ca-file=${ca.cert}`,
+        `--cert=${cert}`,
+        `--key=${key}`,
+      ]),
       serve(t, "etcd", (address) => [
         "gateway",
         "start",
@@ -94,7 +165,8 @@ for (const fault of ["cut off", "frozen"] as const) {
       ]),
       serve(t, "kvorum", (address) => [
         "agent",
-        `--endpoints=${urls}`,
+        `--endpoints=${victimFirst.map((i) => urls[i])}`,
+        ...victimFirst.map((i) => `--import=other${i}=${otherUrl}`),
         `--config=${agentConfig}`,
         `--consul-servers=${victimConsul},${healthyConsul}`,
         `--consul-listen=${address}`,
@@ -105,6 +177,23 @@ for (const fault of ["cut off", "frozen"] as const) {
       (endpoints) =>
         new Client({ endpoints, connect: grpcConnector({ tls: null }), probesLiveness: true }),
     );
+    const endpoints = [tlsGateway.replace("http", "https")];
+    for (let i = 0; i < 3; i++)
+      clients.push(new Client({ endpoints, connect: grpcConnector({ tls }) }));
+    /** Waits until a new address reaches the agent's DNS, and the imports in both directions. */
+    const publish = async (address: string): Promise<void> => {
+      await Promise.all([register(healthyConsul, address), register(consulUrls[3]!, address)]);
+      await Promise.all([
+        untilResolved(Number(new URL(dnsAgent).port), "web.service.consul", address),
+        ...victimFirst.map((i) =>
+          untilResolved(dnsPorts[3]!, `web.service.main${i}.consul`, address),
+        ),
+        ...victimFirst.map((i) =>
+          untilResolved(dnsPorts[victimFirst[1]!]!, `web.service.other${i}.consul`, address),
+        ),
+      ]);
+    };
+    await publish("127.0.1.1");
     const watches = [];
     for (const client of clients) {
       t.after(() => client.close());
@@ -142,6 +231,7 @@ for (const fault of ["cut off", "frozen"] as const) {
     else cluster.links.isolate(victim);
     await request(`${healthyConsul}/v1/kv/a`, { method: "PUT", body: "new" });
     await (await healthy.control()).invoke("KV/Put", { key: KEY });
+    await publish("127.0.1.2");
     for (const responses of watches) while ((await responses.next()).value.events.length === 0);
     assert.equal(await (await forwarded[0]!).text(), "new");
     assert.equal((await forwarded[1]!).status, 200);

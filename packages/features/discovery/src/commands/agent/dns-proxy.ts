@@ -1,15 +1,18 @@
 /** Serves DNS on this host by forwarding each query to a member. */
 
 import { setImmediate as nextIteration } from "node:timers/promises";
-import type { HostPort } from "@kvorum/catalog";
+import { formatAddress, type HostPort } from "@kvorum/catalog";
 import { systemTimers } from "@kvorum/client";
+import { MemberMonitor } from "@kvorum/net";
 import { MIN_UDP_BYTES } from "../../dns/limits.ts";
 import { Forwarder } from "../../dns/transport/forwarder.ts";
 import { listen } from "../../dns/transport/listen.ts";
 import type { Listener, Protocol, Response } from "../../dns/transport/listener.ts";
 import { TcpConnections } from "../../dns/transport/tcp-listener.ts";
+import { healthQuery } from "../../dns/wire/health-query.ts";
 import { parseQuery } from "../../dns/wire/query.ts";
-import { ResponseWriter } from "../../dns/wire/response-writer.ts";
+import { ResponseWriter, rcodeOf } from "../../dns/wire/response-writer.ts";
+import type { Log } from "./retry.ts";
 
 /**
  * @param isAllowed - members see the agent's address, so they cannot filter its clients.
@@ -19,8 +22,20 @@ export async function listenDnsProxy(
   address: HostPort,
   servers: readonly HostPort[],
   isAllowed: (client: string) => boolean,
+  log: Log,
 ): Promise<Listener> {
-  const forwarder = new Forwarder(servers, systemTimers);
+  const monitor = new MemberMonitor({
+    members: () => servers,
+    async isHealthy(server): Promise<boolean | null> {
+      const response = await forwarder.attempt(server, healthQuery(), "udp");
+      const rcode = response && rcodeOf(response);
+      return rcode === "REFUSED" ? null : rcode === "NOERROR";
+    },
+    onAvoided: (server) =>
+      log(`DNS: avoiding ${formatAddress(server)}, which has no leader or does not respond`),
+    timers: systemTimers,
+  });
+  const forwarder = new Forwarder(servers, systemTimers, monitor);
   const respond = (message: Buffer, protocol: Protocol, client: string): Response => {
     const query = parseQuery(message);
     if (query === null) return null;
@@ -46,6 +61,7 @@ export async function listenDnsProxy(
   return {
     port: listener.port,
     close() {
+      monitor.close();
       forwarder.close();
       return listener.close();
     },

@@ -46,7 +46,9 @@ export async function startProxies(
     }
     if (dnsServers.length > 0) {
       const isAllowed = clientFilter(DEFAULT_NETWORKS.map(parseNetwork));
-      await bind("dns-listen", "DNS", (address) => listenDnsProxy(address, dnsServers, isAllowed));
+      await bind("dns-listen", "DNS", (address) =>
+        listenDnsProxy(address, dnsServers, isAllowed, log),
+      );
     }
   } catch (error) {
     await close();

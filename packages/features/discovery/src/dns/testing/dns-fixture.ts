@@ -33,6 +33,7 @@ export class DnsFixture {
       },
       isAllowed: clientFilter([{ address: "10.0.0.0", prefixLength: 8 }]),
       isFresh: () => this.isFresh,
+      isIsolated: () => false,
       random: () => random.nextUint32() / 2 ** 32,
       onResponse() {},
       onError(error) {

@@ -8,6 +8,7 @@ import { createSocket } from "node:dgram";
 import { connect, isIP } from "node:net";
 import type { Timers } from "@kvorum/base";
 import type { HostPort } from "@kvorum/catalog";
+import type { MemberMonitor } from "@kvorum/net";
 import {
   MAX_FORWARDED_QUERIES,
   MAX_FORWARDED_QUERIES_PER_CLIENT,
@@ -28,6 +29,7 @@ type Send = (
 export class Forwarder {
   readonly #servers: readonly HostPort[];
   readonly #timers: Timers;
+  readonly #monitor: MemberMonitor<HostPort> | undefined;
   /** Cancels each attempt that is in flight. */
   readonly #attempts = new Set<() => void>();
   readonly #countsByClient = new Map<string, number>();
@@ -35,7 +37,9 @@ export class Forwarder {
   #preferred = 0;
   #isClosed = false;
 
-  constructor(servers: readonly HostPort[], timers: Timers) {
+  /** @param monitor - if the servers are members, puts the unhealthy ones last. */
+  constructor(servers: readonly HostPort[], timers: Timers, monitor?: MemberMonitor<HostPort>) {
+    this.#monitor = monitor;
     this.#servers = servers;
     this.#timers = timers;
   }
@@ -49,13 +53,19 @@ export class Forwarder {
     if (this.#attempts.size >= MAX_FORWARDED_QUERIES || count >= MAX_FORWARDED_QUERIES_PER_CLIENT)
       return null;
     this.#countsByClient.set(client, count + 1);
-    const first = this.#preferred;
+    const servers = [
+      ...this.#servers.slice(this.#preferred),
+      ...this.#servers.slice(0, this.#preferred),
+    ];
     let response: Buffer | null = null;
-    for (let step = 0; step < this.#servers.length && !this.#isClosed; step++) {
-      const index = (first + step) % this.#servers.length;
-      response = (await this.#attempt(this.#servers[index]!, query, protocol)) ?? response;
+    for (const server of this.#monitor?.order(servers) ?? servers) {
+      if (this.#isClosed) break;
+      // An attempt times out soon, so it need not be abandoned.
+      const unregister = this.#monitor?.guard(server, () => {});
+      response = (await this.attempt(server, query, protocol)) ?? response;
+      unregister?.();
       if (response === null || ["SERVFAIL", "REFUSED"].includes(rcodeOf(response))) continue;
-      this.#preferred = index;
+      this.#preferred = this.#servers.indexOf(server);
       break;
     }
     const remaining = this.#countsByClient.get(client)! - 1;
@@ -69,7 +79,8 @@ export class Forwarder {
     for (const cancel of this.#attempts) cancel();
   }
 
-  #attempt(server: HostPort, query: Query, protocol: Protocol): Promise<Buffer | null> {
+  /** Queries one server. Returns null if it does not respond. */
+  attempt(server: HostPort, query: Query, protocol: Protocol): Promise<Buffer | null> {
     const message = Buffer.from(query.message);
     message.writeUInt16BE(randomInt(0x1_0000));
     const questionEnd = query.question?.end ?? HEADER_BYTES;
