@@ -7,6 +7,9 @@
  * written, and only one slice is in flight at a time. A slice is not started if it would take more
  * than half of the free disk space.
  *
+ * Under bulk writes the fill is suspended, because it would double the I/O to save a negligible part
+ * of each sync. When they stop, a segment that was not filled is replaced early.
+ *
  * Failures here are harmless. take() returns null, and the segment cut then creates the file itself
  * or reports the error.
  */
@@ -18,6 +21,12 @@ import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
 
 /** Sync after this many slices, to spread out the I/O. */
 const SLICES_PER_SYNC = 8;
+
+/** The moving average of the batch size above which the fill is suspended. */
+const BULK_BATCH_BYTES = 256 << 10;
+const AVERAGED_BATCHES = 16;
+/** How far each batch advances the fill, at least, while the current segment awaits replacement. */
+const OVERDUE_STEP_BYTES = 64 << 10;
 
 const zeros = new Uint8Array(WAL_FILL_SLICE_BYTES);
 
@@ -33,10 +42,24 @@ export class SegmentPreparer {
   #isBusy = false;
   #isComplete = false;
   #hasFailed = false;
+  #averageBatchBytes = 0;
+  #wasSuspended = false;
+  /** Whether the current segment was not filled because of bulk writes. */
+  #isOverdue = false;
 
   constructor(options: { fileSystem: FileSystem; directory: string }) {
     this.#fileSystem = options.fileSystem;
     this.#directory = options.directory;
+  }
+
+  /** Call for each batch that is written to the log. */
+  observe(batchBytes: number): void {
+    this.#averageBatchBytes += (batchBytes - this.#averageBatchBytes) / AVERAGED_BATCHES;
+  }
+
+  /** Whether the log should move to the next segment before the current one is full. */
+  get wantsCut(): boolean {
+    return this.#isOverdue && this.#isComplete;
   }
 
   /**
@@ -45,7 +68,12 @@ export class SegmentPreparer {
    * `roomBytes`.
    */
   advance(next: { readonly allowedBytes: number; readonly roomBytes: number }): void {
-    this.#allowedBytes = next.allowedBytes;
+    if (this.#averageBatchBytes > BULK_BATCH_BYTES) {
+      this.#wasSuspended = true;
+      return;
+    }
+    const leastBytes = this.#isOverdue ? this.#allowedBytes + OVERDUE_STEP_BYTES : 0;
+    this.#allowedBytes = Math.max(next.allowedBytes, leastBytes);
     this.#roomBytes = next.roomBytes;
     if (!this.#isBusy && !this.#isComplete && !this.#hasFailed) this.#step();
   }
@@ -57,6 +85,8 @@ export class SegmentPreparer {
   take(): OpenFile | null {
     const file = this.#isComplete ? this.#file : null;
     if (file === null) this.#abandon();
+    this.#isOverdue = file === null && this.#wasSuspended;
+    this.#wasSuspended = false;
     this.#file = null;
     this.#filledBytes = 0;
     this.#unsyncedSlices = 0;

@@ -219,7 +219,7 @@ test("the first segment is preallocated small, and each later one doubles in siz
   assert.ok(first > 4_000_000 && first < 4_001_000, `${first} bytes`);
   const lengths: number[] = [];
   for (let index = 1; names(disk).filter((name) => name.endsWith(".wal")).length < 4; index++) {
-    save(wal, [entry(index, 1, 500_000)], null);
+    save(wal, [entry(index, 1, 250_000)], null);
     for (let i = 0; i < 40; i++) await Promise.resolve();
     const last = names(disk)
       .filter((name) => name.endsWith(".wal"))
@@ -249,6 +249,23 @@ test("the next segment is zero-filled in advance", async () => {
   for (let i = 0; i < 20; i++) await Promise.resolve();
   assert.ok(names(disk).includes("1.tmp"));
   wal.close();
+});
+
+test("bulk writes suspend zero-filling, and small writes soon get a filled segment", async () => {
+  const disk = freshDisk();
+  const wal = create(disk, 3_000_000);
+  let index = 0;
+  const tailBytesAfter = async (count: number, bytes: number): Promise<number> => {
+    while (count-- > 0) {
+      save(wal, [entry(++index, 1, bytes)], null);
+      for (let i = 0; i < 40; i++) await Promise.resolve();
+    }
+    return content(disk, names(disk).findLast((name) => name.endsWith(".wal"))!).length;
+  };
+  assert.ok((await tailBytesAfter(10, 1_000_000)) < 1_100_000);
+  assert.equal(await tailBytesAfter(80, 10), 3_000_000);
+  wal.close();
+  assert.equal(open(disk).entries.length, index);
 });
 
 test("a second open is rejected while the WAL is locked", () => {

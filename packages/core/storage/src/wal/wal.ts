@@ -262,7 +262,7 @@ export class Wal {
    * prefer `syncAsync` in that case.
    */
   get isCutDue(): boolean {
-    return this.#offset + this.#writer.length >= this.#roomBytes;
+    return this.#offset + this.#writer.length >= this.#roomBytes || this.#preparer.wantsCut;
   }
 
   /** The log's fatal error, or null. */
@@ -461,7 +461,8 @@ export class Wal {
     if (writer.bytes.length > WAL_RETAINED_BUFFER_BYTES) {
       writer.exchange(new Uint8Array(INITIAL_BUFFER_BYTES));
     } else writer.clear();
-    if (this.#offset >= this.#roomBytes) this.#planCut();
+    this.#preparer.observe(length);
+    if (this.isCutDue) this.#planCut();
   }
 
   #measured(startMs: number): void {
