@@ -125,7 +125,7 @@ export const PAGES_BLOCKS = 8;
 export const PAGES_BRANCHES = 1024;
 
 /** Bytes per arena chunk of an open batch. A larger value gets a dedicated allocation. */
-export const BATCH_CHUNK_BYTES = 256 << 10;
+export const BATCH_CHUNK_BYTES = 2 << 20;
 
 /**
  * Maximum size in bytes of a snapshot file that can be read. The files that etcd writes stay below

@@ -2,7 +2,7 @@
  * Reads fields of known length from a stream of arbitrarily split chunks.
  *
  * A field within one chunk is returned as a view of that chunk. A field that spans chunks is copied
- * into a separate buffer, which grows with the bytes received rather than the declared length. A
+ * into a separate buffer, which beyond 2 MiB grows with the bytes received, not the declared length. A
  * view keeps its whole chunk in memory. That is acceptable because a socket chunk holds at most 64
  * KiB, and consists mostly of entries that the Raft log retains for about as long anyway.
  */
@@ -14,7 +14,8 @@ export class FrameError extends Error {
   override readonly name = "FrameError";
 }
 
-const FIRST_GATHERED_BYTES = 64 * 1024;
+/** Holds the largest entry under the default request size limit, which then needs no second copy. */
+const FIRST_GATHERED_BYTES = 2 << 20;
 const TWO_32 = 0x1_0000_0000;
 
 export class FrameCursor {
@@ -90,7 +91,7 @@ export class FrameCursor {
     if (gathered !== null && held + count <= gathered.length) return gathered;
     let capacity = gathered === null ? FIRST_GATHERED_BYTES : gathered.length * 2;
     while (capacity < held + count) capacity *= 2;
-    const grown = new Uint8Array(Math.min(length, capacity));
+    const grown = new Uint8Array(Buffer.allocUnsafeSlow(Math.min(length, capacity)).buffer);
     if (gathered !== null) grown.set(gathered.subarray(0, held));
     this.#gathered = grown;
     return grown;

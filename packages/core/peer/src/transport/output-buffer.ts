@@ -17,7 +17,7 @@ import type { DirectWriter } from "./socket-io.ts";
 const CHUNK_HEAD_BYTES = 10;
 const FIRST_CAPACITY_BYTES = 16 * 1024;
 /** Maximum capacity retained for the next event-loop iteration. A larger buffer is released. */
-const KEPT_CAPACITY_BYTES = 1024 * 1024;
+const KEPT_CAPACITY_BYTES = 8 << 20;
 const TWO_32 = 0x1_0000_0000;
 const HEX_DIGITS = Buffer.from("0123456789abcdef", "latin1");
 

@@ -7,7 +7,7 @@
 import { BATCH_CHUNK_BYTES } from "../limits.ts";
 import { CHECKSUM_BYTES, writeChecksum } from "./stored-value.ts";
 
-const SPARE_CHUNKS = 16;
+const SPARE_CHUNKS = 6;
 
 export class ValueArena {
   #chunk: Uint8Array = new Uint8Array(0);
