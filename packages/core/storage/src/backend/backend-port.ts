@@ -14,6 +14,11 @@ export interface ScanRange {
   readonly start: Uint8Array;
   /** The exclusive end key. If null, the scan continues to the end of the bucket. */
   readonly end: Uint8Array | null;
+  /**
+   * Set if the caller uses only the lengths of the values in bucket `key`. Large values may then be
+   * left unread and unverified, and have arbitrary contents.
+   */
+  readonly needsOnlyLengths?: boolean;
 }
 
 /** Scan callback; returns false to stop. `key` and `value` are valid only during the call. */

@@ -25,7 +25,7 @@ import { bucketSeeds } from "./stored-value.ts";
 
 /** A record in its stored format. The value is valid until the cursor moves. */
 export interface ScannedPair extends StoredPair {
-  /** True if the checksum is known to match. Otherwise the caller must verify it. */
+  /** True if the checksum is known to match or the value was not read. Otherwise, verify it. */
   readonly isVerified?: boolean;
 }
 
@@ -112,7 +112,8 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   next(): IteratorResult<ScannedPair> {
     if (!this.advance()) return DONE;
     const { keyStart } = this;
-    const isVerified = this.#isLeafVerified && this.bytes === this.#leaves;
+    const isVerified =
+      this.bytes === this.#leaves ? this.#isLeafVerified : this.#range.needsOnlyLengths === true;
     const key = new Uint8Array(this.keyEnd - keyStart);
     for (let i = 0; i < key.length; i++) key[i] = this.#leaves[keyStart + i]!;
     const value = this.bytes.subarray(this.start, this.end);
@@ -249,6 +250,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       this.#overflow = new Uint8Array(end + (end >>> 2));
     }
     const bytes = this.#overflow.subarray(0, end);
+    if (this.#range.needsOnlyLengths === true) return bytes.subarray(PAGE_HEADER_BYTES);
     this.#file.read(bytes, offset);
     if (!isPage(bytes, 0, page, OVERFLOW_PAGE)) throw this.#corrupt(page);
     return bytes.subarray(PAGE_HEADER_BYTES);

@@ -18,6 +18,7 @@ import {
   ENGINE_MAP_MIN_BYTES,
   ENGINE_READERS,
 } from "../limits.ts";
+import type { ScanRange } from "./backend-port.ts";
 import type { Batch } from "./batch.ts";
 import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
 import { RevisionCursor, type ScannedPair } from "./lmdb-cursor.ts";
@@ -151,7 +152,7 @@ export class LmdbEngine {
    */
   pairs(
     bucket: BucketName,
-    range: { start: Uint8Array; end: Uint8Array | null },
+    range: ScanRange,
     transaction: ReadTransaction | null,
   ): Iterator<ScannedPair, unknown, undefined> {
     if (bucket === "key") return this.#revisionCursor(range, transaction);
@@ -164,7 +165,7 @@ export class LmdbEngine {
   }
 
   #revisionCursor(
-    range: { start: Uint8Array; end: Uint8Array | null },
+    range: ScanRange,
     transaction: ReadTransaction | null,
     buffer?: Uint8Array,
   ): RevisionCursor {

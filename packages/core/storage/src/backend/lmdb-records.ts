@@ -71,7 +71,7 @@ export class LmdbRecords {
     const expected = isWhole ? (counts?.[bucket] ?? engine.count(bucket)) : -1;
     let count = 0;
     let previous: Uint8Array | null = null;
-    const stored = engine.pairs(bucket, { start: from, end: to }, transaction);
+    const stored = engine.pairs(bucket, { ...range, start: from, end: to }, transaction);
     /**
      * Adjacent records whose long keys share a prefix. They must be sorted, because LMDB does not
      * order them by their full keys.

@@ -85,12 +85,12 @@ export class BboltStream {
   }
 
   /**
-   * Opens the stream. Rejects with a CorruptionError if any record is corrupt, so that no part of a
-   * corrupt store is sent.
+   * Opens the stream. Rejects with a CorruptionError if the first scan, which skips large values, finds
+   * a corrupt record. `read` verifies every record before it returns any of its bytes.
    */
   static async open(options: ExportOptions): Promise<BboltStream> {
     const layout = new BboltEncoder(null);
-    for (const _ of addBuckets(layout, options)) await yieldOrAbort(options);
+    for (const _ of addBuckets(layout, options, true)) await yieldOrAbort(options);
     options.signal?.throwIfAborted();
     const metaPages = layout.end();
     return new BboltStream(options, metaPages, layout.sizeBytes);
@@ -140,7 +140,11 @@ export class BboltStream {
 }
 
 /** Adds all exported buckets to the encoder. Yields after each slice of a large bucket. */
-function* addBuckets(encoder: BboltEncoder, options: ExportOptions): Generator<void, void> {
+function* addBuckets(
+  encoder: BboltEncoder,
+  options: ExportOptions,
+  needsOnlyLengths = false,
+): Generator<void, void> {
   const view = exportedView(options.view);
   for (const bucket of exportedBuckets) {
     encoder.beginBucket(utf8ToBytes(bucket));
@@ -149,9 +153,9 @@ function* addBuckets(encoder: BboltEncoder, options: ExportOptions): Generator<v
       let count = 0;
       let bytes = 0;
       let next: Uint8Array | null = null;
-      view.scan(bucket, { start, end: null }, (key, value) => {
+      view.scan(bucket, { start, end: null, needsOnlyLengths }, (key, value) => {
         count++;
-        bytes += value.length;
+        if (!needsOnlyLengths) bytes += value.length;
         if (key.length > MAX_KEY_BYTES) throw tooLong(options.path, bucket, key);
         encoder.add(key, value);
         if (count < PAIRS_PER_SLICE && bytes < BYTES_PER_SLICE) return true;
