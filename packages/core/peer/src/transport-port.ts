@@ -72,7 +72,8 @@ export interface SnapshotBody {
   readonly sizeBytes: number;
   /** The database format. If absent, it is bbolt, which every member accepts. */
   readonly format?: string;
-  read(offset: number, length: number): Uint8Array;
+  /** @param buffer - may receive the bytes instead of a new array. */
+  read(offset: number, length: number, buffer?: Uint8Array): Uint8Array;
   close(): void;
 }
 

@@ -39,7 +39,8 @@ export interface ExportedDatabase {
   readonly sizeBytes: number;
   /** The file format; bbolt if absent. */
   readonly format?: string;
-  read(offset: number, length: number): Uint8Array;
+  /** @param buffer - receives the bytes instead of a new array. */
+  read(offset: number, length: number, buffer?: Uint8Array): Uint8Array;
   /** Releases the store and removes the temporary file, if any. */
   close(): void;
 }
@@ -94,7 +95,7 @@ async function writeDatabase(
       ...describe(view),
       keyspace: readKeyspaceImage(view),
       sizeBytes,
-      read: (offset, length) => file.read(offset, length),
+      read: (offset, length, buffer) => file.read(offset, length, buffer),
       close: () => {
         file.close();
         fileSystem.remove(path);
@@ -106,7 +107,7 @@ async function writeDatabase(
 }
 
 /**
- * Like `exportDatabase`, but in LMDB format, for Kvorum peers. Rejects with a CorruptionError if
+ * Like `exportDatabase`, but in LMDB format, for Kvorum peers. `read` throws a CorruptionError if
  * the store is corrupt.
  */
 export async function copyDatabase(
@@ -115,7 +116,7 @@ export async function copyDatabase(
   signal: AbortSignal,
 ): Promise<ExportedDatabase> {
   signal.throwIfAborted();
-  const copy = await copies.open(disk.backend, temporaryPath(disk), signal);
+  const copy = await copies.open(disk.backend, temporaryPath(disk));
   try {
     signal.throwIfAborted();
     return {
@@ -123,7 +124,7 @@ export async function copyDatabase(
       keyspace: null,
       format: copies.format,
       sizeBytes: copy.sizeBytes,
-      read: (offset, length) => copy.read(offset, length),
+      read: (offset, length, buffer) => copy.read(offset, length, buffer),
       close: () => copy.close(),
     };
   } catch (error) {

@@ -195,7 +195,15 @@ export class OutgoingSnapshots {
       const body: SnapshotBody = {
         sizeBytes: database.sizeBytes,
         ...(database.format === undefined ? {} : { format: database.format }),
-        read: (offset, length) => database.read(offset, length),
+        read: (offset, length, buffer) => {
+          try {
+            return database.read(offset, length, buffer);
+          } catch (error) {
+            // A StorageError fails only the transfer. Corruption also stops the member.
+            if (!(error instanceof StorageError)) this.#options.failed(error);
+            throw error;
+          }
+        },
         close: () => {
           if (!isOpen) return;
           isOpen = false;

@@ -37,6 +37,8 @@ export class SnapshotSender {
   readonly #client: PeerClient;
   readonly #url: PeerUrl | null;
   readonly #startedMs: number;
+  /** Reused once the socket has released it. A new buffer for each chunk causes full GCs. */
+  readonly #buffer = new Uint8Array(PIECE_BYTES);
   #offset = 0;
   #timer: TimerHandle | null = null;
   #hasResponse = false;
@@ -105,7 +107,7 @@ export class SnapshotSender {
     }
     let chunk: Uint8Array;
     try {
-      chunk = body.read(this.#offset, Math.min(PIECE_BYTES, missing));
+      chunk = body.read(this.#offset, Math.min(PIECE_BYTES, missing), this.#buffer);
     } catch (error) {
       this.#fail(`read the database: ${messageOf(error)}`);
       return;

@@ -17,8 +17,11 @@ import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 
 /**
  * If less than this fraction of the file is in use, a compact copy is sent instead of the live
- * file, provided that there is enough disk space.
+ * file, provided that there is enough disk space. Otherwise, writing the copy would take longer than
+ * sending the free pages.
  */
+const SPARSE_SHARE_IN_USE = 0.5;
+/** While this fraction of a pinned file is in use, the file is growing because of new data. */
 const MIN_SHARE_IN_USE = 0.8;
 
 /**
@@ -31,7 +34,7 @@ class PagesPin {
   readonly #path: string;
   #hasExpired = false;
 
-  constructor(store: OpenLmdbStore) {
+  constructor(store: OpenLmdbStore, onExpiry: () => void) {
     const { records } = store;
     const view = store.openView();
     const start = store.sizeBytes;
@@ -42,6 +45,7 @@ class PagesPin {
       const { sizeBytes, sizeInUseBytes } = store;
       if (sizeBytes - start <= maxGrowth || sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE) return;
       this.#hasExpired = true;
+      onExpiry();
       this.close();
     };
     this.#path = store.files.path;
@@ -67,6 +71,7 @@ export class LmdbFileWork {
   #last: Promise<void> | null = null;
   /** The running or queued defragmentation. */
   #defragmentation: Promise<void> | null = null;
+  #hasPinExpired = false;
 
   constructor(store: OpenLmdbStore, commits: LmdbCommits) {
     this.#store = store;
@@ -201,7 +206,9 @@ export class LmdbFileWork {
     try {
       const content = readLmdbFile(file);
       const view = store.openView();
-      const pin = new PagesPin(store);
+      const pin = new PagesPin(store, () => {
+        this.#hasPinExpired = true;
+      });
       const close = (): void => {
         pin.close();
         file.close();
@@ -224,7 +231,8 @@ export class LmdbFileWork {
   async #tryCompactCopy(path: string): Promise<StoreCopy | null> {
     const { files, lifetime, records, sizeBytes, sizeInUseBytes } = this.#store;
     const { fileSystem } = files;
-    if (sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE) return null;
+    const share = this.#hasPinExpired ? MIN_SHARE_IN_USE : SPARSE_SHARE_IN_USE;
+    if (sizeInUseBytes >= sizeBytes * share) return null;
     if (!hasCapacity(fileSystem, { path, sizeBytes: sizeInUseBytes })) return null;
     this.#commits.isPaused = false;
     this.#commits.beginWanted();

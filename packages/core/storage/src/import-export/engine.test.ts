@@ -8,6 +8,7 @@ import type { Backend, StoreCopy } from "../backend/backend-port.ts";
 import { revisionKey } from "../backend/buckets.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { temporaryDirectories } from "../testing/real-files.ts";
+import { BboltStream } from "./bbolt-export.ts";
 import { lmdbEngine } from "./engine.ts";
 
 const freshDirectory = temporaryDirectories("engine");
@@ -161,7 +162,29 @@ test("both the sender and the receiver of a copy detect a corrupt record", async
   await assert.rejects(copies.take({ path, directory }), { file: path, message });
   assert.ok(fs.readFileSync(path).equals(received));
   backend = openAt(directory);
-  await assert.rejects(copies.open(backend, `${path}.tmp`), { file: store, message });
+  const copy = await copies.open(backend, `${path}.tmp`);
+  for (let reader = 0; reader < 2; reader++) {
+    assert.throws(() => copy.read(copy.sizeBytes - 1, 1), { file: store, message });
+  }
+  copy.view.close();
+  copy.close();
   assert.ok(!fs.existsSync(`${path}.tmp`));
+  await backend.close();
+});
+
+test("a bbolt stream never returns the bytes of a corrupt large value", async () => {
+  const directory = freshDirectory();
+  const path = join(directory, "kvorum.mdb");
+  let backend = openAt(directory);
+  backend.putRevision(2, 0, false, utf8ToBytes("intact".padStart(10_000)));
+  await backend.close();
+  fs.writeFileSync(path, fs.readFileSync(path, "latin1").replace("intact", "broken"), "latin1");
+  backend = openAt(directory);
+  const view = backend.openView();
+  const stream = await BboltStream.open({ view, path, timers });
+  const received = Buffer.alloc(stream.sizeBytes);
+  assert.throws(() => stream.read(received), CorruptionError);
+  assert.ok(!received.includes("broken"));
+  view.close();
   await backend.close();
 });

@@ -14,11 +14,11 @@ import { type CopyView, openCopyView } from "../backend/copy-view.ts";
 import { openFailure } from "../backend/engine-failure.ts";
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { LmdbEngine } from "../backend/lmdb-engine.ts";
-import type { ReadableFile } from "../backend/lmdb-format.ts";
 import { LMDB_FILE, LmdbStoreFiles } from "../backend/lmdb-store-files.ts";
 import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
 import { writeStoreReadme } from "../backend/store-readme.ts";
+import { verifiedCopy } from "../backend/verified-copy.ts";
 import type { FileSystem } from "../file-system.ts";
 import { buildStore, yieldOrAbort } from "./exchange.ts";
 
@@ -64,11 +64,10 @@ export interface StoreCopies {
   /**
    * Commits pending changes, then opens the contents of `backend` as one file. `backend` must have
    * been opened by this engine. If the live store file cannot be used, a copy is written to `path`.
-   * Every page and record is verified, so that corruption does not spread to other members. On
-   * failure, no copy is left on disk, and the promise rejects with a StorageError, a
-   * CorruptionError or the signal's reason.
+   * On failure, no copy is left on disk. The copy's `read` verifies every page and record before it
+   * returns the last byte, so that corruption does not spread to other members.
    */
-  open(backend: Backend, path: string, signal?: AbortSignal): Promise<StoreCopy>;
+  open(backend: Backend, path: string): Promise<StoreCopy>;
   /**
    * Verifies every page and record of the copy at `path` and returns the copy as a built store.
    * `install` moves the file at `path`, and `discard` removes it. Rejects with a CorruptionError or
@@ -112,29 +111,17 @@ export function lmdbEngine(ports: {
 }
 
 function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
-  const verify = async (file: ReadableFile, signal: AbortSignal | undefined): Promise<void> => {
-    for (const _slice of verifyLmdbFile(file, "records")) await yieldOrAbort({ timers, signal });
-  };
   return {
     format: LMDB_COPY_FORMAT,
-    open: async (backend, path, signal) => {
+    open: async (backend, path) => {
       assert(backend instanceof LmdbBackend, "the backend uses a different storage engine");
-      const copy = await backend.copy(path);
-      try {
-        // Report corruption with the store's path, because a temporary copy is deleted below.
-        const { sizeBytes, read } = copy;
-        await verify({ path: backend.path, sizeBytes: () => sizeBytes, read }, signal);
-        return copy;
-      } catch (error) {
-        copy.view.close();
-        copy.close();
-        throw error;
-      }
+      // Report corruption with the store's path, because `path` is a temporary file.
+      return verifiedCopy(await backend.copy(path), backend.path);
     },
     take: async ({ path, directory, signal }) => {
       const file = fileSystem.open(path, "read");
       try {
-        await verify(file, signal);
+        for (const _ of verifyLmdbFile(file, "records")) await yieldOrAbort({ timers, signal });
       } finally {
         file.close();
       }
