@@ -26,6 +26,7 @@ export class CompactionJobs {
   #timer: TimerHandle | null = null;
   #isStopped = false;
   #startedMs = 0;
+  #batchStartedMs = Number.NEGATIVE_INFINITY;
   #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
@@ -41,8 +42,11 @@ export class CompactionJobs {
     this.#notifyWaiters();
     if (this.#isStopped || this.#timer !== null || !store.isCompactionDue) return;
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
-    this.#timer = timers.after(settings.compactionSleepIntervalMs, () => {
+    // A large store would otherwise spend half of its compaction sleeping.
+    const elapsedMs = store.isLarge ? clock.monotonicMs() - this.#batchStartedMs : 0;
+    this.#timer = timers.after(Math.max(0, settings.compactionSleepIntervalMs - elapsedMs), () => {
       this.#timer = null;
+      this.#batchStartedMs = clock.monotonicMs();
       guarded(() => this.#slice(settings.compactionBatchLimit));
     });
   }
