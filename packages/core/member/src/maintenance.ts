@@ -2,15 +2,12 @@
 
 import type { BackgroundTasks } from "./background/background-tasks.ts";
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
-import type { FlowLimits } from "./common/limits.ts";
+import { type DefragReliefOptions, startDefragRelief } from "./cluster/defrag-relief.ts";
 import type { MemberEnvironment } from "./common/member-options.ts";
 import { type StreamedDatabase, streamDatabase } from "./disk/database-stream.ts";
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
-
-/** The interval at which the pending writes are checked during a defragmentation. */
-const BACKLOG_CHECK_MS = 2000;
 
 export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
@@ -40,9 +37,7 @@ export interface StateMaintenanceOptions {
   readonly background: BackgroundTasks;
   readonly duties: ClusterDuties;
   readonly environment: MemberEnvironment;
-  readonly limits: Pick<FlowLimits, "pendingBackendBytes">;
-  /** Starts a leadership transfer if this member leads and another voter is connected. */
-  readonly resign: () => void;
+  readonly relief: DefragReliefOptions;
 }
 
 export class StateMaintenance implements Maintenance {
@@ -71,18 +66,9 @@ export class StateMaintenance implements Maintenance {
     });
   }
 
-  /**
-   * Commits wait during a defragmentation, and a leader rejects all of the cluster's writes once too
-   * many are pending. It therefore transfers leadership well before it reaches that limit.
-   */
   defragment(): Promise<void> {
-    const { disk, environment, limits, resign } = this.#options;
-    const check = (): void => {
-      if (disk.backend.pendingBytes > limits.pendingBackendBytes / 4) resign();
-      timer = environment.timers.after(BACKLOG_CHECK_MS, check);
-    };
-    let timer = environment.timers.after(BACKLOG_CHECK_MS, check);
-    return defragment(disk, environment).finally(() => timer.cancel());
+    const { disk, environment, relief } = this.#options;
+    return defragment(disk, environment).finally(startDefragRelief(relief));
   }
 
   whenCompacted(revision: number, done: () => void): void {

@@ -478,10 +478,16 @@ function createDuties(
     background,
     duties,
     environment,
-    limits: flowLimits(settings.flowLimits),
-    resign: () => {
-      const target = leadership.isLeader ? links.longestActiveVoter : null;
-      if (target !== null) loop.run(() => node.transferLeader(target));
+    relief: {
+      backend: disk.backend,
+      limits: flowLimits(settings.flowLimits),
+      reads,
+      timers,
+      redirect: () => leadership.isolation.markBusy(),
+      resign: () => {
+        const target = leadership.isLeader ? links.longestActiveVoter : null;
+        if (target !== null) loop.run(() => node.transferLeader(target));
+      },
     },
   });
   const applyTiming = new ApplyTiming(metrics, {

@@ -23,11 +23,11 @@ export interface RequestOrigin {
 export type RedirectFilter = (origin: RequestOrigin) => boolean;
 
 /**
- * - `restoring`: the member is receiving or installing a snapshot.
+ * - `busy`: the member is installing a snapshot, or falls behind because it is defragmenting.
  * - `isolated`: it has been out of contact with a leader for longer than a normal election.
  * - `lost`: it has been isolated for three election timeouts.
  */
-export type IsolationState = "connected" | "restoring" | "isolated" | "lost";
+export type IsolationState = "connected" | "busy" | "isolated" | "lost";
 
 export interface IsolationView {
   readonly state: IsolationState;

@@ -31,6 +31,7 @@ export class Isolation implements IsolationView {
   readonly #listeners: (() => void)[] = [];
   readonly #waits = new Set<() => void>();
   #silentTicks = 0;
+  #defragmentations = 0;
 
   constructor(electionTicks: number, logger: Pick<Logger, "info" | "warn">) {
     this.#electionTicks = electionTicks;
@@ -46,6 +47,12 @@ export class Isolation implements IsolationView {
     return () => void this.#waits.delete(callback);
   }
 
+  /** Reports a defragmenting member as busy until the returned function is called. */
+  markBusy(): () => void {
+    this.#defragmentations++;
+    return () => void this.#defragmentations--;
+  }
+
   /** Call when this member steps down as the leader for lack of a quorum. */
   quorumLost(): void {
     this.#silentTicks = ISOLATED_ELECTIONS * this.#electionTicks;
@@ -54,14 +61,15 @@ export class Isolation implements IsolationView {
   /** Call when a leader becomes known, so that requests are accepted before the next tick. */
   leaderFound(): void {
     this.#silentTicks = 0;
-    if (this.state !== "restoring") this.#enter("connected", "");
+    if (this.state !== "busy") this.#enter("connected", "");
   }
 
   tick({ isInContact, unconfirmedTicks, isRestoring }: ContactSample): void {
     this.#silentTicks = isInContact ? 0 : this.#silentTicks + 1;
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
-      this.#enter(isRestoring ? "restoring" : "connected", "installing a snapshot");
+      if (isRestoring) this.#enter("busy", "installing a snapshot");
+      else this.#enter(this.#defragmentations > 0 ? "busy" : "connected", "defragmenting");
       return;
     }
     const isLost = elections >= ISOLATED_ELECTIONS + LOST_ELECTIONS;

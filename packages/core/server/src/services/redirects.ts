@@ -71,7 +71,7 @@ export class Redirects {
 
   /** Whether this member has been out of contact with a leader for longer than a normal election. */
   get isCutOff(): boolean {
-    return this.#isActive && this.#isolation.state !== "restoring";
+    return this.#isActive && this.#isolation.state !== "busy";
   }
 
   get isLost(): boolean {
