@@ -9,7 +9,7 @@ import { type CallSink, type CallTemplate, RawConnection } from "@kvorum/testkit
 import { LatencyHistogram } from "./latency-histogram.ts";
 import type { LoadPlan, LoadResult, PrefillPlan, UnaryPlan, WatchPlan } from "./load-plan.ts";
 import { totalCpuMs } from "./process-usage.ts";
-import { keyOf, prefillTxn, RequestBody } from "./request-bodies.ts";
+import { keyOf, prefillTxn, RequestBody, randomValues } from "./request-bodies.ts";
 import { type WatchEvents, type WatchSummary, walkWatchResponse } from "./watch-events.ts";
 
 /** A run received an incorrect response. */
@@ -223,7 +223,7 @@ function drained(state: LoopState): Promise<void> {
 }
 
 async function runPrefill(plan: PrefillPlan): Promise<LoadResult> {
-  const random = new SeededRandom(plan.seed);
+  const nextValue = randomValues(new SeededRandom(plan.seed), plan.valueBytes);
   const connections = await connectAll(plan, plan.connections);
   const histogram = new LatencyHistogram();
   const cpuSince = startCpuMeter(plan);
@@ -234,12 +234,7 @@ async function runPrefill(plan: PrefillPlan): Promise<LoadResult> {
     const worker = async (connection: RawConnection, template: CallTemplate): Promise<void> => {
       while (next < plan.keysCount) {
         const count = Math.min(plan.txnPuts, plan.keysCount - next);
-        const body = prefillTxn(plan, {
-          first: next,
-          count,
-          valueBytes: plan.valueBytes,
-          random,
-        });
+        const body = prefillTxn(plan, { first: next, count, nextValue });
         next += count;
         const sentAtMs = performance.now();
         replyBytes += await one(connection, template, body);

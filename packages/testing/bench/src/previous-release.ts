@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { repositoryRoot, type ServerCommand } from "@kvorum/testkit";
 
 /** The last release. Update it after each release. */
-export const PREVIOUS_RELEASE = "04aacf3d";
+export const PREVIOUS_RELEASE = "a68358db";
 
 /** Builds `revision` in the user's cache directory, unless it was built before. */
 export function buildPrevious(revision: string, log: (line: string) => void): ServerCommand {

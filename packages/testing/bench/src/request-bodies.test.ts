@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { keyOf, prefillTxn, RequestBody } from "./request-bodies.ts";
+import { keyOf, prefillTxn, RequestBody, randomValues } from "./request-bodies.ts";
 
 const shape = { keyPrefix: "bench/", keyBytes: 16 };
 
@@ -37,8 +37,7 @@ test("prefillTxn() puts each key in its range once", () => {
   const bytes = prefillTxn(shape, {
     first: 10,
     count: 5,
-    valueBytes: 9,
-    random: new SeededRandom(1),
+    nextValue: randomValues(new SeededRandom(1), 9),
   });
   const txn = etcdserverpb.decodeTxnRequest(bytes);
   assert.deepEqual(

@@ -103,22 +103,37 @@ export class RequestBody {
 /** A transaction that puts the keys `first..first+count` (end exclusive). */
 export function prefillTxn(
   shape: KeyShape,
-  options: { first: number; count: number; valueBytes: number; random: SeededRandom },
+  options: { first: number; count: number; nextValue: () => Uint8Array },
 ): Uint8Array {
   const success = [];
   for (let i = 0; i < options.count; i++) {
     success.push({
       requestPut: {
         key: keyOf(shape, options.first + i),
-        value: randomValue(options.random, options.valueBytes),
+        value: options.nextValue(),
       },
     });
   }
   return etcdserverpb.encodeTxnRequest({ success });
 }
 
+/** Values start at an offset below this one, far more than the window of a compressor. */
+const POOL_BYTES = 4 << 20;
+
+/**
+ * Returns a source of values that are random parts of one pool. Generating every byte would take
+ * more CPU time than storing it.
+ */
+export function randomValues(random: SeededRandom, valueBytes: number): () => Uint8Array {
+  const pool = randomBytes(random, POOL_BYTES + valueBytes);
+  return () => {
+    const start = random.below(POOL_BYTES);
+    return pool.subarray(start, start + valueBytes);
+  };
+}
+
 /** Returns random bytes, using one 32-bit random number per four bytes. */
-function randomValue(random: SeededRandom, length: number): Uint8Array {
+function randomBytes(random: SeededRandom, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   const whole = length - (length % 4);
   for (let i = 0; i < whole; i += 4) {

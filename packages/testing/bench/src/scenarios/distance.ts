@@ -11,6 +11,7 @@ import { CountingClient } from "./counting-client.ts";
 import type { Figure, Scenario } from "./scenario.ts";
 
 const LARGE_BYTES = 1_000_000;
+const SMALL_KEYS = 20_000;
 
 function scenario(side: "between members" | "to the client", roundTripMs: number): Scenario {
   return {
@@ -31,19 +32,9 @@ function scenario(side: "between members" | "to the client", roundTripMs: number
         warmUpMs: isQuick ? 0 : 1000,
         durationMs: Math.max(durationMs, 1000),
       };
-      await runLoadProcess(prefillPlan(clientPort, plan));
-      add("puts", (await runLoadProcess(plan)).perSecond);
-      add("reads", (await runLoadProcess({ ...plan, operation: "range" })).perSecond);
-      const watch = {
-        streamsPerConnection: 1,
-        watchersPerStream: 100,
-        puts: isQuick ? 100 : 2000,
-        putStreams: 100,
-      };
-      add(
-        "watch events",
-        (await runLoadProcess({ ...plan, ...watch, kind: "watch", keyPrefix: "hot/" })).perSecond,
-      );
+      // The timed loads come last, so that both servers' snapshots have the same contents.
+      const small = prefillPlan(clientPort, { ...plan, keysCount: isQuick ? 100 : SMALL_KEYS });
+      await runLoadProcess({ ...small, connections: 2, streams: 500, txnPuts: 1 });
       const keysCount = isQuick ? 4 : 100;
       const large = prefillPlan(port, { seed, keysCount, valueBytes: LARGE_BYTES });
       add(
@@ -60,6 +51,19 @@ function scenario(side: "between members" | "to the client", roundTripMs: number
         unit: "ms",
         better: "less",
       });
+      await runLoadProcess(prefillPlan(clientPort, plan));
+      add("puts", (await runLoadProcess(plan)).perSecond);
+      add("reads", (await runLoadProcess({ ...plan, operation: "range" })).perSecond);
+      const watch = {
+        streamsPerConnection: 1,
+        watchersPerStream: 100,
+        puts: isQuick ? 100 : 2000,
+        putStreams: 100,
+      };
+      add(
+        "watch events",
+        (await runLoadProcess({ ...plan, ...watch, kind: "watch", keyPrefix: "hot/" })).perSecond,
+      );
       return figures;
     },
   };

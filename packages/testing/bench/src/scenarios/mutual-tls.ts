@@ -1,15 +1,19 @@
 /**
  * Loads three members with etcd's own benchmark program, with mutual TLS on the client and peer
- * ports. The clients connect to the leader. The program connects when it sends its first
+ * ports. The clients use all three endpoints. The program connects when it sends its first
  * requests, so the figures include the TLS handshakes.
+ *
+ * HTTP has a separate port, because Go etcd otherwise selects a slower gRPC server.
  */
 
 import { OpensslCa, TemporaryDirectory } from "@kvorum/testkit";
 import { ETCD_BENCHMARK, runEtcdBenchmark, warmUpWithEtcdBenchmark } from "../etcd-benchmark.ts";
 import { totalCpuMs } from "../process-usage.ts";
+import { acceptsFlag } from "../server-flags.ts";
 import { loadFigures, pidsOf, type Scenario } from "./scenario.ts";
 
 const CONNECTIONS = 100;
+const HTTP_URLS_FLAG = "--listen-client-http-urls";
 const RANGE_KEY = "key";
 /** Three members and the client share the cores, so V8 takes this long to compile the hot code. */
 const WARM_UP_MS = 6000;
@@ -19,6 +23,8 @@ interface Load {
   readonly clients: number;
   /** The program has no time limit. It sends this many requests per second of `durationMs`. */
   readonly nominalPerSecond: number;
+  /** Serves gRPC and HTTP on one port, as kubeadm does. */
+  readonly sharesPort?: boolean;
 }
 
 function put(valueBytes: number): string[] {
@@ -30,7 +36,7 @@ function scenario(name: string, load: Load): Scenario {
     name: `mutual TLS ${name}`,
     needs: ETCD_BENCHMARK,
     async run(site) {
-      const { durationMs, isQuick } = site.options;
+      const { command, durationMs, isQuick } = site.options;
       const directory = TemporaryDirectory.create({ name: "bench-tls" });
       site.onDispose(async () => directory.remove());
       const ca = new OpensslCa(directory.path);
@@ -43,6 +49,9 @@ function scenario(name: string, load: Load): Scenario {
         `${prefix}trusted-ca-file=${ca.cert}`,
         `${prefix}client-cert-auth`,
       ]);
+      if (!load.sharesPort && acceptsFlag(command, HTTP_URLS_FLAG)) {
+        flags.push(`${HTTP_URLS_FLAG}=https://127.0.0.1:0`);
+      }
       const cluster = await site.startCluster(flags, { hasTls: true });
       const leader = await cluster.leader();
       const control = await leader.control();
@@ -57,7 +66,7 @@ function scenario(name: string, load: Load): Scenario {
         ...load.args,
         `--clients=${isQuick ? 10 : load.clients}`,
         `--conns=${isQuick ? 2 : CONNECTIONS}`,
-        `--endpoints=${leader.tlsClientUrl}`,
+        `--endpoints=${cluster.members.map(({ tlsClientUrl }) => tlsClientUrl).join()}`,
         `--cacert=${ca.cert}`,
         `--cert=${client.cert}`,
         `--key=${client.key}`,
@@ -73,8 +82,11 @@ function scenario(name: string, load: Load): Scenario {
   };
 }
 
+const SMALL_PUTS: Load = { args: put(256), clients: 1000, nominalPerSecond: 50_000 };
+
 export const mutualTlsScenarios: readonly Scenario[] = [
-  scenario("put 256 B", { args: put(256), clients: 1000, nominalPerSecond: 10_000 }),
-  scenario("put 8 KB", { args: put(8192), clients: 100, nominalPerSecond: 7500 }),
+  scenario("put 256 B", SMALL_PUTS),
+  scenario("put 256 B, shared port", { ...SMALL_PUTS, sharesPort: true }),
+  scenario("put 8 KB", { args: put(8192), clients: 100, nominalPerSecond: 5000 }),
   scenario("range", { args: ["range", RANGE_KEY], clients: 1000, nominalPerSecond: 50_000 }),
 ];
