@@ -9,6 +9,7 @@ import {
   type FlagSpec,
   int,
   text,
+  uint,
   unsupportedCommand,
 } from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/offline/restore-flags";
@@ -60,15 +61,7 @@ export const root: Command = {
       name: "txn",
       positionals: "[options]",
       summary: "Txn processes all the requests in one transaction",
-      flags: [
-        {
-          name: "interactive",
-          shorthand: "i",
-          type: "bool",
-          defaultValue: false,
-          usage: "Input transaction in interactive mode",
-        },
-      ],
+      flags: [{ ...bool("interactive", "Input transaction in interactive mode"), shorthand: "i" }],
       load: async () => (await import("./commands/txn.ts")).run,
     },
     {
@@ -256,12 +249,11 @@ export const root: Command = {
       flags: [
         text("prefix", "Key-value prefix to mirror"),
         int("rev", "Specify the kv revision to start to mirror"),
-        {
-          name: "max-txn-ops",
-          type: "uint",
-          defaultValue: 128n,
-          usage: "Maximum number of operations permitted in a transaction during syncing updates",
-        },
+        uint(
+          "max-txn-ops",
+          "Maximum number of operations permitted in a transaction during syncing updates",
+          128n,
+        ),
         text(
           "dest-prefix",
           "destination prefix to mirror a prefix to a different prefix in the destination cluster",
@@ -299,15 +291,7 @@ export const root: Command = {
       name: "elect",
       positionals: "<election-name> [proposal]",
       summary: "Observes and participates in leader election",
-      flags: [
-        {
-          name: "listen",
-          shorthand: "l",
-          type: "bool",
-          defaultValue: false,
-          usage: "observation mode",
-        },
-      ],
+      flags: [{ ...bool("listen", "observation mode"), shorthand: "l" }],
       load: async () => (await import("./commands/elect.ts")).run,
     },
     {

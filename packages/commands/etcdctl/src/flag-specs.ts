@@ -49,13 +49,7 @@ export const delFlags: readonly FlagSpec[] = [
 ];
 
 export const watchFlags: readonly FlagSpec[] = [
-  {
-    name: "interactive",
-    shorthand: "i",
-    type: "bool",
-    defaultValue: false,
-    usage: "Interactive mode",
-  },
+  { ...bool("interactive", "Interactive mode"), shorthand: "i" },
   bool("prefix", "Watch on a prefix if prefix is set"),
   int("rev", "Revision to start watching"),
   bool("prev-kv", "get the previous key-value pair before the event happens"),

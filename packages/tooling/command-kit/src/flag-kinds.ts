@@ -13,3 +13,16 @@ export function text(name: string, usage: string, defaultValue = ""): FlagSpec {
 export function int(name: string, usage: string, defaultValue = 0n): FlagSpec {
   return { name, type: "int", defaultValue, usage };
 }
+
+export function uint(name: string, usage: string, defaultValue = 0n): FlagSpec {
+  return { name, type: "uint", defaultValue, usage };
+}
+
+export function duration(name: string, usage: string, defaultMs = 0): FlagSpec {
+  return { name, type: "duration", defaultValue: BigInt(defaultMs) * 1_000_000n, usage };
+}
+
+/** A flag that takes comma-separated values and may be repeated. */
+export function list(name: string, usage: string, defaultValue: readonly string[] = []): FlagSpec {
+  return { name, type: "list", defaultValue, usage };
+}

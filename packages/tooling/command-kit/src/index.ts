@@ -19,7 +19,7 @@ export {
   ExitCode,
   invalidInput,
 } from "./exit.ts";
-export { bool, int, text } from "./flag-kinds.ts";
+export { bool, duration, int, list, text, uint } from "./flag-kinds.ts";
 export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";
 export { helpFlag } from "./help-flag.ts";

@@ -1,25 +1,11 @@
 /** `etcd gateway` and `etcd grpc-proxy` with their flags. docs/spec/proxies.md 1 and 2. */
 
-import { bool, type Command, type FlagSpec, text } from "@kvorum/command-kit";
+import { bool, type Command, duration, type FlagSpec, list, text, uint } from "@kvorum/command-kit";
 import type { RunProxy } from "./process-port.ts";
-
-const SECOND_NS = 1_000_000_000n;
-
-function duration(name: string, usage: string, defaultValue = 0n): FlagSpec {
-  return { name, type: "duration", defaultValue, usage };
-}
-
-function uint(name: string, usage: string, defaultValue: bigint): FlagSpec {
-  return { name, type: "uint", defaultValue, usage };
-}
-
-function list(name: string, usage: string, ...defaultValue: readonly string[]): FlagSpec {
-  return { name, type: "list", defaultValue, usage };
-}
 
 /** Flags that locate the members. */
 const members: readonly FlagSpec[] = [
-  list("endpoints", "comma-separated member endpoints", "127.0.0.1:2379"),
+  list("endpoints", "comma-separated member endpoints", ["127.0.0.1:2379"]),
   text("discovery-srv", "domain to query for SRV records of the cluster"),
   text("discovery-srv-name", "suffix of the SRV service name"),
   bool("insecure-discovery", "accept endpoints without TLS from SRV records"),
@@ -31,7 +17,7 @@ const gateway: readonly FlagSpec[] = [
   text("trusted-ca-file", "CA bundle for verifying members in SRV discovery and health checks"),
   text("cert", "client certificate file for health checks of members that require one"),
   text("key", "TLS key file for --cert"),
-  duration("retry-delay", "delay before retrying a failed endpoint", 60n * SECOND_NS),
+  duration("retry-delay", "delay before retrying a failed endpoint", 60_000),
 ];
 
 const grpcProxy: readonly FlagSpec[] = [
@@ -48,15 +34,11 @@ const grpcProxy: readonly FlagSpec[] = [
   uint("max-recv-bytes", "maximum size of a response from the cluster, in bytes", 2_147_483_647n),
   uint("max-concurrent-streams", "maximum number of concurrent streams per client", 4_294_967_295n),
   duration("dial-keepalive-time", "idle time before pinging the cluster; 0 disables pings"),
-  duration("dial-keepalive-timeout", "time to wait for a ping response", 20n * SECOND_NS),
+  duration("dial-keepalive-timeout", "time to wait for a ping response", 20_000),
   bool("permit-without-stream", "no effect: clients may always ping without an active stream"),
-  duration(
-    "grpc-keepalive-min-time",
-    "minimum interval allowed between client pings",
-    5n * SECOND_NS,
-  ),
-  duration("grpc-keepalive-interval", "idle time before pinging a client", 7200n * SECOND_NS),
-  duration("grpc-keepalive-timeout", "time to wait for a ping response", 20n * SECOND_NS),
+  duration("grpc-keepalive-min-time", "minimum interval allowed between client pings", 5000),
+  duration("grpc-keepalive-interval", "idle time before pinging a client", 7_200_000),
+  duration("grpc-keepalive-timeout", "time to wait for a ping response", 20_000),
   text("cert", "TLS certificate file for connections to the cluster"),
   text("key", "TLS key file for --cert"),
   text("cacert", "CA bundle for verifying the cluster's certificates"),

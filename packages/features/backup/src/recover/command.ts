@@ -1,5 +1,4 @@
-import { bool, type Command, text } from "@kvorum/command-kit";
-import { list } from "@kvorum/feature-kit/command-flags";
+import { bool, type Command, list, text } from "@kvorum/command-kit";
 import { archiveFlags } from "../commands/command.ts";
 
 export const recoverCommand: Command = {

@@ -1,4 +1,4 @@
-/** The global flags, and helpers for declaring a command's flags. */
+/** The global flags of `kvorum`. */
 
 import type { FlagSpec } from "@kvorum/command-kit";
 import { globalFlags as etcdctlFlags } from "@kvorum/connection/flags";
@@ -14,12 +14,3 @@ export const globalFlags: readonly FlagSpec[] = etcdctlFlags
       ? { ...flag, usage: `set the output format (${FORMATS.join(", ")})`, choices: FORMATS }
       : flag,
   );
-
-export function duration(name: string, usage: string, defaultMs = 0): FlagSpec {
-  return { name, type: "duration", defaultValue: BigInt(defaultMs) * 1_000_000n, usage };
-}
-
-/** A flag that takes comma-separated values and may be repeated. */
-export function list(name: string, usage: string): FlagSpec {
-  return { name, type: "list", defaultValue: [], usage };
-}

@@ -1,5 +1,4 @@
-import { bool, type Command, int, text } from "@kvorum/command-kit";
-import { duration } from "@kvorum/feature-kit/command-flags";
+import { bool, type Command, duration, int, text } from "@kvorum/command-kit";
 
 export const topCommand: Command = {
   name: "top",

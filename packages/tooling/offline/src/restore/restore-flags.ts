@@ -1,4 +1,4 @@
-import { bool, type FlagSpec, text } from "@kvorum/command-kit";
+import { bool, type FlagSpec, list, text, uint } from "@kvorum/command-kit";
 
 const TEN_GIBIBYTES = 10_737_418_240n;
 
@@ -21,35 +21,21 @@ export const restoreFlags: readonly FlagSpec[] = [
     "token from which the new cluster ID and member IDs are derived",
     "etcd-cluster",
   ),
-  {
-    name: "initial-advertise-peer-urls",
-    type: "list",
-    defaultValue: ["http://localhost:2380"],
-    usage: "peer URLs of this member, as listed in --initial-cluster",
-  },
-  {
-    name: "skip-hash-check",
-    type: "bool",
-    defaultValue: false,
-    usage: "accept a file without a checksum (required if copied from a data directory)",
-  },
-  {
-    name: "bump-revision",
-    type: "uint",
-    defaultValue: 0n,
-    usage: "increase the latest revision by this amount, so that revisions are not reused",
-  },
-  {
-    name: "mark-compacted",
-    type: "bool",
-    defaultValue: false,
-    usage: "mark revisions before the bumped one as compacted; use with --bump-revision",
-  },
-  {
-    name: "initial-memory-map-size",
-    type: "uint",
-    defaultValue: TEN_GIBIBYTES,
-    usage: "accepted for compatibility; has no effect",
-  },
+  list("initial-advertise-peer-urls", "peer URLs of this member, as listed in --initial-cluster", [
+    "http://localhost:2380",
+  ]),
+  bool(
+    "skip-hash-check",
+    "accept a file without a checksum (required if copied from a data directory)",
+  ),
+  uint(
+    "bump-revision",
+    "increase the latest revision by this amount, so that revisions are not reused",
+  ),
+  bool(
+    "mark-compacted",
+    "mark revisions before the bumped one as compacted; use with --bump-revision",
+  ),
+  uint("initial-memory-map-size", "accepted for compatibility; has no effect", TEN_GIBIBYTES),
   text("target-version", "restore for this older version of Go etcd, X.Y"),
 ];

@@ -1,5 +1,4 @@
-import { type Command, text } from "@kvorum/command-kit";
-import { list } from "@kvorum/feature-kit/command-flags";
+import { type Command, list, text } from "@kvorum/command-kit";
 import { prefixFlag } from "../flags.ts";
 
 export const agentCommand: Command = {

@@ -1,5 +1,4 @@
-import { bool, type Command, int, text } from "@kvorum/command-kit";
-import { duration, list } from "@kvorum/feature-kit/command-flags";
+import { bool, type Command, duration, int, list, text } from "@kvorum/command-kit";
 import { prefixFlag, reasonFlag } from "../flags.ts";
 
 const datacenter = text("datacenter", "an imported data center to read instead of the local one");
