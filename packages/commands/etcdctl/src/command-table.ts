@@ -6,11 +6,15 @@
 import {
   bool,
   type Command,
+  completionCommands,
   type FlagSpec,
+  helpCommand,
+  helpText,
   int,
   text,
   uint,
   unsupportedCommand,
+  versionCommand,
 } from "@kvorum/command-kit";
 import { restoreFlags } from "@kvorum/offline/restore-flags";
 import { consistencyFlag, delFlags, getFlags, putFlags, watchFlags } from "./flag-specs.ts";
@@ -134,11 +138,7 @@ export const root: Command = {
       flags: watchFlags,
       load: async () => (await import("./commands/watch.ts")).run,
     },
-    {
-      name: "version",
-      summary: "Prints the version of etcdctl",
-      load: async () => (await import("./commands/version.ts")).run,
-    },
+    versionCommand("etcdctl"),
     {
       name: "lease",
       summary: "Lease related commands",
@@ -437,13 +437,7 @@ export const root: Command = {
         },
       ],
     },
-    {
-      name: "completion",
-      positionals: "[bash|zsh|fish|powershell]",
-      choices: ["bash", "zsh", "fish", "powershell"],
-      summary: "Generate completion script",
-      load: async () => (await import("./commands/completion.ts")).run,
-    },
+    ...completionCommands("etcdctl"),
     {
       name: "downgrade",
       summary: "Downgrade related commands",
@@ -472,23 +466,11 @@ export const root: Command = {
       "'etcdctl migrate' (v2 keys to v3) is not supported. Kvorum serves v2 keys as they are: use ETCDCTL_API=2. To change the storage version, use 'etcdutl migrate'",
     ),
     {
-      name: "__complete",
-      summary: "Lists completion candidates for shell completion scripts",
-      isHidden: true,
-      takesRawWords: true,
-      load: async () => (await import("./commands/completion.ts")).complete,
-    },
-    {
       name: "options",
       summary: "Prints the global options",
       isHidden: true,
       load: async () => (await import("./commands/options.ts")).run,
     },
-    {
-      name: "help",
-      positionals: "[command]",
-      summary: "Help about any command",
-      load: async () => (await import("./commands/help.ts")).run,
-    },
+    helpCommand(helpText),
   ],
 };

@@ -1,6 +1,16 @@
 /** All commands and their flags. Implementations are loaded lazily. */
 
-import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-kit";
+import {
+  bool,
+  type Command,
+  commandHelp,
+  completionCommands,
+  helpCommand,
+  int,
+  text,
+  unsupportedCommand,
+  versionCommand,
+} from "@kvorum/command-kit";
 import { restoreFlags, statusFlags } from "@kvorum/offline/restore-flags";
 import { globalFlags } from "./global-flags.ts";
 
@@ -67,18 +77,8 @@ export const root: Command = {
         },
       ],
     },
-    {
-      name: "version",
-      summary: "Prints the version of etcdutl",
-      load: async () => (await import("./commands/version.ts")).run,
-    },
-    {
-      name: "completion",
-      positionals: "[bash|zsh|fish|powershell]",
-      choices: ["bash", "zsh", "fish", "powershell"],
-      summary: "Generate completion script",
-      load: async () => (await import("./commands/completion.ts")).run,
-    },
+    versionCommand("etcdutl"),
+    ...completionCommands("etcdutl"),
     unsupportedCommand(
       "backup",
       "'etcdutl backup' was removed in etcd 3.6. Use 'etcdctl backup --with-v3' with the same flags, or 'etcdctl snapshot save'",
@@ -87,18 +87,6 @@ export const root: Command = {
       "check",
       "'etcdutl check v2store' is not needed, because Kvorum keeps v2 data. To list it, use 'etcdctl ls --recursive /'",
     ),
-    {
-      name: "__complete",
-      summary: "Lists completion candidates for shell completion scripts",
-      isHidden: true,
-      takesRawWords: true,
-      load: async () => (await import("./commands/completion.ts")).complete,
-    },
-    {
-      name: "help",
-      positionals: "[command]",
-      summary: "Help about any command",
-      load: async () => (await import("./commands/help.ts")).run,
-    },
+    helpCommand(commandHelp),
   ],
 };

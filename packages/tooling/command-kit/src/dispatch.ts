@@ -21,6 +21,8 @@ export interface Tool {
    * instead.
    */
   readonly rejectsUnknownSubcommands: boolean;
+  /** Whether a usage error is printed again after the usage text (docs/spec/etcdutl.md 1). */
+  readonly repeatsUsageErrors?: boolean;
 }
 
 /** Returns the exit code. Never throws for user errors. */
@@ -36,30 +38,34 @@ export async function dispatch(
   const flagsOf = (path: readonly Command[]) => [...inherited(path), helpFlag];
   const { path, words: rest } = findCommand(tool.root, words, flagsOf);
   const command = path[path.length - 1]!;
+  const writeUsageError = (message: string, usage: string): void => {
+    const line = `Error: ${message}\n`;
+    terminal.writeError(`${line}${usage}\n${tool.repeatsUsageErrors ? line : ""}`);
+  };
   if (path.length === 1 || (tool.rejectsUnknownSubcommands && command.load === undefined)) {
     const at = firstPositional(rest, flagsOf(path));
     if (at >= 0) {
-      terminal.writeError(unknownCommandText(path, rest[at]!));
+      writeUsageError(
+        unknownCommandText(path, rest[at]!),
+        `Run '${pathName(path)} --help' for usage.`,
+      );
       return tool.unknownCommandExitCode;
     }
   }
   const flags = new FlagSet([...flagsOf(path), ...(command.flags ?? [])]);
-  let args: readonly string[];
   try {
-    args = command.takesRawWords === true ? rest : flags.parse(rest);
-  } catch (error) {
-    if (!(error instanceof FlagError)) throw error;
-    terminal.writeError(`Error: ${error.message}\n${usageText(path)}\n`);
-    return tool.flagErrorExitCode;
-  }
-  if (flags.bool("help") || command.load === undefined) {
-    terminal.writeOut(tool.help(path));
-    return ExitCode.Success;
-  }
-  const run = await command.load();
-  try {
+    const args = command.takesRawWords === true ? rest : flags.parse(rest);
+    if (flags.bool("help") || command.load === undefined) {
+      terminal.writeOut(tool.help(path));
+      return ExitCode.Success;
+    }
+    const run = await command.load();
     return await run({ path, args, flags, inheritedFlags: inherited(path), terminal });
   } catch (error) {
+    if (error instanceof FlagError) {
+      writeUsageError(error.message, usageText(path));
+      return tool.flagErrorExitCode;
+    }
     if (!(error instanceof CommandError)) throw error;
     if (error.message !== "") terminal.writeError(`Error: ${error.message}\n`);
     return error.exitCode;
@@ -73,5 +79,5 @@ function unknownCommandText(path: readonly Command[], name: string): string {
     similar.length === 0
       ? ""
       : `\n\nDid you mean this?\n${similar.map((candidate) => `\t${candidate}\n`).join("")}`;
-  return `Error: unknown command ${quoteText(name)} for "${parent}"${block}\nRun '${parent} --help' for usage.\n`;
+  return `unknown command ${quoteText(name)} for "${parent}"${block}`;
 }

@@ -5,9 +5,7 @@
 
 export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";
-export { findCommand, firstPositional, suggestions } from "./command-lookup.ts";
-export { completionResponse } from "./completion.ts";
-export { completionScripts } from "./completion-scripts.ts";
+export { findCommand } from "./command-lookup.ts";
 export { type LogFields, writeLog } from "./console-log.ts";
 export { dispatch, type Tool } from "./dispatch.ts";
 export { errnoText } from "./errno-text.ts";
@@ -34,8 +32,14 @@ export {
   render,
 } from "./output.ts";
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
-export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
+export { requireArguments, requireFlags } from "./requirements.ts";
+export {
+  completionCommands,
+  ETCD_VERSION,
+  helpCommand,
+  versionCommand,
+} from "./standard-commands.ts";
 export { displayWidth, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
 export { unsupportedCommand } from "./unsupported-command.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Terminal } from "@kvorum/command-kit";
-import { VERSION } from "../version.ts";
+import { ETCD_VERSION } from "@kvorum/command-kit";
 import type { V2Command } from "./command.ts";
 import { commands, globalOptions } from "./command-table.ts";
 import { ExitCode, Failure } from "./failures.ts";
@@ -33,7 +33,7 @@ export async function runV2(words: readonly string[], terminal: Terminal): Promi
     return reject(terminal, error, { prefix: "Incorrect Usage.", help: toolHelp(commands) });
   }
   if (globals.flag("version")) {
-    terminal.writeOut(`etcdctl version: ${VERSION}\nAPI version: 2\n`);
+    terminal.writeOut(`etcdctl version: ${ETCD_VERSION}\nAPI version: 2\n`);
     return ExitCode.Success;
   }
   const isHelp = globals.flag("help") || rest.length === 0;

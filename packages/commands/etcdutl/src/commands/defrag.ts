@@ -6,12 +6,13 @@ import {
   formatSize,
   type LogFields,
   Progress,
+  requireArguments,
+  requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { databasePath, openMemberDatabase, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { requireArguments, requireFlags } from "../framework-error.ts";
 
 /** `defrag --data-dir <dir>` */
 export async function run(call: CommandCall): Promise<number> {

@@ -1,9 +1,14 @@
 import { join } from "node:path";
-import { type CommandCall, ExitCode, writeLog } from "@kvorum/command-kit";
+import {
+  type CommandCall,
+  ExitCode,
+  requireArguments,
+  requireFlags,
+  writeLog,
+} from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
 import { handBack, parseRelease, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
-import { requireArguments, requireFlags } from "../framework-error.ts";
 
 /** `hand-back --data-dir D --output-dir O` */
 export async function run(call: CommandCall): Promise<number> {

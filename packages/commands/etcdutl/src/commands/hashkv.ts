@@ -4,10 +4,10 @@ import {
   ExitCode,
   type Rendering,
   render,
+  requireArguments,
 } from "@kvorum/command-kit";
 import { loadState, runToEnd, wrapExpectedError } from "@kvorum/offline";
 import { RequestError } from "@kvorum/proto";
-import { requireArguments } from "../framework-error.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";

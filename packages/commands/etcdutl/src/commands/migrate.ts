@@ -11,6 +11,8 @@ import {
   CommandError,
   ExitCode,
   type LogFields,
+  requireArguments,
+  requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
 import { systemTimers } from "@kvorum/http2";
@@ -33,7 +35,6 @@ import {
 import type { raftpb } from "@kvorum/proto";
 import { type FileSystem, LMDB_FILE, LockedLog, NodeFileSystem, Wal } from "@kvorum/storage";
 import { Members } from "@kvorum/store";
-import { requireArguments, requireFlags } from "../framework-error.ts";
 import { requireFile } from "./open-file.ts";
 
 /** `migrate --data-dir <dir> --target-version X.Y` */
