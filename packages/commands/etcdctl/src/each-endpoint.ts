@@ -1,8 +1,9 @@
 /** Support for commands that query each endpoint separately and continue if one fails. */
 
-import { type Client, ClientError } from "@kvorum/client";
-import { callFailed } from "@kvorum/command-kit";
+import { type Client, ClientError, cluster } from "@kvorum/client";
+import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "./session.ts";
+import { withSession } from "./session.ts";
 
 /**
  * Runs `query` for each endpoint in sequence, with a client that is logged in to that endpoint.
@@ -32,5 +33,44 @@ export async function queryEach(
     } finally {
       client?.close();
     }
+  }
+}
+
+/** Runs `body` with the given endpoints, or with those of all members if `--cluster` is set. */
+export async function withEndpoints(
+  call: CommandCall,
+  body: (session: Session, endpoints: readonly string[]) => Promise<number>,
+): Promise<number> {
+  return await withSession(
+    call,
+    async (session) => {
+      const isCluster = call.flags.bool("cluster");
+      return await body(session, isCluster ? await clusterEndpoints(session) : session.endpoints);
+    },
+    { usesRawEndpoints: !call.flags.bool("cluster") },
+  );
+}
+
+/**
+ * Returns the client URLs of all members, ordered by member ID. Implements `--cluster`.
+ *
+ * @throws CommandError
+ */
+async function clusterEndpoints(session: Session): Promise<readonly string[]> {
+  try {
+    const client = await session.client();
+    const response = await client.unary(
+      cluster.memberList,
+      { linearizable: true },
+      { timeoutMs: session.commandTimeoutMs },
+    );
+    return response.members.flatMap((member) => member.clientURLs);
+  } catch (error) {
+    if (!(error instanceof ClientError) && !(error instanceof CommandError)) throw error;
+    throw new CommandError(
+      ExitCode.Error,
+      `failed to fetch endpoints from etcd cluster member list: ${error.message}`,
+      error,
+    );
   }
 }

@@ -1,6 +1,6 @@
 /** Support for commands that run until they finish or the user interrupts them. */
 
-import { type CommandCall, callFailed } from "@kvorum/command-kit";
+import type { CommandCall } from "@kvorum/command-kit";
 import { type Session, withSession } from "./session.ts";
 
 /**
@@ -17,8 +17,6 @@ export async function withInterruptibleSession(
     const release = call.terminal.onInterrupt(() => stop.abort());
     try {
       return await body(session, stop.signal);
-    } catch (error) {
-      throw callFailed(error);
     } finally {
       release();
     }

@@ -8,9 +8,6 @@
 import {
   addressText,
   Client,
-  ClientError,
-  type Credentials,
-  cluster,
   type Endpoint,
   type FailedAttempt,
   parseEndpoint,
@@ -19,20 +16,19 @@ import {
   usesTls,
 } from "@kvorum/client";
 import {
-  badFeature,
   type CommandCall,
-  CommandError,
   callFailed,
   ExitCode,
   type FlagSet,
   logLine,
-  OUTPUT_FORMATS,
   type OutputFormat,
   type Rendering,
   render,
+  selectedFormat,
   type Terminal,
 } from "@kvorum/command-kit";
 import {
+  type Connection,
   type ConnectionOptions,
   clientOptions,
   dialLimitMs,
@@ -40,7 +36,7 @@ import {
   readConnection,
 } from "@kvorum/connection";
 
-export interface Session {
+export class Session {
   readonly terminal: Terminal;
   readonly flags: FlagSet;
   readonly format: OutputFormat;
@@ -54,105 +50,50 @@ export interface Session {
    * configured.
    */
   readonly tls: ReadTls | null;
+  readonly #connection: Connection;
+  readonly #clients: Client[] = [];
+
+  /** @throws CommandError for an unknown output format. */
+  constructor({ terminal, flags }: CommandCall, connection: Connection) {
+    this.terminal = terminal;
+    this.flags = flags;
+    this.format = selectedFormat(flags);
+    this.isHex = flags.bool("hex");
+    this.endpoints = connection.endpoints;
+    this.commandTimeoutMs = flags.durationMs("command-timeout");
+    this.tls = connection.tls;
+    this.#connection = connection;
+  }
+
   /**
-   * Returns a logged-in client for the given endpoints, which default to the session's endpoints.
-   * The session closes the client.
+   * Returns a logged-in client. The endpoints, TLS settings and credentials default to the
+   * session's. The session closes the client.
    */
-  client(options?: { endpoints?: readonly string[]; logger?: string }): Promise<Client>;
+  async client(options: Partial<Connection> & { logger?: string } = {}): Promise<Client> {
+    const { terminal, flags } = this;
+    const { logger = "etcd-client", ...connection } = { ...this.#connection, ...options };
+    try {
+      const isTls = usesTls(connection.endpoints.map(parseEndpoint), connection.tls !== null);
+      const client = new Client({
+        probesLiveness: true,
+        ...clientOptions(this, connection),
+        onFailedAttempt: (failed) =>
+          terminal.writeError(
+            failedAttemptLine(terminal, { failed, logger, isTls, target: client.endpoints[0]! }),
+          ),
+      });
+      this.#clients.push(client);
+      await client.logIn({ timeoutMs: dialLimitMs(flags) });
+      return client;
+    } catch (error) {
+      throw callFailed(error, ExitCode.BadConnection);
+    }
+  }
+
   /**
    * Returns a client that has connected to a server within `--dial-timeout`. Intended for commands
    * that wait without a deadline after connecting.
    */
-  connectedClient(options?: { logger?: string }): Promise<Client>;
-  display(rendering: Rendering): void;
-  close(): void;
-}
-
-/** @throws CommandError for invalid settings. */
-export async function openSession(
-  call: CommandCall,
-  options: ConnectionOptions = {},
-): Promise<Session> {
-  const { flags, terminal } = call;
-  const connection = await readConnection(call, options);
-  const format = outputFormat(flags.string("write-out"));
-  return new OpenSession({ ...connection, terminal, flags, format });
-}
-
-/** Runs `body` with a session and always closes the session afterwards. */
-export async function withSession(
-  call: CommandCall,
-  body: (session: Session) => Promise<number>,
-  options: ConnectionOptions = {},
-): Promise<number> {
-  const session = await openSession(call, options);
-  try {
-    return await body(session);
-  } finally {
-    session.close();
-  }
-}
-
-/**
- * Runs `body` with a session and its client, and converts a failed call into an etcdctl error.
- * @param body - its `options` argument carries the timeout for short-running commands.
- */
-export async function withClient(
-  call: CommandCall,
-  body: (session: Session, client: Client, options: { timeoutMs: number }) => Promise<void>,
-): Promise<number> {
-  return await withSession(call, async (session) => {
-    const client = await session.client();
-    try {
-      await body(session, client, { timeoutMs: session.commandTimeoutMs });
-      return 0;
-    } catch (error) {
-      throw callFailed(error);
-    }
-  });
-}
-
-class OpenSession implements Session {
-  readonly terminal: Terminal;
-  readonly flags: FlagSet;
-  readonly format: OutputFormat;
-  readonly isHex: boolean;
-  readonly endpoints: readonly string[];
-  readonly commandTimeoutMs: number;
-  readonly tls: ReadTls | null;
-  readonly #credentials: Credentials | null;
-  readonly #clients: Client[] = [];
-
-  constructor(options: {
-    terminal: Terminal;
-    flags: FlagSet;
-    format: OutputFormat;
-    endpoints: readonly string[];
-    tls: ReadTls | null;
-    credentials: Credentials | null;
-  }) {
-    this.terminal = options.terminal;
-    this.flags = options.flags;
-    this.format = options.format;
-    this.endpoints = options.endpoints;
-    this.isHex = options.flags.bool("hex");
-    this.commandTimeoutMs = options.flags.durationMs("command-timeout");
-    this.tls = options.tls;
-    this.#credentials = options.credentials;
-  }
-
-  async client(options: { endpoints?: readonly string[]; logger?: string } = {}): Promise<Client> {
-    return await openClient({
-      terminal: this.terminal,
-      flags: this.flags,
-      endpoints: options.endpoints ?? this.endpoints,
-      tls: this.tls,
-      credentials: this.#credentials,
-      logger: options.logger ?? "etcd-client",
-      register: (client) => this.#clients.push(client),
-    });
-  }
-
   async connectedClient(options: { logger?: string } = {}): Promise<Client> {
     const client = await this.client(options);
     await reachServer(client, this.flags);
@@ -170,35 +111,37 @@ class OpenSession implements Session {
 }
 
 /**
- * Creates a logged-in client. The client is passed to `register` before the login, so that the
- * caller can close the client if the login fails.
+ * Runs `body` with a session and always closes the session afterwards.
+ * @throws CommandError for invalid settings or a failed call.
  */
-export async function openClient(options: {
-  terminal: Terminal;
-  flags: FlagSet;
-  endpoints: readonly string[];
-  tls: ReadTls | null;
-  credentials: Credentials | null;
-  logger: string;
-  register: (client: Client) => void;
-}): Promise<Client> {
-  const { terminal, flags, logger } = options;
+export async function withSession(
+  call: CommandCall,
+  body: (session: Session) => Promise<number>,
+  options: ConnectionOptions = {},
+): Promise<number> {
+  const session = new Session(call, await readConnection(call, options));
   try {
-    const isTls = usesTls(options.endpoints.map(parseEndpoint), options.tls !== null);
-    const client = new Client({
-      probesLiveness: true,
-      ...clientOptions(options, options),
-      onFailedAttempt: (failed) =>
-        terminal.writeError(
-          failedAttemptLine(terminal, { failed, logger, isTls, target: client.endpoints[0]! }),
-        ),
-    });
-    options.register(client);
-    await client.logIn({ timeoutMs: dialLimitMs(flags) });
-    return client;
+    return await body(session);
   } catch (error) {
-    throw callFailed(error, ExitCode.BadConnection);
+    throw callFailed(error);
+  } finally {
+    session.close();
   }
+}
+
+/**
+ * Runs `body` with a session and its client, and converts a failed call into an etcdctl error.
+ * @param body - its `options` argument carries the timeout for short-running commands.
+ */
+export async function withClient(
+  call: CommandCall,
+  body: (session: Session, client: Client, options: { timeoutMs: number }) => Promise<void>,
+): Promise<number> {
+  return await withSession(call, async (session) => {
+    const client = await session.client();
+    await body(session, client, { timeoutMs: session.commandTimeoutMs });
+    return 0;
+  });
 }
 
 function failedAttemptLine(
@@ -223,34 +166,4 @@ function failedAttemptLine(
       error: statusText(failed.error.status, failed.error.description),
     },
   });
-}
-
-function outputFormat(name: string): OutputFormat {
-  const format = OUTPUT_FORMATS.find((candidate) => candidate === name);
-  if (format === undefined) throw badFeature("unsupported output format");
-  return format;
-}
-
-/**
- * Returns the client URLs of all members, ordered by member ID. Implements `--cluster`.
- *
- * @throws CommandError
- */
-export async function clusterEndpoints(session: Session): Promise<readonly string[]> {
-  try {
-    const client = await session.client();
-    const response = await client.unary(
-      cluster.memberList,
-      { linearizable: true },
-      { timeoutMs: session.commandTimeoutMs },
-    );
-    return response.members.flatMap((member) => member.clientURLs);
-  } catch (error) {
-    if (!(error instanceof ClientError) && !(error instanceof CommandError)) throw error;
-    throw new CommandError(
-      ExitCode.Error,
-      `failed to fetch endpoints from etcd cluster member list: ${error.message}`,
-      error,
-    );
-  }
 }

@@ -30,6 +30,7 @@ export {
   type OutputFormat,
   type Rendering,
   render,
+  selectedFormat,
 } from "./output.ts";
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { Progress } from "./progress.ts";

@@ -7,11 +7,19 @@
 import { concatBytes, utf8ToBytes } from "@kvorum/base";
 import type { MessageDescriptor } from "@kvorum/proto";
 import { badFeature } from "./exit.ts";
+import type { FlagSet } from "./flags.ts";
 import { type JsonOptions, jsonChunks } from "./json-text.ts";
 import { type Cell, tableText } from "./table.ts";
 
 export const OUTPUT_FORMATS = ["simple", "json", "fields", "table", "protobuf"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
+
+/** @throws CommandError if `--write-out` names an unknown format. */
+export function selectedFormat(flags: FlagSet): OutputFormat {
+  const format = OUTPUT_FORMATS.find((candidate) => candidate === flags.string("write-out"));
+  if (format === undefined) throw badFeature("unsupported output format");
+  return format;
+}
 
 /** Buffers the text and bytes of one result, so that they can be written together. */
 export class Output {

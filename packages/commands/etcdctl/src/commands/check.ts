@@ -120,18 +120,13 @@ async function rejectOccupied(
   quote: string,
 ): Promise<void> {
   const range = prefixRange(prefix);
-  let isOccupied: boolean;
-  try {
-    const response = await client.unary(
-      kv.range,
-      { ...range, limit: 1 },
-      { timeoutMs: session.commandTimeoutMs },
-    );
-    isOccupied = response.kvs.length > 0;
-  } catch (error) {
-    throw callFailed(error);
-  }
-  if (isOccupied) {
+
+  const response = await client.unary(
+    kv.range,
+    { ...range, limit: 1 },
+    { timeoutMs: session.commandTimeoutMs },
+  );
+  if (response.kvs.length > 0) {
     throw invalidInput(
       `prefix ${JSON.stringify(prefix)} has keys. Delete with ${quote}etcdctl del --prefix ${prefix}${quote} first`,
     );
@@ -294,23 +289,19 @@ async function cleanUp(session: Session, client: Client, prefix: string): Promis
     );
     throw new CommandError(ExitCode.Error, "");
   }
-  try {
-    if (flags.bool("auto-compact")) {
-      terminal.writeOut(`Compacting with revision ${revision}\n`);
-      await client.unary(kv.compact, { revision, physical: true }, { timeoutMs: CLEANUP_LIMIT_MS });
-      terminal.writeOut(`Compacted with revision ${revision}\n`);
+  if (flags.bool("auto-compact")) {
+    terminal.writeOut(`Compacting with revision ${revision}\n`);
+    await client.unary(kv.compact, { revision, physical: true }, { timeoutMs: CLEANUP_LIMIT_MS });
+    terminal.writeOut(`Compacted with revision ${revision}\n`);
+  }
+  if (flags.bool("auto-defrag")) {
+    for (const endpoint of session.endpoints) {
+      terminal.writeOut(`Defragmenting ${JSON.stringify(endpoint)}\n`);
+      const single = await session.client({ endpoints: [endpoint] });
+      await single.unary(maintenance.defragment, {}, { timeoutMs: CLEANUP_LIMIT_MS });
+      single.close();
+      terminal.writeOut(`Defragmented ${JSON.stringify(endpoint)}\n`);
     }
-    if (flags.bool("auto-defrag")) {
-      for (const endpoint of session.endpoints) {
-        terminal.writeOut(`Defragmenting ${JSON.stringify(endpoint)}\n`);
-        const single = await session.client({ endpoints: [endpoint] });
-        await single.unary(maintenance.defragment, {}, { timeoutMs: CLEANUP_LIMIT_MS });
-        single.close();
-        terminal.writeOut(`Defragmented ${JSON.stringify(endpoint)}\n`);
-      }
-    }
-  } catch (error) {
-    throw callFailed(error);
   }
 }
 

@@ -1,35 +1,29 @@
 import { formatDuration } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-kit";
-import { queryEach } from "../each-endpoint.ts";
-import { clusterEndpoints, withSession } from "../session.ts";
+import { queryEach, withEndpoints } from "../each-endpoint.ts";
 
 /** `defrag`: defragments the endpoints sequentially, continuing if one fails. */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
   if (flags.isChanged("data-dir")) return await (await import("./offline.ts")).defragOffline(call);
-  const isCluster = flags.bool("cluster");
-  return await withSession(
-    call,
-    async (session) => {
-      let failures = 0;
-      await queryEach(session, isCluster ? await clusterEndpoints(session) : session.endpoints, {
-        query: async (client, endpoint) => {
-          const startNs = terminal.monotonicNs();
-          await client.unary(maintenance.defragment, {}, { timeoutMs: session.commandTimeoutMs });
-          const took = formatDuration(terminal.monotonicNs() - startNs);
-          terminal.writeOut(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`);
-        },
-        failed: (endpoint, message, tookNs) => {
-          terminal.writeError(
-            `Failed to defragment etcd member[${endpoint}]. took ${formatDuration(tookNs)}. (${message})\n`,
-          );
-          failures++;
-        },
-      });
-      if (failures > 0) throw new CommandError(ExitCode.Error, "");
-      return 0;
-    },
-    { usesRawEndpoints: !isCluster },
-  );
+  return await withEndpoints(call, async (session, endpoints) => {
+    let failures = 0;
+    await queryEach(session, endpoints, {
+      query: async (client, endpoint) => {
+        const startNs = terminal.monotonicNs();
+        await client.unary(maintenance.defragment, {}, { timeoutMs: session.commandTimeoutMs });
+        const took = formatDuration(terminal.monotonicNs() - startNs);
+        terminal.writeOut(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`);
+      },
+      failed: (endpoint, message, tookNs) => {
+        terminal.writeError(
+          `Failed to defragment etcd member[${endpoint}]. took ${formatDuration(tookNs)}. (${message})\n`,
+        );
+        failures++;
+      },
+    });
+    if (failures > 0) throw new CommandError(ExitCode.Error, "");
+    return 0;
+  });
 }

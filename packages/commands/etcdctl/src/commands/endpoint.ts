@@ -1,7 +1,7 @@
 import { formatDuration, utf8ToBytes } from "@kvorum/base";
 import { kv, maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-kit";
-import { queryEach } from "../each-endpoint.ts";
+import { queryEach, withEndpoints } from "../each-endpoint.ts";
 import { alarmName } from "../render/alarm.ts";
 import {
   type EndpointHash,
@@ -11,7 +11,7 @@ import {
   healthRendering,
   statusRendering,
 } from "../render/endpoint.ts";
-import { clusterEndpoints, type Session, withSession } from "../session.ts";
+import type { Session } from "../session.ts";
 
 /**
  * `endpoint health`: checks all endpoints concurrently and lists the results in completion order.
@@ -112,18 +112,4 @@ export async function hashKv(call: CommandCall): Promise<number> {
     if (lastFailure !== "") throw new CommandError(ExitCode.Error, lastFailure);
     return 0;
   });
-}
-
-async function withEndpoints(
-  call: CommandCall,
-  body: (session: Session, endpoints: readonly string[]) => Promise<number>,
-): Promise<number> {
-  return await withSession(
-    call,
-    async (session) => {
-      const isCluster = call.flags.bool("cluster");
-      return await body(session, isCluster ? await clusterEndpoints(session) : session.endpoints);
-    },
-    { usesRawEndpoints: !call.flags.bool("cluster") },
-  );
 }

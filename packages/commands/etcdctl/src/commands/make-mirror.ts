@@ -4,14 +4,13 @@ import {
   badArguments,
   type CommandCall,
   CommandError,
-  callFailed,
   ExitCode,
   type FlagSet,
 } from "@kvorum/command-kit";
 import { reachServer, readCredentials, readTlsSettings } from "@kvorum/connection";
 import { errorTable, type Init, type mvccpb, type etcdserverpb as pb } from "@kvorum/proto";
 import { WHOLE_KEYSPACE } from "../key-range.ts";
-import { openClient, type Session, withSession } from "../session.ts";
+import { type Session, withSession } from "../session.ts";
 
 const REPORT_INTERVAL_MS = 30_000;
 /** Keys per page during the initial copy. */
@@ -36,31 +35,26 @@ export async function run(call: CommandCall): Promise<number> {
   }
   return await withSession(call, async (session) => {
     const target = await openDestination(session, destination);
+    const source = await session.connectedClient();
+    await reachServer(target, flags);
+    const mirror = new Mirror({
+      source,
+      target,
+      prefix: textToBytes(flags.string("prefix")),
+      destinationPrefix: destinationPrefix(flags),
+      maxTxnOps: Math.max(1, flags.counter("max-txn-ops")),
+    });
+    const report = setInterval(
+      () => terminal.writeOut(`${mirror.operationsCount}\n`),
+      REPORT_INTERVAL_MS,
+    );
     try {
-      const source = await session.connectedClient();
-      await reachServer(target, flags);
-      const mirror = new Mirror({
-        source,
-        target,
-        prefix: textToBytes(flags.string("prefix")),
-        destinationPrefix: destinationPrefix(flags),
-        maxTxnOps: Math.max(1, flags.counter("max-txn-ops")),
-      });
-      const report = setInterval(
-        () => terminal.writeOut(`${mirror.operationsCount}\n`),
-        REPORT_INTERVAL_MS,
-      );
-      try {
-        const revision = flags.counter("rev");
-        await mirror.follow(revision > 1 ? revision : (await mirror.copyAll()) + 1);
-      } finally {
-        clearInterval(report);
-      }
-    } catch (error) {
-      throw callFailed(error);
+      const revision = flags.counter("rev");
+      await mirror.follow(revision > 1 ? revision : (await mirror.copyAll()) + 1);
     } finally {
-      target.close();
+      clearInterval(report);
     }
+
     // The watch closed without an error. Go's etcdctl prints a nil error in this case.
     throw new CommandError(ExitCode.Error, "<nil>");
   });
@@ -87,23 +81,7 @@ async function openDestination(session: Session, endpoint: string): Promise<Clie
     token: "",
     prompt: "Destination Password: ",
   });
-  let opened: Client | null = null;
-  try {
-    return await openClient({
-      terminal,
-      flags,
-      endpoints: [endpoint],
-      tls,
-      credentials,
-      logger: "etcd-client",
-      register: (client) => {
-        opened = client;
-      },
-    });
-  } catch (error) {
-    (opened as Client | null)?.close();
-    throw error;
-  }
+  return await session.client({ endpoints: [endpoint], tls, credentials });
 }
 
 class Mirror {

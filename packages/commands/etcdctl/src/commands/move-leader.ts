@@ -1,6 +1,6 @@
 import { parseUint64, ValueError } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
-import { badArguments, type CommandCall, callFailed, messageRendering } from "@kvorum/command-kit";
+import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { withSession } from "../session.ts";
 
@@ -17,25 +17,22 @@ export async function run(call: CommandCall): Promise<number> {
     const options = () => ({
       timeoutMs: Math.max(0, deadlineMs - Number(terminal.monotonicNs()) / 1e6),
     });
-    try {
-      for (const endpoint of session.endpoints) {
-        const client = await session.client({ endpoints: [endpoint] });
-        const status = await client.unary(maintenance.status, {}, options());
-        const memberId = status.header?.memberId ?? 0n;
-        if (memberId !== status.leader) continue;
-        const response = await client.unary(maintenance.moveLeader, { targetID }, options());
-        const line = `Leadership transferred from ${memberId.toString(16)} to ${targetID.toString(16)}`;
-        session.display(
-          messageRendering(pb.messageTypes["MoveLeaderResponse"]!, response, {
-            simple: (output) => output.line(line),
-            fields: null,
-          }),
-        );
-        return 0;
-      }
-    } catch (error) {
-      throw callFailed(error);
+    for (const endpoint of session.endpoints) {
+      const client = await session.client({ endpoints: [endpoint] });
+      const status = await client.unary(maintenance.status, {}, options());
+      const memberId = status.header?.memberId ?? 0n;
+      if (memberId !== status.leader) continue;
+      const response = await client.unary(maintenance.moveLeader, { targetID }, options());
+      const line = `Leadership transferred from ${memberId.toString(16)} to ${targetID.toString(16)}`;
+      session.display(
+        messageRendering(pb.messageTypes["MoveLeaderResponse"]!, response, {
+          simple: (output) => output.line(line),
+          fields: null,
+        }),
+      );
+      return 0;
     }
+
     throw badArguments(`no leader endpoint given at [${session.endpoints.join(" ")}]`);
   });
 }

@@ -45,7 +45,7 @@ export async function save(call: CommandCall): Promise<number> {
 async function download(call: CommandCall, session: Session, path: string): Promise<string> {
   const { terminal, endpoints } = session;
   if (endpoints.length !== 1) {
-    throw interrupted(
+    throw badArguments(
       `snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`,
     );
   }
@@ -97,8 +97,4 @@ async function download(call: CommandCall, session: Session, path: string): Prom
     ignoreSignals();
     file.close();
   }
-}
-
-function interrupted(message: string): CommandError {
-  return new CommandError(ExitCode.Interrupted, message);
 }

@@ -1,4 +1,4 @@
-import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kvorum/command-kit";
+import { badFeature, type FlagSet, type OutputFormat, selectedFormat } from "@kvorum/command-kit";
 
 /**
  * Returns the output format that --write-out selects. No command supports protobuf output.
@@ -6,9 +6,7 @@ import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kv
  *   is done.
  */
 export function outputFormat(flags: FlagSet): OutputFormat {
-  const name = flags.string("write-out");
-  const format = OUTPUT_FORMATS.find((one) => one === name);
-  if (format === undefined) throw badFeature("unsupported output format");
+  const format = selectedFormat(flags);
   if (format === "protobuf") throw badFeature("protobuf not supported as output format");
   return format;
 }
