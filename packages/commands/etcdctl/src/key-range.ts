@@ -3,9 +3,21 @@
  * unbounded.
  */
 
-export const OPEN_END: Uint8Array = Uint8Array.of(0);
+import { prefixEnd } from "@kvorum/base";
 
-export const WHOLE_KEYSPACE: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } = {
-  key: Uint8Array.of(0),
-  rangeEnd: OPEN_END,
-};
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+const ZERO = Uint8Array.of(0);
+
+/** Returns the range of `--from-key`. An empty key selects the whole keyspace. */
+export function rangeFrom(key: Uint8Array): KeyRange {
+  return { key: key.length === 0 ? ZERO : key, rangeEnd: ZERO };
+}
+
+/** Returns the range of `--prefix`. An empty prefix selects the whole keyspace. */
+export function prefixRange(prefix: Uint8Array): KeyRange {
+  return prefix.length === 0 ? rangeFrom(prefix) : { key: prefix, rangeEnd: prefixEnd(prefix) };
+}

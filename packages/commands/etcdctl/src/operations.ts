@@ -3,10 +3,16 @@
  * the same flags and validation.
  */
 
-import { parseInt64, prefixEnd, quoteText, textToBytes, ValueError } from "@kvorum/base";
-import { badArguments, badFeature, type FlagSet, type Terminal } from "@kvorum/command-kit";
+import { parseInt64, quoteText, textToBytes } from "@kvorum/base";
+import {
+  badArguments,
+  badFeature,
+  type FlagSet,
+  parseOrFail,
+  type Terminal,
+} from "@kvorum/command-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
-import { OPEN_END, WHOLE_KEYSPACE } from "./key-range.ts";
+import { prefixRange, rangeFrom } from "./key-range.ts";
 
 /** How long `del` waits before deleting a range, so that the user can cancel. */
 const DELETE_DELAY_MS = 2000;
@@ -157,15 +163,12 @@ function keyRange(
     return { key, rangeEnd: textToBytes(args[1]!) };
   }
   if (!isPrefix && !isFromKey) return { key };
-  if (key.length === 0) return WHOLE_KEYSPACE;
-  return { key, rangeEnd: isFromKey ? OPEN_END : prefixEnd(key) };
+  return isPrefix ? prefixRange(key) : rangeFrom(key);
 }
 
 function leaseFlag(text: string): bigint {
-  try {
-    return parseInt64(text, 16);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw badArguments(`bad lease ID (${error.message}), expecting ID in Hex`);
-  }
+  return parseOrFail(
+    () => parseInt64(text, 16),
+    (reason) => badArguments(`bad lease ID (${reason}), expecting ID in Hex`),
+  );
 }

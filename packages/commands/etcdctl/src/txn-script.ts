@@ -4,12 +4,13 @@
  * request sections.
  */
 
-import { parseInt64, quotedEnd, quoteText, textToBytes, unquote, ValueError } from "@kvorum/base";
+import { parseInt64, quotedEnd, quoteText, textToBytes, unquote } from "@kvorum/base";
 import {
   FlagError,
   FlagSet,
   type FlagSpec,
   invalidInput,
+  parseOrFail,
   type Terminal,
 } from "@kvorum/command-kit";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
@@ -151,12 +152,10 @@ function skipBlanks(line: string, start: number): number {
 }
 
 function comparisonNumber(line: string, value: string, base: 10 | 16): bigint {
-  try {
-    return parseInt64(value, base);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw invalidInput(`invalid txn compare request: ${line}`);
-  }
+  return parseOrFail(
+    () => parseInt64(value, base),
+    () => invalidInput(`invalid txn compare request: ${line}`),
+  );
 }
 
 const REQUEST_FLAGS: { readonly [command: string]: readonly FlagSpec[] } = {

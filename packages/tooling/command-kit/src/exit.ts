@@ -1,5 +1,7 @@
 /** Exit codes, and the error class that carries an exit code to the top level. */
 
+import { ValueError } from "@kvorum/base";
+
 /** Exit codes: docs/spec/etcdctl.md 7.1. */
 export const ExitCode = {
   Success: 0,
@@ -52,4 +54,13 @@ export function callFailed(error: unknown, exitCode: number = ExitCode.Error): C
  */
 function isExpected(error: Error): boolean {
   return error.name === "ClientError" || error.name === "EndpointError";
+}
+
+/** Returns the result of `parse`. If that throws a ValueError, throws the result of `fail`. */
+export function parseOrFail<Value>(parse: () => Value, fail: (reason: string) => Error): Value {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof ValueError ? fail(error.message) : error;
+  }
 }

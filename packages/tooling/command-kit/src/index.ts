@@ -16,6 +16,7 @@ export {
   callFailed,
   ExitCode,
   invalidInput,
+  parseOrFail,
 } from "./exit.ts";
 export { bool, duration, int, list, text, uint } from "./flag-kinds.ts";
 export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { messageOf, prefixEnd, textToBytes } from "@kvorum/base";
+import { messageOf, textToBytes } from "@kvorum/base";
 import { type Client, kv, maintenance } from "@kvorum/client";
 import {
   badFeature,
@@ -9,7 +9,7 @@ import {
   ExitCode,
   invalidInput,
 } from "@kvorum/command-kit";
-import { WHOLE_KEYSPACE } from "../key-range.ts";
+import { prefixRange } from "../key-range.ts";
 import { errorLines, LoadRecorder, perfLines, progressText } from "../load-report.ts";
 import { type Session, withSession } from "../session.ts";
 
@@ -119,7 +119,7 @@ async function rejectOccupied(
   prefix: string,
   quote: string,
 ): Promise<void> {
-  const range = prefixRange(prefix);
+  const range = prefixRange(textToBytes(prefix));
 
   const response = await client.unary(
     kv.range,
@@ -131,12 +131,6 @@ async function rejectOccupied(
       `prefix ${JSON.stringify(prefix)} has keys. Delete with ${quote}etcdctl del --prefix ${prefix}${quote} first`,
     );
   }
-}
-
-function prefixRange(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
-  if (prefix === "") return WHOLE_KEYSPACE;
-  const key = textToBytes(prefix);
-  return { key, rangeEnd: prefixEnd(key) };
 }
 
 /** Writes at the load's rate and returns the elapsed seconds. SIGINT stops it early. */
@@ -279,7 +273,7 @@ async function cleanUp(session: Session, client: Client, prefix: string): Promis
   const { flags, terminal } = session;
   let revision: number;
   try {
-    const response = await client.unary(kv.deleteRange, prefixRange(prefix), {
+    const response = await client.unary(kv.deleteRange, prefixRange(textToBytes(prefix)), {
       timeoutMs: CLEANUP_LIMIT_MS,
     });
     revision = response.header?.revision ?? 0;

@@ -1,4 +1,4 @@
-import { parseInt64, ValueError } from "@kvorum/base";
+import { parseInt64 } from "@kvorum/base";
 import { kv } from "@kvorum/client";
 import {
   badArguments,
@@ -6,6 +6,7 @@ import {
   CommandError,
   clampToCounter,
   ExitCode,
+  parseOrFail,
 } from "@kvorum/command-kit";
 import { withClient } from "../session.ts";
 
@@ -13,19 +14,13 @@ import { withClient } from "../session.ts";
 export async function run(call: CommandCall): Promise<number> {
   const { args, flags, terminal } = call;
   if (args.length !== 1) throw badArguments("compaction command needs 1 argument");
-  const revision = parseRevision(args[0]!);
+  const revision = parseOrFail(
+    () => parseInt64(args[0]!, 10),
+    (reason) => new CommandError(ExitCode.Error, reason),
+  );
   return await withClient(call, async (_session, client, options) => {
     const request = { revision: clampToCounter(revision), physical: flags.bool("physical") };
     await client.unary(kv.compact, request, options);
     terminal.writeOut(`compacted revision ${revision}\n`);
   });
-}
-
-function parseRevision(text: string): bigint {
-  try {
-    return parseInt64(text, 10);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw new CommandError(ExitCode.Error, error.message);
-  }
 }

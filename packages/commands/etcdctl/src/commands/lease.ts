@@ -1,4 +1,4 @@
-import { parseInt64, ValueError } from "@kvorum/base";
+import { parseInt64 } from "@kvorum/base";
 import { type Client, keepAliveOnce, keepAlive as keepLeaseAlive, lease } from "@kvorum/client";
 import {
   badArguments,
@@ -7,6 +7,7 @@ import {
   callFailed,
   clampToCounter,
   ExitCode,
+  parseOrFail,
 } from "@kvorum/command-kit";
 import { leaseHex } from "../render/header.ts";
 import {
@@ -119,19 +120,15 @@ function wrapped(error: unknown, action: string): CommandError {
 }
 
 function parseTtl(text: string): number {
-  try {
-    return clampToCounter(parseInt64(text, 10));
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw badArguments(`bad TTL (${error.message})`);
-  }
+  return parseOrFail(
+    () => clampToCounter(parseInt64(text, 10)),
+    (reason) => badArguments(`bad TTL (${reason})`),
+  );
 }
 
 function parseLeaseId(text: string): bigint {
-  try {
-    return parseInt64(text, 16);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw badArguments(`bad lease ID arg (${error.message}), expecting ID in Hex`);
-  }
+  return parseOrFail(
+    () => parseInt64(text, 16),
+    (reason) => badArguments(`bad lease ID arg (${reason}), expecting ID in Hex`),
+  );
 }

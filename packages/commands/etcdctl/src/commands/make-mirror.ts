@@ -1,4 +1,4 @@
-import { bytesToLatin1, latin1ToBytes, prefixEnd, textToBytes } from "@kvorum/base";
+import { bytesToLatin1, latin1ToBytes, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
 import {
   badArguments,
@@ -9,7 +9,7 @@ import {
 } from "@kvorum/command-kit";
 import { reachServer, readCredentials, readTlsSettings } from "@kvorum/connection";
 import { errorTable, type Init, type mvccpb, type etcdserverpb as pb } from "@kvorum/proto";
-import { WHOLE_KEYSPACE } from "../key-range.ts";
+import { type KeyRange, prefixRange } from "../key-range.ts";
 import { type Session, withSession } from "../session.ts";
 
 const REPORT_INTERVAL_MS = 30_000;
@@ -89,7 +89,7 @@ class Mirror {
   operationsCount = 0;
   readonly #source: Client;
   readonly #target: Client;
-  readonly #prefix: Uint8Array;
+  readonly #range: KeyRange;
   readonly #prefixText: string;
   readonly #destinationText: string;
   readonly #maxTxnOps: number;
@@ -103,7 +103,7 @@ class Mirror {
   }) {
     this.#source = options.source;
     this.#target = options.target;
-    this.#prefix = options.prefix;
+    this.#range = prefixRange(options.prefix);
     this.#prefixText = bytesToLatin1(options.prefix);
     this.#destinationText = bytesToLatin1(options.destinationPrefix);
     this.#maxTxnOps = options.maxTxnOps;
@@ -111,8 +111,8 @@ class Mirror {
 
   /** Copies all keys at a single revision and returns that revision. */
   async copyAll(): Promise<number> {
-    const { rangeEnd } = this.#range();
-    let { key } = this.#range();
+    const { rangeEnd } = this.#range;
+    let { key } = this.#range;
     let revision = 0;
     for (;;) {
       const page: pb.RangeResponse = await this.#source.unary(kv.range, {
@@ -137,18 +137,13 @@ class Mirror {
   async follow(startRevision: number): Promise<void> {
     const watches = new WatchConnection(this.#source, { requireLeader: false });
     try {
-      for await (const response of watches.watch({ ...this.#range(), startRevision })) {
+      for await (const response of watches.watch({ ...this.#range, startRevision })) {
         if (response.canceled) throw cancellation(response);
         await this.#apply(response.events);
       }
     } finally {
       watches.close();
     }
-  }
-
-  #range(): { key: Uint8Array; rangeEnd: Uint8Array } {
-    if (this.#prefix.length === 0) return WHOLE_KEYSPACE;
-    return { key: this.#prefix, rangeEnd: prefixEnd(this.#prefix) };
   }
 
   async #putAll(kvs: readonly mvccpb.KeyValue[]): Promise<void> {

@@ -1,6 +1,6 @@
-import { parseUint64, ValueError } from "@kvorum/base";
+import { parseUint64 } from "@kvorum/base";
 import { cluster } from "@kvorum/client";
-import { badArguments, badFeature, type CommandCall } from "@kvorum/command-kit";
+import { badArguments, badFeature, type CommandCall, parseOrFail } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { checkMemberUrls } from "../member-urls.ts";
 import { memberChangeRendering, memberListRendering } from "../render/member.ts";
@@ -104,12 +104,10 @@ export async function promote(call: CommandCall): Promise<number> {
 
 function memberIdArgument(call: CommandCall): bigint {
   if (call.args.length !== 1) throw badArguments("member ID is not provided");
-  try {
-    return parseUint64(call.args[0]!, 16);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw badArguments(`bad member ID arg (${error.message}), expecting ID in Hex`);
-  }
+  return parseOrFail(
+    () => parseUint64(call.args[0]!, 16),
+    (reason) => badArguments(`bad member ID arg (${reason}), expecting ID in Hex`),
+  );
 }
 
 function peerUrls(call: CommandCall): readonly string[] {

@@ -1,6 +1,6 @@
-import { parseUint64, ValueError } from "@kvorum/base";
+import { parseUint64 } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
-import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
+import { badArguments, type CommandCall, messageRendering, parseOrFail } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { withSession } from "../session.ts";
 
@@ -11,7 +11,7 @@ import { withSession } from "../session.ts";
 export async function run(call: CommandCall): Promise<number> {
   const { args, terminal } = call;
   if (args.length !== 1) throw badArguments("move-leader command needs 1 argument");
-  const targetID = parseMemberId(args[0]!);
+  const targetID = parseOrFail(() => parseUint64(args[0]!, 16), badArguments);
   return await withSession(call, async (session) => {
     const deadlineMs = Number(terminal.monotonicNs()) / 1e6 + session.commandTimeoutMs;
     const options = () => ({
@@ -35,13 +35,4 @@ export async function run(call: CommandCall): Promise<number> {
 
     throw badArguments(`no leader endpoint given at [${session.endpoints.join(" ")}]`);
   });
-}
-
-function parseMemberId(text: string): bigint {
-  try {
-    return parseUint64(text, 16);
-  } catch (error) {
-    if (!(error instanceof ValueError)) throw error;
-    throw badArguments(error.message);
-  }
 }

@@ -1,10 +1,10 @@
-import { concatBytes, prefixEnd, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
+import { concatBytes, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
 import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
-import { OPEN_END } from "../key-range.ts";
+import { type KeyRange, prefixRange, rangeFrom } from "../key-range.ts";
 import { doneRendering, headerFields } from "../render/header.ts";
-import { isOpen, roleRendering, shownKey } from "../render/role.ts";
+import { rangeText, roleRendering } from "../render/role.ts";
 import { withClient } from "../session.ts";
 
 /** `role add <role>` */
@@ -99,28 +99,15 @@ export async function revokePermission(call: CommandCall): Promise<number> {
   return await withClient(call, async (session, client) => {
     const response = await client.unary(auth.roleRevokePermission, { role, ...range });
     const line = concatBytes([
-      utf8ToBytes("Permission of "),
-      ...revokedRange(range),
+      utf8ToBytes(`Permission of ${range.rangeEnd.length === 0 ? "key" : "range"} `),
+      rangeText(range),
       utf8ToBytes(` is revoked from role ${role}`),
     ]);
     session.display(doneRendering("AuthRoleRevokePermissionResponse", response, line, session));
   });
 }
 
-function revokedRange(range: { key: Uint8Array; rangeEnd: Uint8Array }): Uint8Array[] {
-  const { key, rangeEnd } = range;
-  if (rangeEnd.length === 0) return [utf8ToBytes("key "), key];
-  const head = [utf8ToBytes("range ["), shownKey(range), utf8ToBytes(", ")];
-  // Like Go's etcdctl, omit the closing bracket for an open-ended range.
-  return isOpen(rangeEnd)
-    ? [...head, utf8ToBytes("<open ended>")]
-    : [...head, rangeEnd, utf8ToBytes(")")];
-}
-
-function permissionRange(
-  call: CommandCall,
-  keys: readonly string[],
-): { key: Uint8Array; rangeEnd: Uint8Array } {
+function permissionRange(call: CommandCall, keys: readonly string[]): KeyRange {
   const isPrefix = call.flags.bool("prefix");
   const isFromKey = call.flags.bool("from-key");
   if (isPrefix && isFromKey) {
@@ -133,8 +120,7 @@ function permissionRange(
     return { key, rangeEnd: textToBytes(keys[1]!) };
   }
   if (!isPrefix && !isFromKey) return { key, rangeEnd: new Uint8Array(0) };
-  if (key.length === 0) return { key: Uint8Array.of(0), rangeEnd: OPEN_END };
-  return { key, rangeEnd: isPrefix ? prefixEnd(key) : OPEN_END };
+  return isPrefix ? prefixRange(key) : rangeFrom(key);
 }
 
 function roleName(call: CommandCall, command: string): string {

@@ -1,4 +1,4 @@
-import { prefixEnd, quoteBytes, textToBytes } from "@kvorum/base";
+import { quoteBytes, textToBytes } from "@kvorum/base";
 import { ClientError, type Watch, WatchConnection, type WatchRequest } from "@kvorum/client";
 import {
   badArguments,
@@ -12,7 +12,7 @@ import {
 import { errorTable, type etcdserverpb as pb } from "@kvorum/proto";
 import { childEnvironment, childProblem } from "../child.ts";
 import { watchFlags } from "../flag-specs.ts";
-import { OPEN_END } from "../key-range.ts";
+import { prefixRange } from "../key-range.ts";
 import { eventTypeName, watchRendering } from "../render/watch.ts";
 import { type Session, withSession } from "../session.ts";
 import {
@@ -108,17 +108,11 @@ const CONFLICT = "`range_end` and `--prefix` are mutually exclusive";
 function watchRequest(given: WatchArguments, flags: FlagSet): WatchRequest {
   const isPrefix = flags.bool("prefix");
   if (given.rangeEnd !== null && isPrefix) throw badArguments(CONFLICT);
-  const key = textToBytes(given.key === "" ? "\0" : given.key);
-  const rangeEnd = isPrefix
-    ? given.key === ""
-      ? OPEN_END
-      : prefixEnd(key)
-    : given.rangeEnd === null
-      ? undefined
-      : textToBytes(given.rangeEnd);
+  const range = isPrefix
+    ? prefixRange(textToBytes(given.key))
+    : { key: textToBytes(given.key || "\0"), rangeEnd: textToBytes(given.rangeEnd ?? "") };
   return {
-    key,
-    rangeEnd,
+    ...range,
     startRevision: flags.counter("rev"),
     prevKv: flags.bool("prev-kv"),
     progressNotify: flags.bool("progress-notify"),

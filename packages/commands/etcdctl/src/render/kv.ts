@@ -46,99 +46,69 @@ export function getRendering(
   options: KvOptions & { readonly valueOnly?: boolean },
 ): Rendering {
   return messageRendering(pb.messageTypes["RangeResponse"]!, response, {
-    simple: (output) => rangeLines(output, response, options),
-    fields: (output) => rangeFields(output, response, options),
+    simple: (output) => {
+      for (const kv of response.kvs) {
+        if (options.valueOnly === true) output.bytesLine(printedBytes(kv.value, options));
+        else keyValueLines(output, kv, options);
+      }
+    },
+    fields: (output) => {
+      headerFields(output, response.header, options);
+      for (const kv of response.kvs) keyValueFields(output, "", kv, options);
+      output.line(`"More" : ${response.more}`);
+      output.line(`"Count" : ${response.count}`);
+    },
   });
 }
 
 export function putRendering(response: pb.PutResponse, options: KvOptions): Rendering {
   return messageRendering(pb.messageTypes["PutResponse"]!, response, {
-    simple: (output) => putLines(output, response, options),
-    fields: (output) => putFields(output, response, options),
+    simple: (output) => {
+      output.line("OK");
+      if (response.prevKv !== null) keyValueLines(output, response.prevKv, options);
+    },
+    fields: (output) => {
+      headerFields(output, response.header, options);
+      if (response.prevKv !== null) keyValueFields(output, "Prev", response.prevKv, options);
+    },
   });
 }
 
 export function delRendering(response: pb.DeleteRangeResponse, options: KvOptions): Rendering {
   return messageRendering(pb.messageTypes["DeleteRangeResponse"]!, response, {
-    simple: (output) => delLines(output, response, options),
-    fields: (output) => delFields(output, response, options),
+    simple: (output) => {
+      output.line(String(response.deleted));
+      for (const kv of response.prevKvs) keyValueLines(output, kv, options);
+    },
+    fields: (output) => {
+      headerFields(output, response.header, options);
+      output.line(`"Deleted" : ${response.deleted}`);
+      for (const kv of response.prevKvs) keyValueFields(output, "Prev", kv, options);
+    },
   });
 }
 
 export function txnRendering(response: pb.TxnResponse, options: KvOptions): Rendering {
+  const results = response.responses.map((result) => operationRendering(result, options));
   return messageRendering(pb.messageTypes["TxnResponse"]!, response, {
-    simple: (output) => txnLines(output, response, options),
-    fields: (output) => txnFields(output, response, options),
+    simple: (output) => {
+      output.line(response.succeeded ? "SUCCESS" : "FAILURE");
+      for (const result of results) {
+        output.line("");
+        result?.simple(output);
+      }
+    },
+    fields: (output) => {
+      headerFields(output, response.header, options);
+      output.line(`"Succeeded" : ${response.succeeded}`);
+      for (const result of results) result?.fields?.(output);
+    },
   });
 }
 
-function rangeLines(
-  output: Output,
-  response: pb.RangeResponse,
-  options: KvOptions & { readonly valueOnly?: boolean },
-): void {
-  for (const kv of response.kvs) {
-    if (options.valueOnly === true) output.bytesLine(printedBytes(kv.value, options));
-    else keyValueLines(output, kv, options);
-  }
-}
-
-function rangeFields(output: Output, response: pb.RangeResponse, options: KvOptions): void {
-  headerFields(output, response.header, options);
-  for (const kv of response.kvs) keyValueFields(output, "", kv, options);
-  output.line(`"More" : ${response.more}`);
-  output.line(`"Count" : ${response.count}`);
-}
-
-function putLines(output: Output, response: pb.PutResponse, options: KvOptions): void {
-  output.line("OK");
-  if (response.prevKv !== null) keyValueLines(output, response.prevKv, options);
-}
-
-function putFields(output: Output, response: pb.PutResponse, options: KvOptions): void {
-  headerFields(output, response.header, options);
-  if (response.prevKv !== null) keyValueFields(output, "Prev", response.prevKv, options);
-}
-
-function delLines(output: Output, response: pb.DeleteRangeResponse, options: KvOptions): void {
-  output.line(String(response.deleted));
-  for (const kv of response.prevKvs) keyValueLines(output, kv, options);
-}
-
-function delFields(output: Output, response: pb.DeleteRangeResponse, options: KvOptions): void {
-  headerFields(output, response.header, options);
-  output.line(`"Deleted" : ${response.deleted}`);
-  for (const kv of response.prevKvs) keyValueFields(output, "Prev", kv, options);
-}
-
-function txnLines(output: Output, response: pb.TxnResponse, options: KvOptions): void {
-  output.line(response.succeeded ? "SUCCESS" : "FAILURE");
-  for (const {
-    responseRange,
-    responsePut,
-    responseDeleteRange,
-    responseTxn,
-  } of response.responses) {
-    output.line("");
-    if (responseRange !== null) rangeLines(output, responseRange, options);
-    if (responsePut !== null) putLines(output, responsePut, options);
-    if (responseDeleteRange !== null) delLines(output, responseDeleteRange, options);
-    if (responseTxn !== null) txnLines(output, responseTxn, options);
-  }
-}
-
-function txnFields(output: Output, response: pb.TxnResponse, options: KvOptions): void {
-  headerFields(output, response.header, options);
-  output.line(`"Succeeded" : ${response.succeeded}`);
-  for (const {
-    responseRange,
-    responsePut,
-    responseDeleteRange,
-    responseTxn,
-  } of response.responses) {
-    if (responseRange !== null) rangeFields(output, responseRange, options);
-    if (responsePut !== null) putFields(output, responsePut, options);
-    if (responseDeleteRange !== null) delFields(output, responseDeleteRange, options);
-    if (responseTxn !== null) txnFields(output, responseTxn, options);
-  }
+function operationRendering(result: pb.ResponseOp, options: KvOptions): Rendering | null {
+  if (result.responseRange !== null) return getRendering(result.responseRange, options);
+  if (result.responsePut !== null) return putRendering(result.responsePut, options);
+  if (result.responseDeleteRange !== null) return delRendering(result.responseDeleteRange, options);
+  return result.responseTxn === null ? null : txnRendering(result.responseTxn, options);
 }

@@ -74,9 +74,7 @@ export function timeToLiveRendering(
       );
     },
     fields: (output) => {
-      headerFields(output, response.header, options);
-      output.line(`"ID" : ${leaseId(response.ID, options)}`);
-      output.line(`"TTL" : ${response.TTL}`);
+      idAndTtl(output, response, options);
       output.line(`"GrantedTTL" : ${response.grantedTTL}`);
       for (const key of response.keys) output.line(`"Key" : ${quoteBytes(key)}`);
     },

@@ -1,15 +1,9 @@
 /** Renders roles and their permissions. */
 
-import {
-  compareBytes,
-  concatBytes,
-  equalBytes,
-  prefixEnd,
-  quoteBytes,
-  utf8ToBytes,
-} from "@kvorum/base";
+import { concatBytes, equalBytes, prefixEnd, quoteBytes, utf8ToBytes } from "@kvorum/base";
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
+import type { KeyRange } from "../key-range.ts";
 import { type FieldsOptions, headerFields } from "./header.ts";
 
 export function roleRendering(
@@ -48,7 +42,7 @@ function roleLines(output: Output, role: string, permissions: readonly authpb.Pe
       if (permission.permType !== type && permission.permType !== authpb.PermissionType.READWRITE) {
         continue;
       }
-      output.bytesLine(concatBytes([TAB, rangeText(permission)]));
+      output.bytesLine(concatBytes([TAB, rangeText(permission), ...prefixNote(permission)]));
     }
   }
 }
@@ -56,32 +50,22 @@ function roleLines(output: Output, role: string, permissions: readonly authpb.Pe
 const EMPTY = new Uint8Array(0);
 const TAB = Uint8Array.of(9);
 
-/**
- * Formats a key range as `key`, `[key, end)`, `[key, end) (prefix key)` or `[key, <open ended>`.
- */
-export function rangeText(range: {
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-}): Uint8Array {
-  const { key, rangeEnd } = range;
+/** Formats a key range as `key`, `[key, end)` or `[key, <open ended>`. */
+export function rangeText({ key, rangeEnd }: KeyRange): Uint8Array {
   if (rangeEnd.length === 0) return key;
-  const head = [utf8ToBytes("["), shownKey(range), utf8ToBytes(", ")];
-  if (isOpen(rangeEnd)) return concatBytes([...head, utf8ToBytes("<open ended>")]);
-  const closed = [...head, rangeEnd, utf8ToBytes(")")];
-  const isPrefix = key.length > 0 && equalBytes(prefixEnd(key), rangeEnd);
-  return concatBytes(
-    isPrefix ? [...closed, utf8ToBytes(" (prefix "), key, utf8ToBytes(")")] : closed,
-  );
+  // The start key is omitted if the range covers the whole keyspace.
+  const start = isZero(key) && isZero(rangeEnd) ? EMPTY : key;
+  // Like Go's etcdctl, omit the closing bracket for an open-ended range.
+  const end = isZero(rangeEnd) ? [utf8ToBytes("<open ended>")] : [rangeEnd, utf8ToBytes(")")];
+  return concatBytes([utf8ToBytes("["), start, utf8ToBytes(", "), ...end]);
 }
 
-/**
- * Returns the range's start key for display, or an empty key if the range covers the whole
- * keyspace.
- */
-export function shownKey({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): Uint8Array {
-  return key.length === 1 && key[0] === 0 && isOpen(rangeEnd) ? EMPTY : key;
+/** Returns ` (prefix key)` if a bounded range is a prefix. */
+function prefixNote({ key, rangeEnd }: KeyRange): Uint8Array[] {
+  const isPrefix = key.length > 0 && !isZero(rangeEnd) && equalBytes(prefixEnd(key), rangeEnd);
+  return isPrefix ? [utf8ToBytes(" (prefix "), key, utf8ToBytes(")")] : [];
 }
 
-export function isOpen(rangeEnd: Uint8Array): boolean {
-  return compareBytes(rangeEnd, Uint8Array.of(0)) === 0;
+function isZero(bytes: Uint8Array): boolean {
+  return bytes.length === 1 && bytes[0] === 0;
 }

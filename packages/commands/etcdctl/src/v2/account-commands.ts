@@ -2,8 +2,8 @@
 
 import type { Call, Run } from "./command.ts";
 import { ExitCode, plainFailure } from "./failures.ts";
-import { ClusterError, type HttpRequest, type HttpResponse } from "./http-client.ts";
-import { jsonBody } from "./member-commands.ts";
+import type { HttpRequest, HttpResponse } from "./http-client.ts";
+import { jsonBody, rejection, sendRequest } from "./member-commands.ts";
 import { promptPassword, synchronise } from "./session.ts";
 
 interface Role {
@@ -114,7 +114,7 @@ export const roleList: Run = async (call) => {
   if (call.args.length > 0) throw plainFailure("No arguments accepted");
   await synchronise(call.session, call.globals);
   const response = await sendRequest(call, { method: "GET", path: ROLES });
-  if (response.status !== 200) throw plainFailure(`unexpected status code ${response.status}`);
+  if (response.status !== 200) throw rejection(response, []);
   const { roles } = JSON.parse(response.body) as { roles: readonly Role[] };
   for (const { role } of roles) call.session.terminal.writeOut(`${role}\n`);
   return ExitCode.Success;
@@ -185,26 +185,9 @@ function done({ session }: Call, text: string): number {
   return ExitCode.Success;
 }
 
-async function sendRequest({ session }: Call, request: HttpRequest): Promise<HttpResponse> {
-  try {
-    return await session.client.send(request);
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    throw plainFailure(error.message + (error instanceof ClusterError ? error.detail : ""));
-  }
-}
-
 /** @throws Failure with the server's message if the response is not a success. */
 async function send(call: Call, request: HttpRequest): Promise<HttpResponse> {
   const response = await sendRequest(call, request);
   if (response.status < 300) return response;
-  let message: unknown;
-  try {
-    ({ message } = JSON.parse(response.body) as { message: unknown });
-  } catch {
-    // Not an etcd response. Report the status code instead.
-  }
-  throw plainFailure(
-    typeof message === "string" ? message : `unexpected status code ${response.status}`,
-  );
+  throw rejection(response, [response.status]);
 }

@@ -47,7 +47,7 @@ export const add: Run = async (call) => {
     throw plainFailure("Provide a name and a single member peerURL");
   }
   await synchronise(call.session, call.globals);
-  const response = await send(call, {
+  const response = await sendRequest(call, {
     method: "POST",
     path: "/v2/members",
     ...jsonBody({ peerURLs: [peerUrl] }),
@@ -87,7 +87,7 @@ export const remove: Run = async (call) => {
           `For more details, read the documentation at ${REMOVAL_GUIDE}\n\n`;
     throw plainFailure(`${hint}Couldn't find a member in the cluster with an ID of ${id}.`);
   }
-  const response = await send(call, { method: "DELETE", path: `/v2/members/${id}` });
+  const response = await sendRequest(call, { method: "DELETE", path: `/v2/members/${id}` });
   if (response.status !== 204 && response.status !== 410) {
     const { message } = rejection(response, []);
     throw new Failure(
@@ -108,7 +108,7 @@ export const update: Run = async (call) => {
     );
   }
   await synchronise(call.session, call.globals);
-  const response = await send(call, {
+  const response = await sendRequest(call, {
     method: "PUT",
     path: `/v2/members/${encodeURIComponent(id)}`,
     ...jsonBody({ peerURLs: urls.split(",") }),
@@ -181,12 +181,12 @@ async function readMembers(
   call: Call,
   exitCode: number = ExitCode.BadArguments,
 ): Promise<readonly Member[]> {
-  const response = await send(call, { method: "GET", path: "/v2/members" }, exitCode);
+  const response = await sendRequest(call, { method: "GET", path: "/v2/members" }, exitCode);
   if (response.status !== 200) throw rejection(response, []);
   return (JSON.parse(response.body) as { members: Member[] }).members;
 }
 
-async function send(
+export async function sendRequest(
   { session }: Call,
   request: HttpRequest,
   exitCode: number = ExitCode.BadArguments,

@@ -1,16 +1,11 @@
-import {
-  compareVersions,
-  formatVersion,
-  type MinorVersion,
-  parseInt64,
-  ValueError,
-} from "@kvorum/base";
+import { compareVersions, formatVersion, type MinorVersion, parseInt64 } from "@kvorum/base";
 import {
   badArguments,
   type CommandCall,
   CommandError,
   ExitCode,
   type LogFields,
+  parseOrFail,
   requireArguments,
   requireFlags,
   writeLog,
@@ -134,12 +129,10 @@ function parseTarget(text: string): MinorVersion {
     throw badArguments(`wrong target version format, expected "X.Y", got ${JSON.stringify(text)}`);
   }
   const [major, minor] = parts.map((part) => {
-    try {
-      return Number(parseInt64(part, 10));
-    } catch (error) {
-      if (!(error instanceof ValueError)) throw error;
-      throw badArguments(`failed to parse target version: ${error.message}`);
-    }
+    return parseOrFail(
+      () => Number(parseInt64(part, 10)),
+      (reason) => badArguments(`failed to parse target version: ${reason}`),
+    );
   });
   const target = { major: major!, minor: minor! };
   if (compareVersions(target, OLDEST_SCHEMA) < 0) {
