@@ -6,7 +6,7 @@ import type { Server as HttpServer } from "node:http";
 import { type Clock, type Timers, utf8ToBytes } from "@kvorum/base";
 import { Client, type ReadTls, renewingConnector } from "@kvorum/client";
 import { GrpcRoutes, type Http2Limits, Http2Server } from "@kvorum/http2";
-import { Gauge, type Logger, MetricsRegistry } from "@kvorum/telemetry";
+import { createMetrics, gauge, type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { type EndpointSource, followEndpoints } from "./endpoints/member-endpoints.ts";
 import { HttpPages } from "./grpc/http-pages.ts";
 import { registerKv } from "./grpc/kv.ts";
@@ -126,7 +126,7 @@ export class GrpcProxy {
     const service = this.leasing ?? direct;
     registerKv(routes, { service, cache: this.cache, isOrdered: options.isOrdered });
     registerWatch(routes, this.hub);
-    new LeaseKeepAlives({ upstream, clock, timers }).register(routes);
+    new LeaseKeepAlives({ upstream, timers }).register(routes);
     registerMemberList(routes, { upstream, own: record, registration: this.#registration });
     registerOthers(routes, upstream, passages, () => this.cache.clear());
     const pages = new HttpPages({ client, own: this.#own, tls, metrics: this.#metrics() });
@@ -190,15 +190,8 @@ export class GrpcProxy {
       ],
     ];
     for (const [shortName, help, read] of families) {
-      const gauge = new Gauge();
-      gauge.readFrom(read);
-      const name = `etcd_grpc_proxy_${shortName}`;
-      registry.add({
-        name,
-        type: "gauge",
-        help,
-        writeSeries: (output) => output.instrument(name, "", gauge),
-      });
+      const table = { family: gauge(`etcd_grpc_proxy_${shortName}`, help) };
+      createMetrics(registry, table).family.readFrom(read);
     }
     return registry;
   }

@@ -3,8 +3,8 @@
  * optionally, from the cluster itself. The load balancer is notified of each change.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
-import { type Client, cluster, findEndpoints, type ResolveSrv } from "@kvorum/client";
+import type { Timers } from "@kvorum/base";
+import { type Client, cluster, findEndpoints, pause, type ResolveSrv } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
 import { SRV_REFRESH_MS } from "../limits.ts";
 import { secureEndpoints } from "./secure-endpoints.ts";
@@ -38,56 +38,6 @@ export async function initialEndpoints(
   return await secureEndpoints(endpoints, { ca: source.discoveryCa, domain, log });
 }
 
-export interface FollowerOptions {
-  readonly timers: Timers;
-  readonly intervalMs: number;
-  readonly look: () => Promise<readonly string[]>;
-  readonly onChange: (endpoints: readonly string[]) => void;
-  readonly log: Logger;
-}
-
-/** Polls `look` at each interval and calls `onChange` when the endpoints change. */
-export class EndpointFollower {
-  readonly #options: FollowerOptions;
-  #current: string;
-  #timer: TimerHandle | null = null;
-  #isStopped = false;
-
-  constructor(options: FollowerOptions, current: readonly string[]) {
-    this.#options = options;
-    this.#current = keyOf(current);
-    this.#arm();
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
-  }
-
-  #arm(): void {
-    if (this.#isStopped) return;
-    this.#timer = this.#options.timers.after(this.#options.intervalMs, () => void this.#check());
-  }
-
-  async #check(): Promise<void> {
-    const { look, onChange, log } = this.#options;
-    try {
-      const endpoints = await look();
-      // Ignore an empty result. The members may not have published their URLs yet, or DNS may have
-      // returned no records.
-      if (endpoints.length > 0 && keyOf(endpoints) !== this.#current) {
-        this.#current = keyOf(endpoints);
-        log.info("endpoints changed", { endpoints });
-        onChange(endpoints);
-      }
-    } catch (error) {
-      if (!(error instanceof Error)) throw error;
-      log.warn("failed to sync endpoints", { error: error.message });
-    }
-    this.#arm();
-  }
-}
-
 function keyOf(endpoints: readonly string[]): string {
   return [...endpoints].sort().join(",");
 }
@@ -111,16 +61,32 @@ export function followEndpoints(options: {
   readonly timers: Timers;
   readonly log: Logger;
   readonly onChange: (endpoints: readonly string[]) => void;
-}): EndpointFollower | null {
-  const { source, current, syncIntervalMs, client, timers, log, onChange } = options;
-  if (syncIntervalMs > 0 && client !== null) {
-    const look = (): Promise<readonly string[]> => memberUrls(client, syncIntervalMs);
-    return new EndpointFollower(
-      { timers, intervalMs: syncIntervalMs, look, onChange, log },
-      current,
-    );
-  }
-  if (source.srvDomain === "") return null;
-  const look = (): Promise<readonly string[]> => initialEndpoints(source, log);
-  return new EndpointFollower({ timers, intervalMs: SRV_REFRESH_MS, look, onChange, log }, current);
+}): { stop(): void } | null {
+  const { source, syncIntervalMs, client, timers, log, onChange } = options;
+  const isSynced = syncIntervalMs > 0 && client !== null;
+  if (!isSynced && source.srvDomain === "") return null;
+  const stopped = new AbortController();
+  const poll = async (): Promise<void> => {
+    let current = keyOf(options.current);
+    for (;;) {
+      await pause(isSynced ? syncIntervalMs : SRV_REFRESH_MS, stopped.signal, timers);
+      if (stopped.signal.aborted) return;
+      try {
+        const endpoints = isSynced
+          ? await memberUrls(client, syncIntervalMs)
+          : await initialEndpoints(source, log);
+        // Ignore an empty result. The members may not have published their URLs yet, or DNS may
+        // have returned no records.
+        if (endpoints.length === 0 || keyOf(endpoints) === current) continue;
+        current = keyOf(endpoints);
+        log.info("endpoints changed", { endpoints });
+        onChange(endpoints);
+      } catch (error) {
+        if (!(error instanceof Error)) throw error;
+        log.warn("failed to sync endpoints", { error: error.message });
+      }
+    }
+  };
+  void poll();
+  return { stop: () => stopped.abort() };
 }

@@ -25,6 +25,17 @@ interface PageResponse {
   readonly body: Uint8Array;
 }
 
+const PAGES = new Map<string, (options: PagesOptions) => PageResponse | Promise<PageResponse>>([
+  ["/metrics", (options) => memberPage("/metrics", options)],
+  ["/version", (options) => memberPage("/version", options)],
+  ["/health", ({ client }) => checkCluster(client).then(healthResponse)],
+  ["/proxy/health", ({ own }) => checkProxy(own).then(healthResponse)],
+  [
+    "/proxy/metrics",
+    ({ metrics }) => pageResponse(200, EXPOSITION_CONTENT_TYPE, utf8ToBytes(metrics.expose())),
+  ],
+]);
+
 /** Serves the metrics and health endpoints over HTTP/1 and HTTP/2. */
 export class HttpPages {
   readonly #options: PagesOptions;
@@ -54,40 +65,16 @@ export class HttpPages {
 
   /** Never rejects. */
   async #respond(method: string, url: string): Promise<PageResponse> {
-    const { client, own, metrics } = this.#options;
-    const path = url.replace(/\?.*$/s, "");
+    const page = PAGES.get(url.replace(/\?.*$/s, ""));
+    if (page === undefined) return textResponse(404, "404 page not found");
+    if (method !== "GET") return textResponse(405, "Method Not Allowed");
     try {
-      switch (method === "GET" ? path : "") {
-        case "/metrics":
-        case "/version":
-          return await memberPage(path, this.#options);
-        case "/health":
-          return healthResponse(await checkCluster(client));
-        case "/proxy/metrics":
-          return pageResponse(200, EXPOSITION_CONTENT_TYPE, utf8ToBytes(metrics.expose()));
-        case "/proxy/health":
-          return healthResponse(await checkProxy(own));
-        default: {
-          const isKnown = PATHS.has(path);
-          return textResponse(
-            isKnown ? 405 : 404,
-            isKnown ? "Method Not Allowed" : "404 page not found",
-          );
-        }
-      }
+      return await page(this.#options);
     } catch (error) {
       return textResponse(500, messageOf(error));
     }
   }
 }
-
-const PATHS: ReadonlySet<string> = new Set([
-  "/metrics",
-  "/version",
-  "/health",
-  "/proxy/metrics",
-  "/proxy/health",
-]);
 
 function pageResponse(status: number, type: string, body: Uint8Array): PageResponse {
   return { status, headers: [["content-type", type]], body };

@@ -21,7 +21,7 @@ function renewalsOver(next: () => Promise<unknown>) {
     },
   } as unknown as Client;
   const time = new FakeTime();
-  const renewals = new LeaseRenewals({ client, token: "", clock: time, timers: time });
+  const renewals = new LeaseRenewals({ client, token: "", timers: time });
   return { renewals, time, streamsCount: () => streamsCount };
 }
 

@@ -3,7 +3,7 @@
  * arrive concurrently or in quick succession are coalesced into one request.
  */
 
-import type { Clock, Timers } from "@kvorum/base";
+import type { Timers } from "@kvorum/base";
 import {
   type Client,
   ClientError,
@@ -25,28 +25,18 @@ interface Waiting {
 
 /** Lease renewals for the clients that share an auth token. */
 export class LeaseRenewals {
-  /** The number of renewals requested by clients, and the number sent to the cluster. */
-  requestedCount = 0;
-  sentCount = 0;
   readonly #client: Client;
   readonly #token: string;
-  readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #waiting = new Map<bigint, Waiting>();
   readonly #recent = new Map<bigint, Renewal>();
   #isClosed = false;
   #stream: Promise<ClientStream<etcdserverpb.LeaseKeepAliveRequest, Renewal>> | null = null;
 
-  constructor(options: { client: Client; token: string; clock: Clock; timers: Timers }) {
+  constructor(options: { client: Client; token: string; timers: Timers }) {
     this.#client = options.client;
     this.#token = options.token;
-    this.#clock = options.clock;
     this.#timers = options.timers;
-  }
-
-  /** Whether no renewals are pending or cached. */
-  get isIdle(): boolean {
-    return this.#waiting.size === 0 && this.#recent.size === 0;
   }
 
   /**
@@ -55,14 +45,15 @@ export class LeaseRenewals {
    * @throws ClientError
    */
   renew(id: bigint): Promise<Renewal> {
-    this.requestedCount++;
     const recent = this.#recent.get(id);
     if (recent !== undefined) return Promise.resolve(recent);
     const known = this.#waiting.get(id);
     if (known !== undefined) return known.result;
-    const { promise: result, resolve, reject } = withResolvers<Renewal>();
-    this.#waiting.set(id, { result, resolve, reject });
-    this.sentCount++;
+    let settle!: Omit<Waiting, "result">;
+    const result = new Promise<Renewal>((resolve, reject) => {
+      settle = { resolve, reject };
+    });
+    this.#waiting.set(id, { result, ...settle });
     void this.#send(id);
     return result;
   }
@@ -127,12 +118,11 @@ export class LeaseRenewals {
 
   #keep(renewal: Renewal): void {
     if (renewal.TTL <= 0) return;
-    const receivedMs = this.#clock.monotonicMs();
     this.#recent.set(renewal.ID, renewal);
     // Limit how long the response is cached, so that a one-second lease does not lose half of its
     // TTL in the cache.
     const shareMs = Math.min(SHARED_RENEWAL_MS, (renewal.TTL * 1000) / 6);
-    this.#timers.after(Math.max(0, receivedMs + shareMs - this.#clock.monotonicMs()), () => {
+    this.#timers.after(shareMs, () => {
       if (this.#recent.get(renewal.ID) === renewal) this.#recent.delete(renewal.ID);
     });
   }
@@ -142,18 +132,4 @@ export class LeaseRenewals {
     for (const { reject } of this.#waiting.values()) reject(error);
     this.#waiting.clear();
   }
-}
-
-function withResolvers<T>(): {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (error: unknown) => void;
-} {
-  let resolve!: (value: T) => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<T>((onResolve, onReject) => {
-    resolve = onResolve;
-    reject = onReject;
-  });
-  return { promise, resolve, reject };
 }

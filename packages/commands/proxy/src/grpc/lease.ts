@@ -1,6 +1,6 @@
 /** The keep-alive stream of the Lease service. The other Lease calls are forwarded unchanged. */
 
-import type { Clock, Timers } from "@kvorum/base";
+import type { Timers } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { LeaseRenewals } from "./lease-renewals.ts";
@@ -8,7 +8,6 @@ import { serveCall, tokenOf, type Upstream } from "./upstream.ts";
 
 interface Ports {
   readonly upstream: Upstream;
-  readonly clock: Clock;
   readonly timers: Timers;
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { concatBytes, EMPTY_BYTES, equalBytes, prefixEnd } from "@kvorum/base";
-import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
+import { type MessageDescriptor, etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
 
 type Transform = (bytes: Uint8Array) => Uint8Array;
 
@@ -67,177 +67,51 @@ export class Namespace {
    * translated by the code that coalesces them.
    */
   passages(): ReadonlyMap<string, Passage> {
-    const respondWith =
-      <CachedResponse>(
-        decode: (bytes: Uint8Array) => CachedResponse,
-        encode: (response: CachedResponse) => Uint8Array,
-        change: (response: CachedResponse) => void,
-      ): Transform =>
-      (bytes) => {
-        const response = decode(bytes);
-        change(response);
-        return encode(response);
-      };
-    const strip = (kv: WithKey | null): void => {
-      if (kv !== null) kv.key = this.remove(kv.key);
+    const strip = this.#strip.bind(this);
+    const range = this.#range.bind(this);
+    const addToKey = (request: WithKey): void => {
+      request.key = this.#addToKey(request.key);
     };
-    const stripAll = (kvs: readonly WithKey[]): void => kvs.forEach(strip);
-    const range = {
-      request: respondWith(pb.decodeRangeRequest, pb.encodeRangeRequest, (one) => this.#range(one)),
-      response: respondWith(pb.decodeRangeResponse, pb.encodeRangeResponse, ({ kvs }) =>
-        stripAll(kvs),
+    const addToName = (request: { name: Uint8Array }): void => {
+      request.name = this.add(request.name);
+    };
+    const addToLeader = ({ leader }: v3electionpb.ResignRequest): void => {
+      if (leader === null) return;
+      addToName(leader);
+      addToKey(leader);
+    };
+    const stripLeader = ({ leader }: v3electionpb.CampaignResponse): void => {
+      if (leader === null) return;
+      leader.name = this.remove(leader.name);
+      strip(leader);
+    };
+    return new Map([
+      passage("Range", range, ({ kvs }: pb.RangeResponse) => kvs.forEach(strip)),
+      passage("RangeStream", range, ({ rangeResponse }: pb.RangeStreamResponse) =>
+        rangeResponse?.kvs.forEach(strip),
       ),
-    };
-    const same: Transform = (bytes) => bytes;
-    const lock = "/v3lockpb.Lock";
-    const election = "/v3electionpb.Election";
-    const leader = (key: { name: Uint8Array; key: Uint8Array } | null): void => {
-      if (key === null) return;
-      key.name = this.add(key.name);
-      key.key = this.#addToKey(key.key);
-    };
-    return new Map<string, Passage>([
-      ["/etcdserverpb.KV/Range", range],
-      [
-        "/etcdserverpb.KV/RangeStream",
-        {
-          request: range.request,
-          response: respondWith(
-            pb.decodeRangeStreamResponse,
-            pb.encodeRangeStreamResponse,
-            ({ rangeResponse }) => stripAll(rangeResponse?.kvs ?? []),
-          ),
-        },
-      ],
-      [
-        "/etcdserverpb.KV/Put",
-        {
-          request: respondWith(pb.decodePutRequest, pb.encodePutRequest, (one) => {
-            one.key = this.#addToKey(one.key);
-          }),
-          response: respondWith(pb.decodePutResponse, pb.encodePutResponse, ({ prevKv }) =>
-            strip(prevKv),
-          ),
-        },
-      ],
-      [
-        "/etcdserverpb.KV/DeleteRange",
-        {
-          request: respondWith(pb.decodeDeleteRangeRequest, pb.encodeDeleteRangeRequest, (one) =>
-            this.#range(one),
-          ),
-          response: respondWith(
-            pb.decodeDeleteRangeResponse,
-            pb.encodeDeleteRangeResponse,
-            ({ prevKvs }) => stripAll(prevKvs),
-          ),
-        },
-      ],
-      [
-        "/etcdserverpb.KV/Txn",
-        {
-          request: respondWith(pb.decodeTxnRequest, pb.encodeTxnRequest, (one) => this.#txn(one)),
-          response: respondWith(pb.decodeTxnResponse, pb.encodeTxnResponse, (one) =>
-            this.#txnResponse(one),
-          ),
-        },
-      ],
-      [
-        "/etcdserverpb.Lease/LeaseTimeToLive",
-        {
-          request: same,
-          response: respondWith(
-            pb.decodeLeaseTimeToLiveResponse,
-            pb.encodeLeaseTimeToLiveResponse,
-            (one) => {
-              one.keys = one.keys.filter((key) => this.#has(key)).map((key) => this.remove(key));
-            },
-          ),
-        },
-      ],
-      [
-        `${lock}/Lock`,
-        {
-          request: respondWith(v3lockpb.decodeLockRequest, v3lockpb.encodeLockRequest, (one) => {
-            one.name = this.add(one.name);
-          }),
-          response: respondWith(v3lockpb.decodeLockResponse, v3lockpb.encodeLockResponse, strip),
-        },
-      ],
-      [
-        `${lock}/Unlock`,
-        {
-          request: respondWith(
-            v3lockpb.decodeUnlockRequest,
-            v3lockpb.encodeUnlockRequest,
-            (one) => {
-              one.key = this.#addToKey(one.key);
-            },
-          ),
-          response: same,
-        },
-      ],
-      [
-        `${election}/Campaign`,
-        {
-          request: respondWith(
-            v3electionpb.decodeCampaignRequest,
-            v3electionpb.encodeCampaignRequest,
-            (one) => {
-              one.name = this.add(one.name);
-            },
-          ),
-          response: respondWith(
-            v3electionpb.decodeCampaignResponse,
-            v3electionpb.encodeCampaignResponse,
-            ({ leader: key }) => {
-              if (key === null) return;
-              key.name = this.remove(key.name);
-              key.key = this.remove(key.key);
-            },
-          ),
-        },
-      ],
-      [
-        `${election}/Proclaim`,
-        {
-          request: respondWith(
-            v3electionpb.decodeProclaimRequest,
-            v3electionpb.encodeProclaimRequest,
-            (one) => leader(one.leader),
-          ),
-          response: same,
-        },
-      ],
-      [
-        `${election}/Resign`,
-        {
-          request: respondWith(
-            v3electionpb.decodeResignRequest,
-            v3electionpb.encodeResignRequest,
-            (one) => leader(one.leader),
-          ),
-          response: same,
-        },
-      ],
-      ...["Leader", "Observe"].map((name): [string, Passage] => [
-        `${election}/${name}`,
-        {
-          request: respondWith(
-            v3electionpb.decodeLeaderRequest,
-            v3electionpb.encodeLeaderRequest,
-            (one) => {
-              one.name = this.add(one.name);
-            },
-          ),
-          response: respondWith(
-            v3electionpb.decodeLeaderResponse,
-            v3electionpb.encodeLeaderResponse,
-            ({ kv }) => strip(kv),
-          ),
-        },
-      ]),
+      passage("Put", addToKey, ({ prevKv }: pb.PutResponse) => strip(prevKv)),
+      passage("DeleteRange", range, ({ prevKvs }: pb.DeleteRangeResponse) =>
+        prevKvs.forEach(strip),
+      ),
+      passage("Txn", this.#txn.bind(this), this.#txnResponse.bind(this)),
+      passage("LeaseTimeToLive", null, (response: pb.LeaseTimeToLiveResponse) => {
+        response.keys = response.keys
+          .filter((key) => this.#has(key))
+          .map((key) => this.remove(key));
+      }),
+      passage("Lock", addToName, strip),
+      passage("Unlock", addToKey, null),
+      passage("Campaign", addToName, stripLeader),
+      passage("Proclaim", addToLeader, null),
+      passage("Resign", addToLeader, null),
+      passage("Leader", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
+      passage("Observe", addToName, ({ kv }: v3electionpb.LeaderResponse) => strip(kv)),
     ]);
+  }
+
+  #strip(kv: WithKey | null): void {
+    if (kv !== null) kv.key = this.remove(kv.key);
   }
 
   #range(request: { key: Uint8Array; rangeEnd: Uint8Array }): void {
@@ -261,9 +135,7 @@ export class Namespace {
   }
 
   #txnResponse(response: pb.TxnResponse): void {
-    const strip = (kv: WithKey | null): void => {
-      if (kv !== null) kv.key = this.remove(kv.key);
-    };
+    const strip = this.#strip.bind(this);
     for (const {
       responseRange,
       responsePut,
@@ -276,4 +148,26 @@ export class Namespace {
       if (responseTxn !== null) this.#txnResponse(responseTxn);
     }
   }
+}
+
+/** Edits a decoded message in place. Null leaves the message encoded. */
+type Edit = ((message: never) => void) | null;
+
+/** Returns the path of the named method, and the transforms that apply the edits to its messages. */
+function passage(name: string, editRequest: Edit, editResponse: Edit): [string, Passage] {
+  const methods = [...pb.methods, ...v3lockpb.methods, ...v3electionpb.methods];
+  const { path, request, response } = methods.find(({ method }) => method === name)!;
+  return [
+    path,
+    { request: transform(request, editRequest), response: transform(response, editResponse) },
+  ];
+}
+
+function transform({ decode, encode }: MessageDescriptor, edit: Edit): Transform {
+  if (edit === null) return (bytes) => bytes;
+  return (bytes) => {
+    const message = decode(bytes);
+    edit(message as never);
+    return encode(message);
+  };
 }

@@ -5,7 +5,7 @@
  */
 
 import { bytesToUtf8, type Timers, utf8ToBytes } from "@kvorum/base";
-import { type Client, ClientError, kv, LeaseSession } from "@kvorum/client";
+import { type Client, ClientError, kv, LeaseSession, pause } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
 import type { Namespace } from "./namespace.ts";
 
@@ -71,9 +71,7 @@ export class Registration {
           // The lease is no longer renewed and will expire.
         });
       }
-      await new Promise<void>((resolve) => {
-        this.#timers.after(RETRY_MS, resolve);
-      });
+      await pause(RETRY_MS, undefined, this.#timers);
     }
   }
 

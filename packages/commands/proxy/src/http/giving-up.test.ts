@@ -11,7 +11,7 @@ import { GrpcTunnel } from "./grpc-tunnel.ts";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 import type { MemberTls } from "./member-tls.ts";
-import { ProxyMetrics } from "./proxy-metrics.ts";
+import { createProxyMetrics } from "./proxy-metrics.ts";
 
 async function listening(t: TestContext, server: Server): Promise<number> {
   server.listen(0, "127.0.0.1");
@@ -44,7 +44,7 @@ test("HttpForwarding does not mark a member as failed if the client disconnects 
     monitor,
     endpoints,
     tls,
-    metrics: new ProxyMetrics(() => {}),
+    metrics: createProxyMetrics(),
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });
   t.after(() => forwarding.close());

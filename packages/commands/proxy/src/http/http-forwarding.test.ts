@@ -9,7 +9,7 @@ import { monitor } from "../testing/idle-monitor.ts";
 import { HttpForwarding } from "./http-forwarding.ts";
 import { MemberEndpoints } from "./member-endpoints.ts";
 import type { MemberTls } from "./member-tls.ts";
-import { ProxyMetrics } from "./proxy-metrics.ts";
+import { createProxyMetrics } from "./proxy-metrics.ts";
 
 const noTls: MemberTls = { settings: {}, user: "", anonymous: {} };
 
@@ -53,7 +53,7 @@ test("HttpForwarding contacts only members, whichever host the request target na
   const forwarding = new HttpForwarding({
     monitor,
     endpoints,
-    metrics: new ProxyMetrics(() => {}),
+    metrics: createProxyMetrics(),
     tls: () => noTls,
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });

@@ -58,10 +58,10 @@ export class HttpForwarding {
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { endpoints, metrics, monitor } = this.#options;
     const method = request.method ?? "";
-    metrics.received(method);
+    metrics.requests.child(method).increment();
     const urls = monitor.order(endpoints.available());
     if (urls.length === 0) {
-      metrics.dropped(method, "zero_endpoints");
+      metrics.dropped.child(method, "zero_endpoints").increment();
       respondWithError(response, 503, "httpproxy: zero endpoints currently available");
       return;
     }
@@ -76,9 +76,9 @@ export class HttpForwarding {
       // A client disconnect does not mean that the member has failed.
       if (hasResponded || response.destroyed) return;
       endpoints.fail(url);
-      metrics.dropped(method, "failed_sending_request");
+      metrics.dropped.child(method, "failed_sending_request").increment();
     }
-    metrics.dropped(method, "failed_getting_response");
+    metrics.dropped.child(method, "failed_getting_response").increment();
     const count = urls.length;
     respondWithError(response, 502, `httpproxy: unable to get response from ${count} endpoint(s)`);
   }
@@ -120,7 +120,8 @@ export class HttpForwarding {
     if (readTimeoutMs > 0) incoming.setTimeout(readTimeoutMs, () => incoming.destroy());
     const status = incoming.statusCode ?? 502;
     const seconds = (performance.now() - startMs) / 1000;
-    this.#options.metrics.handled(method, { status, seconds });
+    this.#options.metrics.handled.child(method, String(status)).increment();
+    this.#options.metrics.durations.child(method).observe(seconds);
     response.writeHead(status, endToEnd(incoming.headers));
     // Flush the headers now, because a watch sends its headers long before its first event.
     response.flushHeaders();

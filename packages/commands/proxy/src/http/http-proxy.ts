@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { systemTimers } from "@kvorum/client";
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { HttpClient } from "@kvorum/net";
-import { EXPOSITION_CONTENT_TYPE, type Logger, type MetricsRegistry } from "@kvorum/telemetry";
+import { EXPOSITION_CONTENT_TYPE, type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { respondAfterHalfClose } from "../half-closed.ts";
 import { healthMonitor } from "../health-monitor.ts";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
@@ -16,7 +16,7 @@ import { MAX_CONNECTIONS } from "./limits.ts";
 import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";
 import { type MemberTls, memberTls } from "./member-tls.ts";
 import { readPeerUrls, writePeerUrls } from "./proxy-directory.ts";
-import { ProxyMetrics } from "./proxy-metrics.ts";
+import { createProxyMetrics } from "./proxy-metrics.ts";
 
 export interface HttpProxySettings extends ForwardingTimeouts {
   readonly mode: "on" | "readonly";
@@ -68,7 +68,9 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
     remember: (urls) => writePeerUrls(dataDir, urls),
   });
   writePeerUrls(dataDir, peerUrls);
-  const metrics = new ProxyMetrics(options.registerProcessMetrics);
+  const registry = new MetricsRegistry();
+  options.registerProcessMetrics(registry);
+  const metrics = createProxyMetrics(registry);
   const client = new HttpClient({ tls: () => tls().settings, pool: {} });
   const monitor = healthMonitor({
     members: () => endpoints.all,
@@ -91,7 +93,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
   const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (request, response) => {
     const [path] = (request.url ?? "/").split("?", 1);
     if (path === "/metrics") {
-      response.writeHead(200, { "Content-Type": EXPOSITION_CONTENT_TYPE }).end(metrics.expose());
+      response.writeHead(200, { "Content-Type": EXPOSITION_CONTENT_TYPE }).end(registry.expose());
     } else if (settings.mode === "readonly" && request.method !== "GET") {
       response.writeHead(501, { "Content-Length": 0 }).end();
     } else if (path === "/v2/config/local/proxy") {

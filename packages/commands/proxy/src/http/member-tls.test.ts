@@ -11,7 +11,7 @@ import { monitor } from "../testing/idle-monitor.ts";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 import { memberTls } from "./member-tls.ts";
-import { ProxyMetrics } from "./proxy-metrics.ts";
+import { createProxyMetrics } from "./proxy-metrics.ts";
 
 async function listen(server: Server): Promise<number> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -39,7 +39,7 @@ test("a proxy presents its current certificate, or the previous one while certif
   const forwarding = new HttpForwarding({
     monitor,
     tls: memberTls(files),
-    metrics: new ProxyMetrics(() => {}),
+    metrics: createProxyMetrics(),
     endpoints: { available: () => [url], fail() {} } as unknown as MemberEndpoints,
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });
