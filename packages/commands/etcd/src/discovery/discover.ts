@@ -2,19 +2,15 @@
  * Discovers the initial members of a new cluster through DNS or a discovery service, as configured.
  */
 
-import { type ResolveSrv, resolveSrv } from "@kvorum/client";
+import { resolveSrv } from "@kvorum/client";
 import type { Discover } from "@kvorum/server-core";
 import { membersByDns } from "./dns-members.ts";
 import { membersByToken } from "./token-members.ts";
 import { membersByUrl } from "./url-members.ts";
 
-export function discoverer(options: { readonly resolveSrv: ResolveSrv }): Discover {
-  return async (config, ports) => {
-    if (config.discovery.url !== "") return await membersByUrl(config, ports.log);
-    return config.discovery.srvDomain === ""
-      ? await membersByToken(config, ports.log)
-      : await membersByDns(config, { ...ports, resolveSrv: options.resolveSrv });
-  };
-}
-
-export const discover: Discover = discoverer({ resolveSrv });
+export const discover: Discover = async (config, ports) => {
+  if (config.discovery.url !== "") return await membersByUrl(config, ports.log);
+  return config.discovery.srvDomain === ""
+    ? await membersByToken(config, ports.log)
+    : await membersByDns(config, { ...ports, resolveSrv });
+};

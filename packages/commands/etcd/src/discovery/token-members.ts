@@ -9,7 +9,7 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { prefixEnd } from "@kvorum/base";
+import { prefixEnd, utf8ToBytes } from "@kvorum/base";
 import {
   Client,
   ClientError,
@@ -22,10 +22,17 @@ import {
 } from "@kvorum/client";
 import { defaultCas, watchTlsFiles } from "@kvorum/net";
 import { GrpcStatus } from "@kvorum/proto";
-import { type DiscoveredCluster, newBootstrap, type ServerConfig } from "@kvorum/server-core";
+import { type DiscoveredCluster, newBootstrap } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
-
-type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;
+import {
+  admittedMembers,
+  type Config,
+  DiscoveryError,
+  hasSlot,
+  type InitialMembers,
+  logWaiting,
+  parseSize,
+} from "./registry.ts";
 
 const REGISTRY = "/_etcd/registry";
 const FIRST_PAUSE_MS = 1000;
@@ -33,18 +40,6 @@ const LONGEST_PAUSE_MS = 16_000;
 /** Status codes that indicate that the service is unreachable. */
 const AWAY: ReadonlySet<number> = new Set([GrpcStatus.Unavailable, GrpcStatus.DeadlineExceeded]);
 const text = new TextDecoder();
-const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
-
-class DiscoveryError extends Error {
-  override readonly name = "DiscoveryError";
-  /** Whether other members are bootstrapping, or have bootstrapped, a cluster with this token. */
-  readonly isTokenUsed: boolean;
-
-  constructor(message: string, options: { isTokenUsed: boolean } = { isTokenUsed: false }) {
-    super(`discovery: ${message}`);
-    this.isTokenUsed = options.isTokenUsed;
-  }
-}
 
 /** Returns null if discovery fails, after logging the reason as etcd does. */
 export async function membersByToken(
@@ -75,16 +70,6 @@ export async function membersByToken(
   }
 }
 
-interface InitialMembers {
-  readonly sizeCount: number;
-  /**
-   * The registered members, in registration order. Has more than `sizeCount` entries if some
-   * members registered too late.
-   */
-  readonly registered: readonly { readonly key: string; readonly urls: string }[];
-  readonly revision: number;
-}
-
 class TokenDiscovery {
   readonly #client: Client;
   readonly #log: Logger;
@@ -111,7 +96,10 @@ class TokenDiscovery {
 
   async join(): Promise<DiscoveredCluster> {
     this.#checkPlace(await this.#firstLook());
-    await this.#client.unary(kv.put, { key: bytes(this.#ownKey), value: bytes(this.#ownUrls) });
+    await this.#client.unary(kv.put, {
+      key: utf8ToBytes(this.#ownKey),
+      value: utf8ToBytes(this.#ownUrls),
+    });
     this.#log.info("member registered itself with the discovery service", { key: this.#ownKey });
     let initialMembers = await this.#readInitialMembers();
     // Another member may have taken the last slot since the first check.
@@ -119,10 +107,7 @@ class TokenDiscovery {
     if (initialMembers.registered.length < initialMembers.sizeCount) {
       initialMembers = await this.#waitForOthers(initialMembers);
     }
-    const members = initialMembers.registered
-      .slice(0, initialMembers.sizeCount)
-      .map(({ urls }) => urls);
-    checkNames(members);
+    const members = admittedMembers(initialMembers);
     return { initialCluster: members.join(","), initialClusterToken: this.#token };
   }
 
@@ -147,28 +132,27 @@ class TokenDiscovery {
   }
 
   async #readInitialMembers(): Promise<InitialMembers> {
-    const size = await this.#client.unary(kv.range, { key: bytes(`${this.#prefix}/_config/size`) });
+    const size = await this.#client.unary(kv.range, {
+      key: utf8ToBytes(`${this.#prefix}/_config/size`),
+    });
     const [pair] = size.kvs;
     if (pair === undefined) throw new DiscoveryError("size key not found");
-    const sizeText = text.decode(pair.value);
-    const sizeCount = /^\d{1,4}$/.test(sizeText) ? Number(sizeText) : 0;
-    if (sizeCount === 0) throw new DiscoveryError("size key is bad");
+    const sizeCount = parseSize(text.decode(pair.value));
     const prefix = `${this.#prefix}/members/`;
     const { kvs, header } = await this.#client.unary(kv.range, {
-      key: bytes(prefix),
+      key: utf8ToBytes(prefix),
       // `0` is the byte that follows `/`.
-      rangeEnd: prefixEnd(bytes(prefix)),
+      rangeEnd: prefixEnd(utf8ToBytes(prefix)),
     });
     const registered = [...kvs]
       .sort((a, b) => a.createRevision - b.createRevision)
-      .map(({ key, value }) => ({ key: text.decode(key), urls: text.decode(value) }));
+      .map(({ key, value }) => ({ id: text.decode(key), urls: text.decode(value) }));
     return { sizeCount, registered, revision: header?.revision ?? 0 };
   }
 
   /** @throws DiscoveryError if other members have taken all slots. */
-  #checkPlace({ registered, sizeCount }: InitialMembers): void {
-    const first = registered.slice(0, sizeCount);
-    if (first.length < sizeCount || first.some(({ key }) => key === this.#ownKey)) return;
+  #checkPlace(initialMembers: InitialMembers): void {
+    if (hasSlot(initialMembers, this.#ownKey)) return;
     throw new DiscoveryError("cluster is full", { isTokenUsed: true });
   }
 
@@ -180,42 +164,25 @@ class TokenDiscovery {
     let initialMembers = start;
     const watches = new WatchConnection(this.#client, { requireLeader: false });
     const watch = watches.watch({
-      key: bytes(`${this.#prefix}/members/`),
-      rangeEnd: bytes(`${this.#prefix}/members0`),
+      key: utf8ToBytes(`${this.#prefix}/members/`),
+      rangeEnd: utf8ToBytes(`${this.#prefix}/members0`),
       startRevision: start.revision + 1,
     });
     try {
-      this.#logWaiting(initialMembers);
+      logWaiting(this.#log, initialMembers);
       for await (const { events, canceled, cancelReason } of watch) {
         if (canceled)
           throw new DiscoveryError(`watch for other members was canceled: ${cancelReason}`);
         if (events.length === 0) continue;
         initialMembers = await this.#readInitialMembers();
         if (initialMembers.registered.length >= initialMembers.sizeCount) return initialMembers;
-        this.#logWaiting(initialMembers);
+        logWaiting(this.#log, initialMembers);
       }
       throw new DiscoveryError("watch for other members was closed");
     } finally {
       watches.close();
     }
   }
-
-  #logWaiting({ registered, sizeCount }: InitialMembers): void {
-    this.#log.info("found peers from discovery service; waiting for more", {
-      "cluster-size": sizeCount,
-      "found-peers": registered.length,
-    });
-  }
-}
-
-/** @throws DiscoveryError if two initial members have the same name. */
-function checkNames(members: readonly string[]): void {
-  const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));
-  const repeated = names.find((name, i) => names.indexOf(name) !== i);
-  if (repeated === undefined) return;
-  throw new DiscoveryError(`found duplicate name ${JSON.stringify(repeated)}`, {
-    isTokenUsed: true,
-  });
 }
 
 function openClient(settings: Config["discovery"]): Client {

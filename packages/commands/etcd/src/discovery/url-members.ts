@@ -10,20 +10,19 @@
  */
 
 import { withoutUrlPasswords } from "@kvorum/base";
-import { type DiscoveredCluster, newBootstrap, type ServerConfig } from "@kvorum/server-core";
+import { type DiscoveredCluster, newBootstrap } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
+import {
+  admittedMembers,
+  type Config,
+  DiscoveryError,
+  hasSlot,
+  type InitialMembers,
+  logWaiting,
+  parseSize,
+} from "./registry.ts";
 import { SurplusMember } from "./surplus-member.ts";
-
-type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;
-
-class DiscoveryError extends Error {
-  override readonly name = "DiscoveryError";
-
-  constructor(message: string) {
-    super(`discovery: ${message}`);
-  }
-}
 
 /**
  * Returns null if discovery fails, after logging the reason.
@@ -60,14 +59,6 @@ interface Node {
   readonly value?: string;
   readonly createdIndex?: number;
   readonly nodes?: readonly Node[];
-}
-
-interface InitialMembers {
-  readonly sizeCount: number;
-  /** In creation order. */
-  readonly registered: readonly { readonly id: string; readonly urls: string }[];
-  /** The etcd index of this listing; later changes are not included. */
-  readonly index: number;
 }
 
 class UrlDiscovery {
@@ -127,13 +118,10 @@ class UrlDiscovery {
     for (;;) {
       const initialMembers = await this.#readInitialMembers();
       check(initialMembers);
-      const { registered, sizeCount, index } = initialMembers;
+      const { registered, sizeCount, revision } = initialMembers;
       if (registered.length >= sizeCount) return initialMembers;
-      this.#log.info("found peers from discovery service; waiting for more", {
-        "cluster-size": sizeCount,
-        "found-peers": registered.length,
-      });
-      await this.#client.wait(`${this.#url}?wait=true&recursive=true&waitIndex=${index + 1}`);
+      logWaiting(this.#log, initialMembers);
+      await this.#client.wait(`${this.#url}?wait=true&recursive=true&waitIndex=${revision + 1}`);
     }
   }
 
@@ -144,32 +132,25 @@ class UrlDiscovery {
     if (size.status !== 200 || nodeOf(size.text) === null) {
       throw new DiscoveryError("bad discovery endpoint");
     }
-    const sizeCount = /^\d{1,4}$/.test(sizeText) ? Number(sizeText) : 0;
-    if (sizeCount === 0) throw new DiscoveryError("size key is bad");
+    const sizeCount = parseSize(sizeText);
     const listing = await this.#client.send("GET", this.#url);
     const nodes = nodeOf(listing.text)?.nodes ?? [];
     const registered = [...nodes]
       .sort((a, b) => (a.createdIndex ?? 0) - (b.createdIndex ?? 0))
       .map(({ key, value = "" }) => ({ id: key.slice(key.lastIndexOf("/") + 1), urls: value }));
-    return { sizeCount, registered, index: listing.index };
+    return { sizeCount, registered, revision: listing.index };
   }
 
   /** @throws SurplusMember if other members have taken all slots. */
   #checkPlace(initialMembers: InitialMembers): void {
-    const first = initialMembers.registered.slice(0, initialMembers.sizeCount);
-    if (first.length < initialMembers.sizeCount || first.some(({ id }) => id === this.#id)) return;
+    if (hasSlot(initialMembers, this.#id)) return;
     throw new SurplusMember(clusterOf(initialMembers));
   }
 }
 
 /** @throws DiscoveryError if two initial members have the same name, or if a member has no URL. */
-function clusterOf({ registered, sizeCount }: InitialMembers): string {
-  const members = registered.slice(0, sizeCount).map(({ urls }) => urls);
-  const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));
-  const repeated = names.find((name, i) => names.indexOf(name) !== i);
-  if (repeated !== undefined) {
-    throw new DiscoveryError(`found duplicate name ${JSON.stringify(repeated)}`);
-  }
+function clusterOf(initialMembers: InitialMembers): string {
+  const members = admittedMembers(initialMembers);
   const odd = members.find((urls) => !/^[^=]+=\w+:\/\//.test(urls));
   if (odd !== undefined) throw new DiscoveryError(`invalid URL in ${JSON.stringify(odd)}`);
   return members.join(",");
@@ -191,13 +172,8 @@ function nodeOf(text: string): Node | null {
  * @throws DiscoveryError if the URL is invalid.
  */
 function apiUrl(text: string): string {
-  let url: URL;
-  try {
-    url = new URL(text);
-  } catch {
-    throw new DiscoveryError(`invalid URL ${JSON.stringify(withoutUrlPasswords(text))}`);
-  }
-  if (url.protocol !== "http:" && url.protocol !== "https:") {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
     throw new DiscoveryError(`invalid URL ${JSON.stringify(withoutUrlPasswords(text))}`);
   }
   const path = url.pathname.replace(/\/+$/, "");

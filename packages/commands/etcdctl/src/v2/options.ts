@@ -30,10 +30,6 @@ export class Options {
     this.#specs = specs;
   }
 
-  isGiven(name: string): boolean {
-    return this.#given.has(name);
-  }
-
   text(name: string): string {
     return this.#given.get(name)?.at(-1) ?? this.#spec(name)?.initial ?? "";
   }

@@ -1,2 +1,0 @@
-/** Entry point for tools and tests that run etcdctl in-process. */
-
