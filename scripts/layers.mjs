@@ -23,7 +23,7 @@ const feature = (...more) => ({
 const features = {
   "features/audit": feature(),
   "features/backup": feature("tooling/offline"),
-  "features/console": { ...feature(KUBERNETES_OBJECTS), browser: true },
+  "features/console": { ...feature("client/catalog", KUBERNETES_OBJECTS), browser: true },
   "features/discovery": feature("client/catalog"),
   "features/doctor": feature("tooling/connection"),
   "features/example": feature(),

@@ -1,7 +1,8 @@
 /** Connects asynchronous calls to components. */
 
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { sleep } from "./client.ts";
+import type { Query } from "../text/bytes.ts";
+import { get, sleep } from "./client.ts";
 
 export interface Resource<Data> {
   /**
@@ -49,6 +50,12 @@ export function useResource<Data>(
   }, [identity, reloads, refreshMs]);
   const { data, error } = state.identity === identity ? state : {};
   return { data, error, reload: () => setReloads((count) => count + 1) };
+}
+
+/** Polls a GET route. The data is discarded if the path or the query changes. */
+export function usePolled<Data>(path: string, query: Query, refreshMs: number): Resource<Data> {
+  const load = (signal: AbortSignal) => get<Data>(path, query, signal);
+  return useResource(load, [path, JSON.stringify(query)], { refreshMs });
 }
 
 export interface Action<Args extends unknown[]> {

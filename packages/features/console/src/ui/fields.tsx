@@ -1,7 +1,7 @@
 /** Labeled form controls. `onValue` receives the new value. */
 
 import { Search } from "lucide";
-import type { ComponentChildren, Ref } from "preact";
+import type { ComponentChildren } from "preact";
 import { useId } from "preact/hooks";
 import { Icon } from "./icon.tsx";
 
@@ -110,16 +110,11 @@ export function Checkbox(props: Omit<FieldProps<boolean>, "error" | "hint">) {
 }
 
 /** A filter box for a toolbar. The label is also the placeholder. */
-export function SearchField(
-  props: Pick<FieldProps<string>, "label" | "value" | "onValue"> & {
-    inputRef?: Ref<HTMLInputElement>;
-  },
-) {
+export function SearchField(props: Pick<FieldProps<string>, "label" | "value" | "onValue">) {
   return (
     <div class="search-field">
       <Icon icon={Search} />
       <input
-        ref={props.inputRef ?? null}
         class="input"
         type="search"
         aria-label={props.label}

@@ -1,8 +1,8 @@
 /** The state of continuous backup on each member, and what the archive can restore. */
 
 import { DatabaseBackup } from "lucide";
-import { call, get } from "../../api/client.ts";
-import { useAction, useResource } from "../../api/hooks.ts";
+import { call } from "../../api/client.ts";
+import { useAction, usePolled } from "../../api/hooks.ts";
 import { canAdminister, me } from "../../api/session.ts";
 import { formatBytes, formatDuration, formatNumber } from "../../text/format.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
@@ -51,16 +51,8 @@ export function Page() {
 }
 
 function Backups() {
-  const status = useResource(
-    (signal) => get<{ members: Member[] }>("backups/status", {}, signal),
-    [],
-    {
-      refreshMs: STATUS_REFRESH_MS,
-    },
-  );
-  const archive = useResource((signal) => get<{ chains: Chain[] }>("backups", {}, signal), [], {
-    refreshMs: ARCHIVE_REFRESH_MS,
-  });
+  const status = usePolled<{ members: Member[] }>("backups/status", {}, STATUS_REFRESH_MS);
+  const archive = usePolled<{ chains: Chain[] }>("backups", {}, ARCHIVE_REFRESH_MS);
   const backUp = useAction(() =>
     call<Full>("POST", "backups").then(({ revision }) => {
       toast(`Archived a full snapshot of revision ${revision}`);

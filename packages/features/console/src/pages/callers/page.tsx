@@ -1,8 +1,8 @@
 /** The busiest callers of this member, and the use of each prefix quota. */
 
+import type { CallersReport, CallerUsage } from "@kvorum/feature-kit";
 import { Activity } from "lucide";
-import { get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { formatBytes } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
@@ -10,41 +10,6 @@ import { Card, Meter, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-
-interface Caller {
-  readonly kind: "user" | "address" | "other";
-  readonly name: string;
-  readonly requestsPerSecond: number;
-  readonly readsPerSecond: number;
-  readonly writesPerSecond: number;
-  readonly delayedPerSecond: number;
-  readonly delayedBy: string | null;
-  readonly receivedBytesPerSecond: number;
-  readonly sentBytesPerSecond: number;
-  readonly watches: number;
-  readonly leases: number;
-  readonly exceeded: number;
-  readonly lastLimit: string | null;
-}
-
-interface Prefix {
-  readonly prefix: string;
-  readonly isCounted: boolean;
-  readonly keys: number;
-  readonly bytes: number;
-  readonly maxKeys: number | null;
-  readonly maxBytes: number | null;
-  readonly maxValueBytes: number | null;
-}
-
-interface Report {
-  readonly member: string;
-  readonly mode: "enforce" | "warn" | "off";
-  readonly fileError: string | null;
-  readonly warnings: readonly string[];
-  readonly callers: readonly Caller[];
-  readonly prefixes: readonly Prefix[];
-}
 
 const REFRESH_MS = 2000;
 
@@ -71,9 +36,7 @@ export function Page() {
 }
 
 function Usage() {
-  const report = useResource((signal) => get<Report>("callers", {}, signal), [], {
-    refreshMs: REFRESH_MS,
-  });
+  const report = usePolled<CallersReport>("callers", {}, REFRESH_MS);
   return (
     <Loaded resource={report}>
       {({ mode, fileError, warnings, callers, prefixes }) => (
@@ -102,7 +65,7 @@ function Usage() {
   );
 }
 
-const DETAILS: readonly (readonly [header: string, cell: (caller: Caller) => string])[] = [
+const DETAILS: readonly (readonly [header: string, cell: (caller: CallerUsage) => string])[] = [
   ["Requests", (one) => `${formatCount(one.requestsPerSecond)}/s`],
   ["Received", (one) => `${formatBytes(one.receivedBytesPerSecond)}/s`],
   ["Sent", (one) => `${formatBytes(one.sentBytesPerSecond)}/s`],
@@ -119,7 +82,7 @@ function Limit({ name }: { name: string }) {
   );
 }
 
-function Name({ caller }: { caller: Caller }) {
+function Name({ caller }: { caller: CallerUsage }) {
   const { kind, name, delayedPerSecond, delayedBy, exceeded, lastLimit } = caller;
   return (
     <>
@@ -138,7 +101,7 @@ function Name({ caller }: { caller: Caller }) {
   );
 }
 
-function Callers({ callers }: { callers: readonly Caller[] }) {
+function Callers({ callers }: { callers: readonly CallerUsage[] }) {
   return (
     <Card title="Busiest callers" description="Rates are averages of the last few seconds.">
       <Table
@@ -161,7 +124,7 @@ function Callers({ callers }: { callers: readonly Caller[] }) {
   );
 }
 
-function Quotas({ prefixes }: { prefixes: readonly Prefix[] }) {
+function Quotas({ prefixes }: Pick<CallersReport, "prefixes">) {
   return (
     <Card title="Prefix quotas" description="Live keys and values, without their history.">
       <Table

@@ -2,8 +2,7 @@
 
 import { ChevronLeft, ChevronRight } from "lucide";
 import { useState } from "preact/hooks";
-import { get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { usePolled } from "../../api/hooks.ts";
 import type { Query } from "../../text/bytes.ts";
 import { Button } from "../../ui/button.tsx";
 import { SearchField } from "../../ui/fields.tsx";
@@ -19,11 +18,7 @@ export function usePaging<Listing extends { readonly cursor: string | null }>(
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const [filter, setFilter] = useState("");
   const cursor = cursors.at(-1);
-  const resource = useResource(
-    (signal) => get<Listing>(path, { ...query, limit: PAGE_ITEMS, cursor }, signal),
-    [cursor],
-    { refreshMs: REFRESH_MS },
-  );
+  const resource = usePolled<Listing>(path, { ...query, limit: PAGE_ITEMS, cursor }, REFRESH_MS);
   const next = resource.data?.cursor ?? null;
   const isPaged = next !== null || cursors.length > 0;
   const needle = filter.trim().toLowerCase();

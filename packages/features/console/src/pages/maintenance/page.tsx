@@ -1,8 +1,7 @@
 /** The state and the recent actions of automatic maintenance on each member. */
 
 import { History, Wrench } from "lucide";
-import { get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { formatBytes } from "../../text/format.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
@@ -70,13 +69,7 @@ export function Page() {
 }
 
 function Status() {
-  const report = useResource(
-    (signal) => get<{ members: Member[] }>("maintenance", {}, signal),
-    [],
-    {
-      refreshMs: REFRESH_MS,
-    },
-  );
+  const report = usePolled<{ members: Member[] }>("maintenance", {}, REFRESH_MS);
   return (
     <Loaded resource={report}>
       {({ members }) => {

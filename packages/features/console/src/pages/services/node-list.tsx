@@ -1,6 +1,6 @@
+import type { NodeReport } from "@kvorum/catalog";
 import { Server } from "lucide";
-import { get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { usePolled } from "../../api/hooks.ts";
 import { canWrite } from "../../api/session.ts";
 import { visible } from "../../text/visible.ts";
 import { Button } from "../../ui/button.tsx";
@@ -8,10 +8,10 @@ import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { type CatalogNode, MAX_ROWS, matches, REFRESH, segment, severity } from "./catalog.ts";
+import { MAX_ROWS, matches, REFRESH_MS, segment, severity } from "./catalog.ts";
 import { drain, MoreRows, Reasons, resume, StateBadge } from "./parts.tsx";
 
-function reasonsOf(node: CatalogNode): string[] {
+function reasonsOf(node: NodeReport): string[] {
   const failing = node.checks
     .filter(({ state }) => state !== "passing")
     .map(({ id, state, reason }) => `check ${id} is ${state}: ${reason}`);
@@ -19,18 +19,14 @@ function reasonsOf(node: CatalogNode): string[] {
 }
 
 export function NodeList({ filter }: { filter: string }) {
-  const nodes = useResource(
-    (signal) => get<{ nodes: CatalogNode[] }>("nodes", { stale: true }, signal),
-    [],
-    REFRESH,
-  );
-  const name = (node: CatalogNode) => (
+  const nodes = usePolled<{ nodes: NodeReport[] }>("nodes", { stale: true }, REFRESH_MS);
+  const name = (node: NodeReport) => (
     <>
       <SafeText text={node.name} />
       <Reasons reasons={reasonsOf(node)} />
     </>
   );
-  const action = (node: CatalogNode) => {
+  const action = (node: NodeReport) => {
     if (!canWrite(`kvorum/catalog/nodes/${node.name}/drain`)) return null;
     const path = `nodes/${segment(node.name)}`;
     const target = {
@@ -47,7 +43,7 @@ export function NodeList({ filter }: { filter: string }) {
       </Button>
     );
   };
-  const table = (all: readonly CatalogNode[]) => {
+  const table = (all: readonly NodeReport[]) => {
     const rows = all
       .filter((node) => matches(filter, [node.name, node.address]))
       .toSorted((a, b) => severity(a) - severity(b));
@@ -62,7 +58,7 @@ export function NodeList({ filter }: { filter: string }) {
     return (
       <>
         <Card>
-          <Table<CatalogNode>
+          <Table<NodeReport>
             label="Nodes"
             rows={rows.slice(0, MAX_ROWS)}
             rowKey={(node) => node.name}

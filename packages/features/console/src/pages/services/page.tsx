@@ -4,8 +4,7 @@
  */
 
 import { Network } from "lucide";
-import { get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { route, setParams } from "../../navigation/router.ts";
 import { SearchField, SelectField } from "../../ui/fields.tsx";
@@ -13,7 +12,7 @@ import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
-import { REFRESH, type ServiceList as Services } from "./catalog.ts";
+import { REFRESH_MS, type ServiceList as Services } from "./catalog.ts";
 import { NodeList } from "./node-list.tsx";
 import { ServiceList } from "./service-list.tsx";
 import { ServiceView } from "./service-view.tsx";
@@ -40,11 +39,7 @@ export function Page() {
 
 function Overview() {
   const { datacenter, tab, filter = "" } = route.value.params;
-  const resource = useResource(
-    (signal) => get<Services>("services", { datacenter, stale: true }, signal),
-    [datacenter],
-    REFRESH,
-  );
+  const resource = usePolled<Services>("services", { datacenter, stale: true }, REFRESH_MS);
   const { datacenters = [], warnings = [], services } = resource.data ?? {};
   const showsNodes = tab === "nodes" && datacenter === undefined;
   const options = datacenters

@@ -1,5 +1,6 @@
 /** The components that the views of this page share. */
 
+import type { CheckStatus, Drain, HealthState } from "@kvorum/catalog";
 import { useState } from "preact/hooks";
 import { call } from "../../api/client.ts";
 import { formatDuration, formatNumber } from "../../text/format.ts";
@@ -10,16 +11,16 @@ import { TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Table } from "../../ui/table.tsx";
 import { toast, toastError } from "../../ui/toast.tsx";
-import { type CheckStatus, type Drain, MAX_ROWS, type State } from "./catalog.ts";
+import { MAX_ROWS } from "./catalog.ts";
 
-export const TONES: Readonly<Record<State | "drained", Tone>> = {
+export const TONES: Readonly<Record<HealthState | "drained", Tone>> = {
   passing: "success",
   warning: "warning",
   critical: "danger",
   drained: "neutral",
 };
 
-export function StateBadge({ state, drain = null }: { state: State; drain?: Drain | null }) {
+export function StateBadge({ state, drain = null }: { state: HealthState; drain?: Drain | null }) {
   const shown = drain === null ? state : "drained";
   return (
     <Badge tone={TONES[shown]} hasDot>

@@ -1,3 +1,4 @@
+import type { ServiceReport } from "@kvorum/catalog";
 import { Network } from "lucide";
 import { href } from "../../navigation/router.ts";
 import { formatNumber } from "../../text/format.ts";
@@ -6,18 +7,18 @@ import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { MAX_ROWS, matches, type Service } from "./catalog.ts";
+import { MAX_ROWS, matches } from "./catalog.ts";
 import { MoreRows, Reasons, Tags, TONES } from "./parts.tsx";
 
 const STATES = ["passing", "warning", "critical", "drained"] as const;
 
 /** Services without a listed instance come first. */
-function severityOf({ listed, critical, warning }: Service): number {
+function severityOf({ listed, critical, warning }: ServiceReport): number {
   return [listed === 0, critical > 0, warning > 0, true].indexOf(true);
 }
 
 export function ServiceList(props: {
-  services: readonly Service[];
+  services: readonly ServiceReport[];
   datacenter: string | undefined;
   filter: string;
 }) {
@@ -25,7 +26,7 @@ export function ServiceList(props: {
   const rows = services
     .filter(({ name, tags }) => matches(filter, [name, ...tags]))
     .toSorted((a, b) => severityOf(a) - severityOf(b));
-  const name = (service: Service) => (
+  const name = (service: ServiceReport) => (
     <>
       <a href={href("services", { service: service.name, datacenter })}>
         <SafeText text={service.name} />
@@ -33,7 +34,7 @@ export function ServiceList(props: {
       {service.reason !== "" && <Reasons reasons={[service.reason]} />}
     </>
   );
-  const health = (service: Service) => (
+  const health = (service: ServiceReport) => (
     <span class="services-badges">
       {STATES.filter((state) => service[state] > 0).map((state) => (
         <Badge key={state} tone={TONES[state]} hasDot>
@@ -42,7 +43,7 @@ export function ServiceList(props: {
       ))}
     </span>
   );
-  const listed = (service: Service) => (
+  const listed = (service: ServiceReport) => (
     <span class="nowrap">
       {formatNumber(service.listed)} of {formatNumber(service.instances)}
     </span>

@@ -1,8 +1,9 @@
 /** The instances of one service, and the details of the selected one. */
 
+import type { InstanceReport } from "@kvorum/catalog";
 import { CirclePause, CirclePlay, Network, Trash2 } from "lucide";
-import { call, get } from "../../api/client.ts";
-import { useResource } from "../../api/hooks.ts";
+import { call } from "../../api/client.ts";
+import { usePolled } from "../../api/hooks.ts";
 import { canWritePrefix } from "../../api/session.ts";
 import { href, route, setParams } from "../../navigation/router.ts";
 import { formatCount, formatNumber } from "../../text/format.ts";
@@ -15,24 +16,15 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
 import { toast } from "../../ui/toast.tsx";
-import {
-  type Instance,
-  instancePath,
-  MAX_ROWS,
-  matches,
-  REFRESH,
-  servicePath,
-  severity,
-} from "./catalog.ts";
+import { instancePath, MAX_ROWS, matches, REFRESH_MS, servicePath, severity } from "./catalog.ts";
 import { Checks, drain, MoreRows, Reasons, resume, StateBadge, Tags } from "./parts.tsx";
 
 export function ServiceView({ service }: { service: string }) {
   const { datacenter, id, filter = "" } = route.value.params;
-  const resource = useResource(
-    (signal) =>
-      get<{ instances: Instance[] }>(servicePath(service), { datacenter, stale: true }, signal),
-    [service, datacenter],
-    REFRESH,
+  const resource = usePolled<{ instances: InstanceReport[] }>(
+    servicePath(service),
+    { datacenter, stale: true },
+    REFRESH_MS,
   );
   const instances = resource.data?.instances ?? [];
   const listed = instances.filter((one) => one.listed).length;
@@ -49,7 +41,7 @@ export function ServiceView({ service }: { service: string }) {
     </>
   );
   const summary = `${formatNumber(listed)} of ${formatCount(instances.length, "instance")} listed`;
-  const name = (instance: Instance) => (
+  const name = (instance: InstanceReport) => (
     <>
       <a href={href("services", { ...route.value.params, id: instance.id })}>
         <SafeText text={instance.id} />
@@ -57,14 +49,16 @@ export function ServiceView({ service }: { service: string }) {
       <Reasons reasons={instance.reasons} />
     </>
   );
-  const address = (instance: Instance) => (
+  const address = (instance: InstanceReport) => (
     <span class="mono">
       <SafeText text={instance.address} />
     </span>
   );
   const isEditable =
     datacenter === undefined && canWritePrefix(`kvorum/catalog/services/${service}/`);
-  const actions = (instance: Instance) => <Actions instance={instance} onDone={resource.reload} />;
+  const actions = (instance: InstanceReport) => (
+    <Actions instance={instance} onDone={resource.reload} />
+  );
   const emptyTitle =
     instances.length > 0 ? "No instance matches the filter" : "This service has no instances";
   return (
@@ -90,7 +84,7 @@ export function ServiceView({ service }: { service: string }) {
       <Loaded resource={resource}>
         {() => (
           <Card>
-            <Table<Instance>
+            <Table<InstanceReport>
               label="Instances"
               rows={rows.slice(0, MAX_ROWS)}
               rowKey={(one) => one.id}
@@ -114,7 +108,7 @@ export function ServiceView({ service }: { service: string }) {
   );
 }
 
-function Actions({ instance, onDone }: { instance: Instance; onDone(): void }) {
+function Actions({ instance, onDone }: { instance: InstanceReport; onDone(): void }) {
   const name = `${instance.service}/${instance.id}`;
   const target = { path: instancePath(instance), name, effect: "this instance", onDone };
   // Do not use `drain` here, because it is also set if the node is drained. A node can be resumed
@@ -149,7 +143,7 @@ function Actions({ instance, onDone }: { instance: Instance; onDone(): void }) {
   );
 }
 
-function Details({ instance }: { instance: Instance }) {
+function Details({ instance }: { instance: InstanceReport }) {
   const { listed, reasons, checks, checker, node, tags } = instance;
   const metadata = Object.entries(instance.metadata).map(([key, value]) => `${key}=${value}`);
   return (
