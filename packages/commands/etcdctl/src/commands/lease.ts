@@ -23,16 +23,10 @@ import { type Session, withSession } from "../session.ts";
 export async function grant(call: CommandCall): Promise<number> {
   if (call.args.length !== 1) throw badArguments("lease grant command needs TTL argument");
   const ttl = parseTtl(call.args[0]!);
-  return await withSession(call, async (session) => {
-    const client = await session.connectedClient();
-    try {
-      const options = { timeoutMs: session.commandTimeoutMs };
-      const response = await client.unary(lease.grant, { TTL: ttl }, options);
-      session.display(grantRendering(response, session));
-      return 0;
-    } catch (error) {
-      throw wrapped(error, "failed to grant lease");
-    }
+  return await withLeaseClient(call, async (session, client) => {
+    const options = { timeoutMs: session.commandTimeoutMs };
+    const response = await client.unary(lease.grant, { TTL: ttl }, options).catch(failure("grant"));
+    session.display(grantRendering(response, session));
   });
 }
 
@@ -40,16 +34,12 @@ export async function grant(call: CommandCall): Promise<number> {
 export async function revoke(call: CommandCall): Promise<number> {
   if (call.args.length !== 1) throw badArguments("lease revoke command needs 1 argument");
   const leaseId = parseLeaseId(call.args[0]!);
-  return await withSession(call, async (session) => {
-    const client = await session.connectedClient();
-    try {
-      const options = { timeoutMs: session.commandTimeoutMs };
-      const response = await client.unary(lease.revoke, { ID: leaseId }, options);
-      session.display(revokeRendering(response, { isHex: session.isHex, leaseId }));
-      return 0;
-    } catch (error) {
-      throw wrapped(error, "failed to revoke lease");
-    }
+  return await withLeaseClient(call, async (session, client) => {
+    const options = { timeoutMs: session.commandTimeoutMs };
+    const response = await client
+      .unary(lease.revoke, { ID: leaseId }, options)
+      .catch(failure("revoke"));
+    session.display(revokeRendering(response, { isHex: session.isHex, leaseId }));
   });
 }
 
@@ -63,7 +53,6 @@ export async function timeToLive(call: CommandCall): Promise<number> {
   return await withLeaseClient(call, async (session, client) => {
     const response = await client.unary(lease.timeToLive, { ID: leaseId, keys: withKeys });
     session.display(timeToLiveRendering(response, { isHex: session.isHex, withKeys }));
-    return 0;
   });
 }
 
@@ -72,7 +61,6 @@ export async function list(call: CommandCall): Promise<number> {
   return await withLeaseClient(call, async (session, client) => {
     const response = await client.unary(lease.leases, {});
     session.display(leasesRendering(response, session));
-    return 0;
   });
 }
 
@@ -85,7 +73,7 @@ export async function keepAlive(call: CommandCall): Promise<number> {
   return await withLeaseClient(call, async (session, client) => {
     if (call.flags.bool("once")) {
       session.display(keepAliveRendering(await keepAliveOnce(client, leaseId), session));
-      return 0;
+      return;
     }
     for await (const response of keepLeaseAlive(client, leaseId)) {
       session.display(keepAliveRendering(response, session));
@@ -93,30 +81,31 @@ export async function keepAlive(call: CommandCall): Promise<number> {
     if (session.format === "simple") {
       session.terminal.writeOut(`lease ${leaseHex(leaseId)} expired or revoked.\n`);
     }
-    return 0;
   });
 }
 
-/** Runs a lease command that has no deadline and exits with code 2 on any failure. */
+/** Runs a lease command with a connected client. A failed call exits with code 2. */
 async function withLeaseClient(
   call: CommandCall,
-  body: (session: Session, client: Client) => Promise<number>,
+  body: (session: Session, client: Client) => Promise<void>,
 ): Promise<number> {
   return await withSession(call, async (session) => {
     const client = await session.connectedClient();
     try {
-      return await body(session, client);
+      await body(session, client);
+      return ExitCode.Success;
     } catch (error) {
       throw callFailed(error, ExitCode.BadConnection);
     }
   });
 }
 
-function wrapped(error: unknown, action: string): CommandError {
-  const failure = callFailed(error);
-  // An output format error is not an RPC failure, so it is not wrapped.
-  if (failure === error) return failure;
-  return new CommandError(ExitCode.Error, `${action} (${failure.message})`, error);
+/** Returns the error handler of `grant` and `revoke`, which exit with code 1 instead. */
+function failure(action: string): (error: unknown) => never {
+  return (error) => {
+    const message = `failed to ${action} lease (${callFailed(error).message})`;
+    throw new CommandError(ExitCode.Error, message, error);
+  };
 }
 
 function parseTtl(text: string): number {

@@ -37,13 +37,7 @@ export async function run(call: CommandCall): Promise<number> {
     const target = await openDestination(session, destination);
     const source = await session.connectedClient();
     await reachServer(target, flags);
-    const mirror = new Mirror({
-      source,
-      target,
-      prefix: textToBytes(flags.string("prefix")),
-      destinationPrefix: destinationPrefix(flags),
-      maxTxnOps: Math.max(1, flags.counter("max-txn-ops")),
-    });
+    const mirror = new Mirror(source, target, flags);
     const report = setInterval(
       () => terminal.writeOut(`${mirror.operationsCount}\n`),
       REPORT_INTERVAL_MS,
@@ -94,19 +88,14 @@ class Mirror {
   readonly #destinationText: string;
   readonly #maxTxnOps: number;
 
-  constructor(options: {
-    source: Client;
-    target: Client;
-    prefix: Uint8Array;
-    destinationPrefix: Uint8Array;
-    maxTxnOps: number;
-  }) {
-    this.#source = options.source;
-    this.#target = options.target;
-    this.#range = prefixRange(options.prefix);
-    this.#prefixText = bytesToLatin1(options.prefix);
-    this.#destinationText = bytesToLatin1(options.destinationPrefix);
-    this.#maxTxnOps = options.maxTxnOps;
+  constructor(source: Client, target: Client, flags: FlagSet) {
+    const prefix = textToBytes(flags.string("prefix"));
+    this.#source = source;
+    this.#target = target;
+    this.#range = prefixRange(prefix);
+    this.#prefixText = bytesToLatin1(prefix);
+    this.#destinationText = bytesToLatin1(destinationPrefix(flags));
+    this.#maxTxnOps = Math.max(1, flags.counter("max-txn-ops"));
   }
 
   /** Copies all keys at a single revision and returns that revision. */

@@ -2,31 +2,22 @@ import { concatBytes, quoteText, textToBytes, utf8ToBytes } from "@kvorum/base";
 import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { authpb, etcdserverpb as pb } from "@kvorum/proto";
+import { changeAuth } from "../auth-change.ts";
 import { type KeyRange, prefixRange, rangeFrom } from "../key-range.ts";
-import { doneRendering, headerFields } from "../render/header.ts";
+import { headerFields } from "../render/header.ts";
 import { rangeText, roleRendering } from "../render/role.ts";
 import { withClient } from "../session.ts";
 
 /** `role add <role>` */
 export async function add(call: CommandCall): Promise<number> {
   const name = roleName(call, "add");
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.roleAdd, { name });
-    session.display(
-      doneRendering("AuthRoleAddResponse", response, `Role ${name} created`, session),
-    );
-  });
+  return await changeAuth(call, auth.roleAdd, { name }, `Role ${name} created`);
 }
 
 /** `role delete <role>` */
 export async function remove(call: CommandCall): Promise<number> {
   const role = roleName(call, "delete");
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.roleDelete, { role });
-    session.display(
-      doneRendering("AuthRoleDeleteResponse", response, `Role ${role} deleted`, session),
-    );
-  });
+  return await changeAuth(call, auth.roleDelete, { role }, `Role ${role} deleted`);
 }
 
 /** `role get <role>` */
@@ -75,15 +66,8 @@ export async function grantPermission(call: CommandCall): Promise<number> {
   const permType = PERMISSION_TYPES.get(args[1]!.toLowerCase());
   if (permType === undefined) throw badArguments(`invalid permission type: ${args[1]}`);
   const range = permissionRange(call, args.slice(2));
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.roleGrantPermission, {
-      name,
-      perm: { permType, ...range },
-    });
-    session.display(
-      doneRendering("AuthRoleGrantPermissionResponse", response, `Role ${name} updated`, session),
-    );
-  });
+  const perm = { permType, ...range };
+  return await changeAuth(call, auth.roleGrantPermission, { name, perm }, `Role ${name} updated`);
 }
 
 /** `role revoke-permission <role> <key> [endkey]` */
@@ -96,15 +80,12 @@ export async function revokePermission(call: CommandCall): Promise<number> {
   }
   const role = args[0]!;
   const range = permissionRange(call, args.slice(1));
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.roleRevokePermission, { role, ...range });
-    const line = concatBytes([
-      utf8ToBytes(`Permission of ${range.rangeEnd.length === 0 ? "key" : "range"} `),
-      rangeText(range),
-      utf8ToBytes(` is revoked from role ${role}`),
-    ]);
-    session.display(doneRendering("AuthRoleRevokePermissionResponse", response, line, session));
-  });
+  const line = concatBytes([
+    utf8ToBytes(`Permission of ${range.rangeEnd.length === 0 ? "key" : "range"} `),
+    rangeText(range),
+    utf8ToBytes(` is revoked from role ${role}`),
+  ]);
+  return await changeAuth(call, auth.roleRevokePermission, { role, ...range }, line);
 }
 
 function permissionRange(call: CommandCall, keys: readonly string[]): KeyRange {

@@ -1,6 +1,7 @@
 import { auth } from "@kvorum/client";
 import { badArguments, type CommandCall, messageRendering } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
+import { changeAuth } from "../auth-change.ts";
 import { doneRendering } from "../render/header.ts";
 import { roleRendering } from "../render/role.ts";
 import { withClient } from "../session.ts";
@@ -35,12 +36,7 @@ export async function add(call: CommandCall): Promise<number> {
 /** `user delete <name>` */
 export async function remove(call: CommandCall): Promise<number> {
   const name = userName(call, "user delete command requires user name as its argument");
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.userDelete, { name });
-    session.display(
-      doneRendering("AuthUserDeleteResponse", response, `User ${name} deleted`, session),
-    );
-  });
+  return await changeAuth(call, auth.userDelete, { name }, `User ${name} deleted`);
 }
 
 /** `user get <name>` */
@@ -103,12 +99,9 @@ export async function grantRole(call: CommandCall): Promise<number> {
   if (call.args.length !== 2) {
     throw badArguments("user grant command requires user name and role name as its argument");
   }
-  return await withClient(call, async (session, client) => {
-    const request = { user: user!, role: role! };
-    const response = await client.unary(auth.userGrantRole, request);
-    const line = `Role ${role} is granted to user ${user}`;
-    session.display(doneRendering("AuthUserGrantRoleResponse", response, line, session));
-  });
+  const request = { user: user!, role: role! };
+  const line = `Role ${role} is granted to user ${user}`;
+  return await changeAuth(call, auth.userGrantRole, request, line);
 }
 
 /** `user revoke-role <user> <role>` */
@@ -117,11 +110,8 @@ export async function revokeRole(call: CommandCall): Promise<number> {
   if (call.args.length !== 2) {
     throw badArguments("user revoke-role requires user name and role name as its argument");
   }
-  return await withClient(call, async (session, client) => {
-    const response = await client.unary(auth.userRevokeRole, { name: name!, role: role! });
-    const line = `Role ${role} is revoked from user ${name}`;
-    session.display(doneRendering("AuthUserRevokeRoleResponse", response, line, session));
-  });
+  const line = `Role ${role} is revoked from user ${name}`;
+  return await changeAuth(call, auth.userRevokeRole, { name: name!, role: role! }, line);
 }
 
 /**
