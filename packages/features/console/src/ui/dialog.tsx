@@ -2,8 +2,8 @@
 
 import { signal } from "@preact/signals";
 import { X } from "lucide";
-import { type ComponentChildren, Fragment } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type ComponentChildren, createContext, Fragment } from "preact";
+import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/hooks.ts";
 import { Button } from "./button.tsx";
 import { TextField } from "./fields.tsx";
@@ -27,6 +27,11 @@ export function useModal(onCancel: () => void) {
   const reopen = () => ref.current?.isConnected && ref.current.showModal();
   return { ref, onCancel: cancel, onClose: reopen };
 }
+
+const CloseContext = createContext((): void => {});
+
+/** Returns the function that closes the enclosing dialog, if `openDialog` has opened it. */
+export const useClose = () => useContext(CloseContext);
 
 export interface DialogProps {
   title: ComponentChildren;
@@ -57,7 +62,9 @@ export function Dialog({ title, onClose, children, footer, onSubmit, isWide }: D
   );
 }
 
-export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit"> {
+export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit" | "onClose"> {
+  /** Required unless `openDialog` has opened the dialog. */
+  onClose?(): void;
   submitLabel: string;
   /**
    * The dialog closes when the returned promise resolves. If the promise rejects, the dialog shows
@@ -69,7 +76,8 @@ export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit"
 }
 
 export function FormDialog(props: FormDialogProps) {
-  const { canSubmit = true, onClose } = props;
+  const close = useClose();
+  const { canSubmit = true, onClose = close } = props;
   const { run, isPending, error } = useAction(() => props.action().then(onClose));
   const footer = (
     <>
@@ -102,13 +110,14 @@ export function FormDialog(props: FormDialogProps) {
 const dialogs = signal<readonly { id: number; content: ComponentChildren }[]>([]);
 let nextId = 0;
 
-/** Shows the dialog that `render` returns. The dialog stays open until `close` is called. */
-export function openDialog(render: (close: () => void) => ComponentChildren): void {
+/** Shows a dialog until it closes itself. */
+export function openDialog(dialog: ComponentChildren): void {
   const id = nextId++;
   const close = () => {
-    dialogs.value = dialogs.value.filter((dialog) => dialog.id !== id);
+    dialogs.value = dialogs.value.filter((open) => open.id !== id);
   };
-  dialogs.value = [...dialogs.value, { id, content: render(close) }];
+  const content = <CloseContext.Provider value={close}>{dialog}</CloseContext.Provider>;
+  dialogs.value = [...dialogs.value, { id, content }];
 }
 
 export function DialogHost() {
@@ -132,10 +141,10 @@ export interface Confirmation extends Pick<FormDialogProps, "title" | "action" |
 
 /** Runs `action` if the user confirms it. */
 export function confirmAction(confirmation: Confirmation): void {
-  openDialog((close) => <ConfirmDialog {...confirmation} onClose={close} />);
+  openDialog(<ConfirmDialog {...confirmation} />);
 }
 
-function ConfirmDialog(props: Confirmation & { onClose(): void }) {
+function ConfirmDialog(props: Confirmation) {
   const [typed, setTyped] = useState("");
   const { typeToConfirm = "" } = props;
   return (

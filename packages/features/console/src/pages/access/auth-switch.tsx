@@ -11,13 +11,13 @@ import { ROOT } from "./permissions.ts";
 import { useNewPassword } from "./user-dialogs.tsx";
 
 export function enableAuth(view: DirectoryView): void {
-  openDialog((close) => <EnableDialog view={view} onClose={close} />);
+  openDialog(<EnableDialog view={view} />);
 }
 
 /**
  * This dialog always sets the root password, because a forgotten password would lock everyone out.
  */
-function EnableDialog({ view, onClose }: { view: DirectoryView; onClose(): void }) {
+function EnableDialog({ view }: { view: DirectoryView }) {
   const { password, isValid, fields } = useNewPassword("Password of root");
   const [hadRoot] = useState(view.users.some(({ name }) => name === ROOT));
   const hasRoot = useRef(hadRoot);
@@ -36,7 +36,6 @@ function EnableDialog({ view, onClose }: { view: DirectoryView; onClose(): void 
       submitLabel="Enable authentication"
       canSubmit={isValid}
       action={action}
-      onClose={onClose}
     >
       <Notice tone="warning">
         Clients without credentials lose their access immediately. Create their users and roles

@@ -10,11 +10,6 @@ import { toast } from "../../ui/toast.tsx";
 import type { DirectoryView, Grant, Subject } from "./directory.ts";
 import { PermissionList } from "./labels.tsx";
 
-interface DialogProps {
-  view: DirectoryView;
-  onClose(): void;
-}
-
 export const holdersOf = ({ users }: DirectoryView, role: string): string[] =>
   users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
 
@@ -29,10 +24,10 @@ function Affected({ view, role }: { view: DirectoryView; role: string }) {
 }
 
 export function addRole(view: DirectoryView): void {
-  openDialog((close) => <AddRoleDialog view={view} onClose={close} />);
+  openDialog(<AddRoleDialog view={view} />);
 }
 
-function AddRoleDialog({ view, onClose }: DialogProps) {
+function AddRoleDialog({ view }: { view: DirectoryView }) {
   const [name, setName] = useState("");
   const isTaken = view.roles.some((role) => role.name === name);
   const action = async () => {
@@ -46,7 +41,6 @@ function AddRoleDialog({ view, onClose }: DialogProps) {
       submitLabel="Add role"
       canSubmit={name !== "" && !isTaken}
       action={action}
-      onClose={onClose}
     >
       <TextField
         label="Name"
@@ -104,10 +98,10 @@ const ACCESS = [
 const ZERO = "\0";
 
 export function addPermission(view: DirectoryView, role: Subject): void {
-  openDialog((close) => <PermissionDialog view={view} role={role} onClose={close} />);
+  openDialog(<PermissionDialog view={view} role={role} />);
 }
 
-function PermissionDialog({ view, role: { name }, onClose }: DialogProps & { role: Subject }) {
+function PermissionDialog({ view, role: { name } }: { view: DirectoryView; role: Subject }) {
   const [permType, setPermType] = useState<(typeof ACCESS)[number]["value"]>("READ");
   const [scope, setScope] = useState<(typeof SCOPES)[number]["value"]>("prefix");
   const [key, setKey] = useState("");
@@ -136,7 +130,6 @@ function PermissionDialog({ view, role: { name }, onClose }: DialogProps & { rol
       submitLabel="Add permission"
       canSubmit={(scope === "all" || key !== "") && !isReversed}
       action={action}
-      onClose={onClose}
     >
       <SelectField
         label="Access"

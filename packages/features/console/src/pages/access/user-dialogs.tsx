@@ -12,11 +12,6 @@ import { toast } from "../../ui/toast.tsx";
 import type { DirectoryView, User } from "./directory.ts";
 import { ROOT } from "./permissions.ts";
 
-interface DialogProps {
-  view: DirectoryView;
-  onClose(): void;
-}
-
 /** A new password must be typed twice, because a typo could lock everyone out. */
 export function useNewPassword(label: string) {
   const [password, setPassword] = useState("");
@@ -83,10 +78,10 @@ function useRoleChoice({ roles }: DirectoryView, user: User | null) {
 }
 
 export function addUser(view: DirectoryView): void {
-  openDialog((close) => <AddUserDialog view={view} onClose={close} />);
+  openDialog(<AddUserDialog view={view} />);
 }
 
-function AddUserDialog({ view, onClose }: DialogProps) {
+function AddUserDialog({ view }: { view: DirectoryView }) {
   const [name, setName] = useState("");
   const [hasNoPassword, setNoPassword] = useState(false);
   const { password, isValid, fields } = useNewPassword("Password");
@@ -106,7 +101,6 @@ function AddUserDialog({ view, onClose }: DialogProps) {
       submitLabel="Add user"
       canSubmit={name !== "" && !isTaken && (hasNoPassword || isValid)}
       action={action}
-      onClose={onClose}
     >
       <TextField
         label="Name"
@@ -128,10 +122,10 @@ function AddUserDialog({ view, onClose }: DialogProps) {
 }
 
 export function editRoles(view: DirectoryView, user: User): void {
-  openDialog((close) => <RolesDialog view={view} user={user} onClose={close} />);
+  openDialog(<RolesDialog view={view} user={user} />);
 }
 
-function RolesDialog({ view, user, onClose }: DialogProps & { user: User }) {
+function RolesDialog({ view, user }: { view: DirectoryView; user: User }) {
   const { chosen, fields, apply } = useRoleChoice(view, user);
   const action = async () => {
     await apply(user.name).finally(view.reload);
@@ -146,7 +140,6 @@ function RolesDialog({ view, user, onClose }: DialogProps & { user: User }) {
       }
       submitLabel="Save roles"
       action={action}
-      onClose={onClose}
     >
       {fields}
       {user.name === me().user && !chosen.includes(ROOT) && (
@@ -159,10 +152,10 @@ function RolesDialog({ view, user, onClose }: DialogProps & { user: User }) {
 }
 
 export function changePassword(user: User): void {
-  openDialog((close) => <PasswordDialog user={user} onClose={close} />);
+  openDialog(<PasswordDialog user={user} />);
 }
 
-function PasswordDialog({ user: { name }, onClose }: { user: User; onClose(): void }) {
+function PasswordDialog({ user: { name } }: { user: User }) {
   const { password, isValid, fields } = useNewPassword("New password");
   const action = async () => {
     await rpc("auth/user/changepw", { name, password });
@@ -178,7 +171,6 @@ function PasswordDialog({ user: { name }, onClose }: { user: User; onClose(): vo
       submitLabel="Change password"
       canSubmit={isValid}
       action={action}
-      onClose={onClose}
     >
       <p>The user's tokens become invalid, so their clients must sign in with the new password.</p>
       {fields}

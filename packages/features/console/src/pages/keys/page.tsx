@@ -182,10 +182,10 @@ function NoKeys() {
 }
 
 function changeDelimiter(): void {
-  openDialog((close) => <DelimiterDialog onClose={close} />);
+  openDialog(<DelimiterDialog />);
 }
 
-function DelimiterDialog({ onClose }: { onClose(): void }) {
+function DelimiterDialog() {
   const [text, setText] = useState(delimiter());
   const apply = async () => {
     preferredDelimiter.value = text;
@@ -193,7 +193,7 @@ function DelimiterDialog({ onClose }: { onClose(): void }) {
     setParams({ delimiter: text === "/" ? undefined : text, prefix: undefined });
   };
   return (
-    <FormDialog title="Change the delimiter" submitLabel="Apply" action={apply} onClose={onClose}>
+    <FormDialog title="Change the delimiter" submitLabel="Apply" action={apply}>
       <TextField
         label="Delimiter"
         isMono

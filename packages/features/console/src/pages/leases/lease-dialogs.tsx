@@ -155,10 +155,10 @@ export function revoke(lease: Lease, onDone: () => void): void {
 }
 
 export function grant(): void {
-  openDialog((close) => <GrantDialog onClose={close} />);
+  openDialog(<GrantDialog />);
 }
 
-function GrantDialog({ onClose }: { onClose(): void }) {
+function GrantDialog() {
   const [ttl, setTtl] = useState("60s");
   const isValid = /^[1-9]\d{0,8}[smh]?$/.test(ttl);
   const action = async () => {
@@ -167,13 +167,7 @@ function GrantDialog({ onClose }: { onClose(): void }) {
   };
   const hint = "Seconds, or a duration such as 30s, 5m or 2h.";
   return (
-    <FormDialog
-      title="Grant a lease"
-      submitLabel="Grant"
-      canSubmit={isValid}
-      action={action}
-      onClose={onClose}
-    >
+    <FormDialog title="Grant a lease" submitLabel="Grant" canSubmit={isValid} action={action}>
       <TextField
         label="Time to live"
         value={ttl}

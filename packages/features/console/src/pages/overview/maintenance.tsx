@@ -24,10 +24,10 @@ export function callMember(id: string, method: string, json: object = {}): Promi
 const DEFAULT_KEPT_REVISIONS = 1000;
 
 export function compact(view: ClusterView): void {
-  openDialog((close) => <CompactDialog {...view} onClose={close} />);
+  openDialog(<CompactDialog {...view} />);
 }
 
-function CompactDialog({ cluster, reload, onClose }: ClusterView & { onClose(): void }) {
+function CompactDialog({ cluster, reload }: ClusterView) {
   const oldest = Math.max(1, cluster.compactedAt);
   const available = cluster.revision - oldest;
   const [kept, setKept] = useState(
@@ -52,7 +52,6 @@ function CompactDialog({ cluster, reload, onClose }: ClusterView & { onClose(): 
       isDanger
       canSubmit={error === null}
       action={action}
-      onClose={onClose}
     >
       <p>
         Compaction permanently deletes old revisions on every member. Current values are not

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { rpc } from "../../api/client.ts";
 import { formatCount } from "../../text/format.ts";
 import { Button } from "../../ui/button.tsx";
-import { confirmAction, Dialog, FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { confirmAction, Dialog, FormDialog, openDialog, useClose } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Notice } from "../../ui/states.tsx";
@@ -13,8 +13,6 @@ import { toast } from "../../ui/toast.tsx";
 import { copyText } from "../../ui/transfer.ts";
 import { decimalId, failureTolerance, type Member, nameOf, quorumOf } from "./cluster.ts";
 import { type ClusterView, callMember } from "./maintenance.tsx";
-
-type DialogOf<Props> = Props & { onClose(): void };
 
 interface AddedMember {
   readonly member: { readonly ID: string };
@@ -59,10 +57,10 @@ function QuorumAfter({ members }: { members: readonly Member[] }) {
 }
 
 export function addMember(view: ClusterView): void {
-  openDialog((close) => <AddDialog {...view} onClose={close} />);
+  openDialog(<AddDialog {...view} />);
 }
 
-function AddDialog({ cluster, reload, onClose }: DialogOf<ClusterView>) {
+function AddDialog({ cluster, reload }: ClusterView) {
   const [name, setName] = useState("");
   const [urls, setUrls] = useState("");
   const [isLearner, setLearner] = useState(true);
@@ -85,18 +83,12 @@ function AddDialog({ cluster, reload, onClose }: DialogOf<ClusterView>) {
       "--initial-cluster-state=existing",
     ].join(" \\\n");
     reload();
-    openDialog((close) => <StartDialog flags={flags} isLearner={isLearner} onClose={close} />);
+    openDialog(<StartDialog flags={flags} isLearner={isLearner} />);
   };
   const canSubmit = name !== "" && peerURLs.length > 0 && !nameError && !urlsError(urls);
   const unstarted = { ...cluster.members[0]!, isLearner, reachable: false };
   return (
-    <FormDialog
-      title="Add a member"
-      submitLabel="Add member"
-      canSubmit={canSubmit}
-      action={action}
-      onClose={onClose}
-    >
+    <FormDialog title="Add a member" submitLabel="Add member" canSubmit={canSubmit} action={action}>
       <TextField label="Name" value={name} onValue={setName} error={nameError} autofocus />
       <TextField
         label="Peer URLs"
@@ -119,23 +111,20 @@ function AddDialog({ cluster, reload, onClose }: DialogOf<ClusterView>) {
   );
 }
 
-function StartDialog({
-  flags,
-  isLearner,
-  onClose,
-}: DialogOf<{ flags: string; isLearner: boolean }>) {
+function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }) {
+  const close = useClose();
   const footer = (
     <>
       <Button icon={Copy} onClick={() => copyText(flags, "flags")}>
         Copy flags
       </Button>
-      <Button variant="primary" onClick={onClose}>
+      <Button variant="primary" onClick={close}>
         Done
       </Button>
     </>
   );
   return (
-    <Dialog title="Start the new member" isWide footer={footer} onClose={onClose}>
+    <Dialog title="Start the new member" isWide footer={footer} onClose={close}>
       <p>
         Start <code>etcd</code> with an empty data directory, its listener and TLS flags, and these
         flags.
@@ -149,10 +138,10 @@ function StartDialog({
 }
 
 export function changePeerUrls(view: ClusterView, member: Member): void {
-  openDialog((close) => <PeerUrlsDialog {...view} member={member} onClose={close} />);
+  openDialog(<PeerUrlsDialog {...view} member={member} />);
 }
 
-function PeerUrlsDialog({ member, reload, onClose }: DialogOf<ClusterView & { member: Member }>) {
+function PeerUrlsDialog({ member, reload }: ClusterView & { member: Member }) {
   const [urls, setUrls] = useState(member.peerUrls.join(", "));
   const peerURLs = splitUrls(urls);
   const action = async () => {
@@ -166,7 +155,6 @@ function PeerUrlsDialog({ member, reload, onClose }: DialogOf<ClusterView & { me
       submitLabel="Change URLs"
       canSubmit={peerURLs.length > 0 && !urlsError(urls)}
       action={action}
-      onClose={onClose}
     >
       <p>
         The other members switch to these URLs immediately. They lose contact with{" "}

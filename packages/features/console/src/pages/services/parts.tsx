@@ -95,10 +95,10 @@ export interface Drainable {
 }
 
 export function drain(target: Drainable): void {
-  openDialog((close) => <DrainDialog target={target} onClose={close} />);
+  openDialog(<DrainDialog target={target} />);
 }
 
-function DrainDialog({ target, onClose }: { target: Drainable; onClose(): void }) {
+function DrainDialog({ target }: { target: Drainable }) {
   const [reason, setReason] = useState("");
   const action = async () => {
     await call("PUT", `${target.path}/drain`, { query: { reason } });
@@ -106,12 +106,7 @@ function DrainDialog({ target, onClose }: { target: Drainable; onClose(): void }
     target.onDone();
   };
   return (
-    <FormDialog
-      title={`Drain ${visible(target.name)}`}
-      submitLabel="Drain"
-      action={action}
-      onClose={onClose}
-    >
+    <FormDialog title={`Drain ${visible(target.name)}`} submitLabel="Drain" action={action}>
       <p>Clients stop finding {target.effect} until you resume it. Checks keep running.</p>
       <TextField
         label="Reason"

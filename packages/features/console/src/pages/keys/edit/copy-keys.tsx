@@ -21,10 +21,10 @@ interface CopyRequest {
 }
 
 export function copyKeys(request: CopyRequest): void {
-  openDialog((close) => <CopyDialog {...request} onClose={close} />);
+  openDialog(<CopyDialog {...request} />);
 }
 
-function CopyDialog({ kind, source, isMove, onClose }: CopyRequest & { onClose(): void }) {
+function CopyDialog({ kind, source, isMove }: CopyRequest) {
   const [target, setTarget] = useState(source);
   const verb = isMove ? "Rename" : "Copy";
   const targetOf = (key: string) => target + key.slice(source.length);
@@ -50,7 +50,6 @@ function CopyDialog({ kind, source, isMove, onClose }: CopyRequest & { onClose()
       plan={plan}
       inputs={[target]}
       onApplied={() => navigate(keysHref({ [kind]: target }))}
-      onClose={onClose}
     >
       <KeyField label={`New ${kind}`} value={target} onValue={setTarget} />
     </PlanDialog>

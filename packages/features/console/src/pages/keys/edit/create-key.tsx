@@ -12,10 +12,10 @@ import { type Input, ValueInput, valueOfInput } from "../value/value-input.tsx";
 import { KeyField } from "./key-field.tsx";
 
 export function createKey(initialKey: string): void {
-  openDialog((close) => <CreateDialog initialKey={initialKey} onClose={close} />);
+  openDialog(<CreateDialog initialKey={initialKey} />);
 }
 
-function CreateDialog(props: { initialKey: string; onClose(): void }) {
+function CreateDialog(props: { initialKey: string }) {
   const [key, setKey] = useState(props.initialKey);
   const [ttl, setTtl] = useState("");
   const [input, setInput] = useState<Input>({ format: "text", text: "" });
@@ -44,7 +44,6 @@ function CreateDialog(props: { initialKey: string; onClose(): void }) {
       submitLabel="Create"
       canSubmit={key !== "" && value !== null}
       action={create}
-      onClose={props.onClose}
     >
       <div class="create-fields">
         <KeyField

@@ -32,7 +32,7 @@ export function deleteKey(key: string): void {
  * reads only a sample of the keys.
  */
 export function deletePrefix(prefix: string): void {
-  openDialog((close) => <DeletePrefixDialog prefix={prefix} onClose={close} />);
+  openDialog(<DeletePrefixDialog prefix={prefix} />);
 }
 
 async function readSample(prefix: string, signal: AbortSignal) {
@@ -46,7 +46,7 @@ async function readSample(prefix: string, signal: AbortSignal) {
   return { ...page, count: page.count!, hasKubernetes };
 }
 
-function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): void }) {
+function DeletePrefixDialog({ prefix }: { prefix: string }) {
   const sample = useResource((signal) => readSample(prefix, signal), []);
   const { count = 0, hasKubernetes = false, revision: unchangedSince } = sample.data ?? {};
   const guard = useKubernetesGuard(hasKubernetes);
@@ -78,7 +78,6 @@ function DeletePrefixDialog({ prefix, onClose }: { prefix: string; onClose(): vo
       submitLabel={count === 0 ? "Delete" : `Delete ${formatCount(count, "key")}`}
       canSubmit={count > 0 && guard.isSatisfied}
       action={remove}
-      onClose={onClose}
     >
       <Loaded resource={sample}>
         {({ entries }) => (

@@ -35,7 +35,7 @@ export function exportKeys(prefix: string, revision: number | undefined): void {
 }
 
 export function importKeys(): void {
-  openDialog((close) => <ImportDialog onClose={close} />);
+  openDialog(<ImportDialog />);
 }
 
 async function readImport(file: File): Promise<ImportFile> {
@@ -101,7 +101,7 @@ async function planImport(
   return { steps, notes: notes.filter((note) => note !== false) };
 }
 
-function ImportDialog({ onClose }: { onClose(): void }) {
+function ImportDialog() {
   const [file, setFile] = useState<File | undefined>();
   const [overwrites, setOverwrites] = useState(true);
   const [choices, setChoices] = useState<ImportChoices>({});
@@ -112,7 +112,6 @@ function ImportDialog({ onClose }: { onClose(): void }) {
       submitLabel="Import"
       plan={async (signal) => (data ? await planImport(data, choices, overwrites, signal) : null)}
       inputs={[data, choices, overwrites]}
-      onClose={onClose}
     >
       <p class="muted">
         Choose a flat JSON or YAML file, a CSV file with keys and values in two columns, an export

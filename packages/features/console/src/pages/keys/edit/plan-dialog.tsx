@@ -36,7 +36,7 @@ export interface PlanDialogProps {
 }
 
 export function openPlanDialog(props: PlanDialogProps): void {
-  openDialog((close) => <PlanDialog {...props} onClose={close} />);
+  openDialog(<PlanDialog {...props} />);
 }
 
 function undo(steps: readonly Step[]): void {
@@ -56,7 +56,7 @@ function obstacleTo(changes: readonly PlannedChange[]): string | null {
 const isKubernetes = ({ key, before, after }: PlannedChange) =>
   [before, after].some((content) => content && isKubernetesValue(key, content.value));
 
-export function PlanDialog(props: PlanDialogProps & { onClose(): void }) {
+export function PlanDialog(props: PlanDialogProps) {
   const [attempt, setAttempt] = useState(0);
   const plan = useResource(props.plan, [attempt, ...(props.inputs ?? [])]);
   const steps = plan.data?.steps ?? [];
@@ -97,7 +97,6 @@ export function PlanDialog(props: PlanDialogProps & { onClose(): void }) {
     <FormDialog
       title={props.title}
       isWide
-      onClose={props.onClose}
       submitLabel={props.submitLabel}
       canSubmit={changes.length > 0 && obstacle === null && guard.isSatisfied}
       isDanger={changes.length > 0 && changes.every(({ after }) => after === null)}

@@ -21,7 +21,7 @@ import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 import { PREVIEW_ROWS } from "./plan-dialog.tsx";
 
 export function restoreDeleted(deleted: DeletedKeys): void {
-  openDialog((close) => <RestoreDialog deleted={deleted} onClose={close} />);
+  openDialog(<RestoreDialog deleted={deleted} />);
 }
 
 const isKubernetes = ({ key, value }: FullEntry) => isKubernetesValue(key, value);
@@ -34,7 +34,7 @@ async function readPreview(deleted: DeletedKeys, signal: AbortSignal) {
   return { entries, count: deletions[0]?.count ?? entries.length };
 }
 
-function RestoreDialog({ deleted, onClose }: { deleted: DeletedKeys; onClose(): void }) {
+function RestoreDialog({ deleted }: { deleted: DeletedKeys }) {
   const [attempt, setAttempt] = useState(0);
   const preview = useResource((signal) => readPreview(deleted, signal), [attempt]);
   const { entries = [], count = 0 } = preview.data ?? {};
@@ -82,7 +82,6 @@ function RestoreDialog({ deleted, onClose }: { deleted: DeletedKeys; onClose(): 
       submitLabel="Restore"
       canSubmit={count > 0 && denied === undefined && guard.isSatisfied}
       action={restore}
-      onClose={onClose}
     >
       <Loaded resource={preview}>
         {() =>
