@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { type Init, etcdserverpb as pb, v3lockpb } from "@kvorum/proto";
+import { type Init, etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
 import { Namespace } from "./namespace.ts";
 
 const key = utf8ToBytes;
@@ -80,4 +80,36 @@ test("a lease lists only the keys in the namespace", () => {
     response(pb.encodeLeaseTimeToLiveResponse({ keys })),
   );
   assert.deepEqual(shown.keys.map(bytesToUtf8), ["a", ""]);
+});
+
+test("each method adds the prefix to its request and strips it from its response", () => {
+  const methods = [...pb.methods, ...v3lockpb.methods, ...v3electionpb.methods];
+  const messages = (text: string): Record<string, readonly [request: object, response: object]> => {
+    const [kv, named] = [{ key: key(text) }, { name: key(text) }];
+    const leader = { ...kv, ...named };
+    return {
+      Range: [kv, { kvs: [kv] }],
+      RangeStream: [kv, { rangeResponse: { kvs: [kv] } }],
+      Put: [kv, { prevKv: kv }],
+      DeleteRange: [kv, { prevKvs: [kv] }],
+      Lock: [named, kv],
+      Unlock: [kv, {}],
+      Campaign: [named, { leader }],
+      Proclaim: [{ leader }, {}],
+      Resign: [{ leader }, {}],
+      Leader: [named, { kv }],
+      Observe: [named, { kv }],
+    };
+  };
+  for (const [name, plain] of Object.entries(messages("a"))) {
+    const prefixed = messages("p/a")[name]!;
+    const { path, request, response } = methods.find(({ method }) => method === name)!;
+    const passage = passages.get(path)!;
+    assert.deepEqual(passage.request(request.encode(plain[0])), request.encode(prefixed[0]), name);
+    assert.deepEqual(
+      passage.response(response.encode(prefixed[1])),
+      response.encode(plain[1]),
+      name,
+    );
+  }
 });
