@@ -115,6 +115,12 @@ groups:
           severity: warning
         annotations:
           summary: "The event loop of {{ $labels.instance }} is blocked for more than 100 ms by {{ $labels.cause }}."
+      - alert: KvorumExtensionStopped
+        expr: kvorum_extension_stopped == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.extension }} feature of {{ $labels.instance }} stopped after a failed assertion. Restart the member."
       - alert: KvorumExtensionFailing
         expr: increase(kvorum_extension_failures_total[10m]) > 0
         for: 15m

@@ -1,11 +1,16 @@
 /**
- * Errors for bugs and data corruption. A member stops on either error, rather than serve data that
- * may be wrong. Failed requests and environment failures are reported elsewhere.
+ * Errors for bugs and data corruption. A member or a feature stops on these errors, rather than
+ * serve data that may be wrong. Failed requests and environment failures are reported elsewhere.
  */
 
 /** A violated invariant, caused by a bug or by corrupt data that reached memory. */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
+}
+
+/** A violated invariant of an optional feature. It stops that feature instead of the member. */
+export class FeatureAssertionError extends Error {
+  override readonly name = "FeatureAssertionError";
 }
 
 /** Thrown if stored bytes differ from the bytes that were written. */
@@ -32,6 +37,14 @@ export class CorruptionError extends Error {
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
+}
+
+/**
+ * Like `assert`, for the state of an optional feature. Clients may see `message`, so it must not
+ * contain keys or values.
+ */
+export function assertFeature(condition: boolean, message: string): asserts condition {
+  if (!condition) throw new FeatureAssertionError(message);
 }
 
 /** Exhaustiveness check for a switch. Fails to compile if a case is missing. */

@@ -1,5 +1,12 @@
 /** Layer 0: utilities that any package may depend on. Has no dependencies. */
-export { AssertionError, assert, CorruptionError, unreachable } from "./assert.ts";
+export {
+  AssertionError,
+  assert,
+  assertFeature,
+  CorruptionError,
+  FeatureAssertionError,
+  unreachable,
+} from "./assert.ts";
 export { bytesToText, byteToText, sequenceLength, textToBytes } from "./byte-text.ts";
 export {
   bytesToHex,

@@ -264,6 +264,7 @@ async function serve(
     lookup: names.lookup,
     registry,
     failures: metrics.extensionFailures,
+    stopped: metrics.extensionStopped,
     tls,
     maxConnections: maxClientConnections(),
     httpRoutes,

@@ -40,6 +40,7 @@ function reading(seconds: number): Values {
     "commit:0.016": 10 * seconds,
     "commit:+Inf": 10 * seconds,
     startSeconds: NOW_SECONDS - 100_010,
+    "stopped:limits": 0,
     hasLeader: 1,
     leaderChanges: 1,
     lateHeartbeats: 7,
@@ -186,6 +187,7 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["critical The backup archive of m1 is damaged", { after: { backupLagSeconds: 0, backupDamaged: 1 } }],
   ["warning The backup of m1 has no full snapshot", { after: { backupLagSeconds: 0, backupFullSeconds: 0 } }],
   ["warning The backup of m1 has no recent full snapshot", { after: { backupLagSeconds: 0, backupOverdueSeconds: 4000 } }],
+  ["critical A feature of m1 has stopped", { after: readMetrics('kvorum_extension_stopped{extension="limits"} 1').values }],
   ["warning The backups have not been verified recently", { after: { backupLagSeconds: 1, backupVerifiedSeconds: 1 } }],
 ];
 

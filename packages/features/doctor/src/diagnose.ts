@@ -4,6 +4,7 @@ import type { Evidence } from "./evidence/evidence.ts";
 import { availability, certificates } from "./rules/availability.ts";
 import { backups } from "./rules/backups.ts";
 import { dominantCaller } from "./rules/callers.ts";
+import { features } from "./rules/features.ts";
 import { cpu, network, slowDisk } from "./rules/latency.ts";
 import { memory, storms, watchers } from "./rules/load.ts";
 import { consistency, identity, membership, settings } from "./rules/membership.ts";
@@ -28,6 +29,7 @@ const RULES: readonly Rule[] = [
   storms,
   dominantCaller,
   consistency,
+  features,
   backups,
   settings,
 ];

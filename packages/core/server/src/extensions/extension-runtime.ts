@@ -11,7 +11,7 @@ import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { PeerRequests } from "@kvorum/peer";
 import type { SizeObserver } from "@kvorum/store";
-import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { Principal } from "../auth/identity.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -54,6 +54,7 @@ export interface ExtensionRuntimeOptions {
   readonly lookup: LookupFunction;
   readonly registry: MetricsRegistry;
   readonly failures: Labelled<Counter>;
+  readonly stopped: Labelled<Gauge>;
   readonly httpRoutes: RouteTable;
   readonly tls: ExtensionListenerOptions["tls"];
   /** The connection limit of each listener. */
@@ -92,7 +93,7 @@ export class ExtensionRuntime {
     this.#ready = new Promise((resolve) => {
       this.#setReady = resolve;
     });
-    // Each open stream of an extension may listen to the signal.
+    // Every extension listens to the signal.
     setMaxListeners(0, this.#stopping.signal);
   }
 
@@ -173,15 +174,17 @@ export class ExtensionRuntime {
     const { clock, failures, httpRoutes, logger, lookup, registry, timers } = this.#options;
     const log = logger.named(name);
     const ready = this.#ready;
-    const stopping = this.#stopping.signal;
+    const shuttingDown = this.#stopping.signal;
     const supervisor = new Supervisor({
       clock,
       timers,
       log,
       failures: failures.child(name),
+      stopped: this.#options.stopped.child(name),
       ready,
-      stopping,
+      shuttingDown,
     });
+    const { stopping } = supervisor;
     this.#supervisors.push(supervisor);
     const attached = () => {
       assert(this.#attached !== null, `extension ${name} used the member before it was ready`);
@@ -252,6 +255,10 @@ export class ExtensionRuntime {
       },
       ready,
       stopping,
+      shuttingDown,
+      get failure() {
+        return supervisor.failure;
+      },
       metrics: registry,
       log,
       clock,
@@ -296,6 +303,7 @@ function guardHandler(
   supervisor: Supervisor,
 ): RouteHandler {
   return (exchange, path, query) => {
+    if (supervisor.failure !== null) return plainError(exchange, 503, supervisor.failure);
     const handle = async (): Promise<void> => handler(exchange, path, query);
     handle().catch((error: unknown) => {
       supervisor.report(pattern, error);
@@ -308,6 +316,7 @@ function guardHandler(
 /** An exception during apply would stop the member. */
 function guardSizeObserver(observer: SizeObserver, supervisor: Supervisor): SizeObserver {
   const guarded = <Result>(run: () => Result): Result | undefined => {
+    if (supervisor.failure !== null) return undefined;
     try {
       return run();
     } catch (error) {

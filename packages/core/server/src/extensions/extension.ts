@@ -165,8 +165,12 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   readonly replica: ReplicaView;
   /** Resolves when the member serves clients. Stays pending if startup fails. */
   readonly ready: Promise<void>;
-  /** Aborted when shutdown starts. */
+  /** Aborted when shutdown starts, or when a failed `assertFeature` stops the extension. */
   readonly stopping: AbortSignal;
+  /** Aborted only when shutdown starts. For tasks that must continue after a failed assertion. */
+  readonly shuttingDown: AbortSignal;
+  /** An error message for clients if a failed assertion has stopped the extension, or null. */
+  readonly failure: string | null;
 
   readonly metrics: MetricsRegistry;
   readonly log: Logger;

@@ -1,10 +1,18 @@
 /**
  * Runs the code of one extension so that its failures cannot stop the member or delay shutdown:
- * exceptions are logged and counted, and background tasks are restarted with backoff.
+ * exceptions are logged and counted, and background tasks are restarted with backoff. A failed
+ * `assertFeature` stops the extension, because its state can no longer be trusted.
  */
 
-import { type Clock, Scheduler, type TimerHandle, type Timers } from "@kvorum/base";
-import type { Counter, Logger } from "@kvorum/telemetry";
+import { setMaxListeners } from "node:events";
+import {
+  type Clock,
+  FeatureAssertionError,
+  Scheduler,
+  type TimerHandle,
+  type Timers,
+} from "@kvorum/base";
+import type { Counter, Gauge, Logger } from "@kvorum/telemetry";
 import {
   FAILURE_LOG_INTERVAL_MS,
   STOP_TIMEOUT_MS,
@@ -17,14 +25,19 @@ export interface SupervisorOptions {
   readonly timers: Timers;
   readonly log: Logger;
   readonly failures: Pick<Counter, "add">;
+  readonly stopped: Pick<Gauge, "set">;
   /** Tasks start when this resolves. */
   readonly ready: Promise<void>;
-  readonly stopping: AbortSignal;
+  readonly shuttingDown: AbortSignal;
 }
 
 export class Supervisor {
   /** Timers that catch and report exceptions from their callbacks. */
   readonly timers: Timers;
+  /** Aborted at shutdown, or with the FeatureAssertionError as the reason. */
+  readonly stopping: AbortSignal;
+  failure: string | null = null;
+  readonly #stop = new AbortController();
   readonly #options: SupervisorOptions;
   readonly #tasks = new Set<Promise<void>>();
   readonly #cleanups: { cleanup: () => void | Promise<void>; timeoutMs: number }[] = [];
@@ -32,6 +45,11 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
+    this.stopping = this.#stop.signal;
+    // Each open stream of an extension may listen to the signal.
+    setMaxListeners(0, this.stopping);
+    if (options.shuttingDown.aborted) this.#stop.abort();
+    options.shuttingDown.addEventListener("abort", () => this.#stop.abort());
     const guard = (callback: () => void) => (): void => {
       try {
         callback();
@@ -47,8 +65,16 @@ export class Supervisor {
 
   /** @param source - the part of the extension that failed, such as a task or a route. */
   report(source: string, error: unknown): void {
-    const { clock, failures, log } = this.#options;
+    const { clock, failures, log, stopped } = this.#options;
     failures.add(1);
+    if (error instanceof FeatureAssertionError && this.failure === null) {
+      this.failure = `the feature stopped on this member after a failed assertion: ${error.message}`;
+      stopped.set(1);
+      log.error("extension stopped after a failed assertion", { source, error });
+      // The listeners must not run inside the caller, which may be applying an entry.
+      queueMicrotask(() => this.#stop.abort(error));
+      return;
+    }
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#lastLoggedMs < FAILURE_LOG_INTERVAL_MS) return;
     this.#lastLoggedMs = nowMs;
@@ -96,7 +122,8 @@ export class Supervisor {
   }
 
   async #retry(name: string, task: () => Promise<void>): Promise<void> {
-    const { clock, stopping } = this.#options;
+    const { clock } = this.#options;
+    const { stopping } = this;
     let delayMs = TASK_RETRY_INITIAL_MS;
     while (!stopping.aborted) {
       const startedMs = clock.monotonicMs();
@@ -113,9 +140,10 @@ export class Supervisor {
     }
   }
 
-  /** Sleeps for `delayMs`, or until shutdown starts. */
+  /** Sleeps for `delayMs`, or until the extension stops. */
   #sleep(delayMs: number): Promise<void> {
-    const { stopping, timers } = this.#options;
+    const { timers } = this.#options;
+    const { stopping } = this;
     return new Promise((resolve) => {
       const wake = (): void => {
         timer.cancel();

@@ -155,6 +155,7 @@ export const families = {
   isolated: gauge("kvorum_isolated", "1 while this member is cut off from the leader or is installing a snapshot."),
   redirectedCalls: counter("kvorum_redirected_calls_total", "Calls that this member sent to other members while it was isolated.", "kind"),
 
+  extensionStopped: gauge("kvorum_extension_stopped", "1 if a failed assertion has stopped an extension.", "extension"),
   extensionFailures: counter("kvorum_extension_failures_total", "Errors thrown by the tasks, routes and interceptors of an extension.", "extension"),
 
   proxyWatchersCoalescing: gauge("etcd_grpc_proxy_watchers_coalescing_total", "Watchers coalesced by the proxy; 0 on a member."),

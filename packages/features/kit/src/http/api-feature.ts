@@ -1,7 +1,7 @@
 /** Lets other extensions add routes to the plain API. See packages/features/kit/README.md. */
 
 import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
-import type { ProblemType } from "../problems.ts";
+import { Problem, type ProblemType } from "../problems.ts";
 import type { JsonSchema } from "./parameters.ts";
 import type { Route } from "./route.ts";
 
@@ -21,8 +21,20 @@ const API_FEATURE = new SharedKey<ApiFeature>("plain API feature");
  * Adds a feature to the plain API. Call this from the extension's `start`. It has no effect if the
  * plain API is disabled.
  */
-export function addApiFeature(host: Pick<ExtensionHost, "provide">, feature: ApiFeature): void {
-  host.provide(API_FEATURE, feature);
+export function addApiFeature(
+  host: Pick<ExtensionHost, "provide" | "failure">,
+  feature: ApiFeature,
+): void {
+  const routes = feature.routes.map(
+    (route): Route => ({
+      ...route,
+      handle(request) {
+        if (host.failure !== null) throw new Problem("Unavailable", host.failure);
+        return route.handle(request);
+      },
+    }),
+  );
+  host.provide(API_FEATURE, { ...feature, routes });
 }
 
 export function featuresOf(host: Pick<ExtensionHost, "provided">): readonly ApiFeature[] {

@@ -92,7 +92,8 @@ export class Dispatcher<Reply extends AnyReply> {
     this.#bodies = new BodyReading(host.timers);
     this.#budget = new OutputBudget(host.timers, protocol.maxUnsentBytes);
     host.stopping.addEventListener("abort", () => {
-      for (const calls of this.#longLived) calls.cancel(new Problem("Stopped"));
+      for (const calls of this.#longLived)
+        calls.cancel(new Problem("Stopped", host.failure ?? undefined));
     });
   }
 

@@ -53,6 +53,7 @@ const NAMES: { readonly [metric: string]: string | ((label: Label) => readonly s
   kvorum_disk_available_bytes: "availableBytes",
   kvorum_event_loop_hold_duration_seconds_sum: (label) =>
     label("cause") === "no_processor" ? ["starvedSeconds"] : [],
+  kvorum_extension_stopped: (label) => [`stopped:${label("extension")}`],
   kvorum_heap_rejections_total: "heapRejections",
   kvorum_learner_lag_seconds: "learnerLagSeconds",
   kvorum_limits_file_invalid: "limitsFileInvalid",

@@ -1,5 +1,6 @@
 /** Runs an extension in a simulated process, with the lifecycle that a member provides. */
 
+import { FeatureAssertionError } from "@kvorum/base";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
 import type { SimulatedProcess } from "./process.ts";
@@ -17,7 +18,7 @@ export interface SimulatedExtension<Host> {
 
 /**
  * The host has time, metrics, a log that goes to the trace, tasks and cleanups. A task that rejects
- * fails the run.
+ * or a failed assertion fails the run.
  * @param member - the other properties that the extension uses, such as `flags` and `replica`.
  */
 export function simulateExtension<Host = ExtensionHost>(
@@ -30,11 +31,14 @@ export function simulateExtension<Host = ExtensionHost>(
   const cleanups: { cleanup: () => unknown; timeoutMs: number }[] = [];
   const log = (message: string, fields = {}) =>
     world.note(`${name}: ${message} ${JSON.stringify(fields)}`);
-  const reportFailure = (source: string, error: unknown) => log(`${source} failed: ${error}`);
+  const reportFailure = (source: string, error: unknown) =>
+    error instanceof FeatureAssertionError ? world.fail(error) : log(`${source} failed: ${error}`);
   const host = {
     clock,
     timers,
     stopping: stopping.signal,
+    shuttingDown: stopping.signal,
+    failure: null,
     metrics: new MetricsRegistry(),
     log: { debug() {}, info: log, warn: log, error: log },
     reportFailure,

@@ -10,6 +10,8 @@ import type { Extension } from "@kvorum/server-core/extension";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 
 export interface TestMemberOptions {
+  /** Stores the data in `--data-dir`, which `flags` must then set, instead of in memory. */
+  readonly isOnDisk?: boolean;
   /** Defaults to the extensions that ship with Kvorum. */
   readonly extensions?: readonly Extension[];
   readonly flags?: readonly string[];
@@ -62,10 +64,11 @@ export async function startTestMember(
   const { decision, output } = decide(options);
   if (decision.action === "exit") throw new Error(output.join(""));
   const fileSystem = new MemoryFileSystem();
+  const storage = { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) };
   const server = await startServer(decision.config, decision.log, {
     clock: systemClock,
     timers: systemTimers,
-    storage: { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) },
+    ...(options.isOnDisk ? {} : { storage }),
     extensions: options.extensions ?? shipped,
   });
   const url = `http://127.0.0.1:${server.clientPorts[0]}`;
