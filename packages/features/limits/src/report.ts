@@ -61,7 +61,8 @@ function reportOf({ host, policy, fileError, callers, quotas }: Enforcement): Ca
     member: host.config.name,
     mode: policy === NO_LIMITS ? "off" : policy.mode,
     fileError,
-    warnings: policy.warnings,
+    warnings:
+      host.failure === null ? policy.warnings : [...policy.warnings, `quotas: ${host.failure}`],
     callers: callers.report(),
     prefixes: quotas.counters.all().map(({ prefix, scanFrom, keys, bytes, rule }) => ({
       prefix: bytesToUtf8(latin1ToBytes(prefix)),

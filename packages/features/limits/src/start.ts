@@ -21,7 +21,6 @@ export async function start(host: ExtensionHost, path: string): Promise<void> {
   host.provide(READ_ADMISSION, directReadAdmission(state));
   serveReport(state);
   repeat(host, "update the usage", async () => {
-    state.quotas.releaseExpired(host.clock.monotonicMs());
     await host.runSliced(state.callers.tick());
     await host.runSliced(state.leases.sweep((id) => host.replica.leases.exists(id)));
   });
@@ -31,8 +30,12 @@ export async function start(host: ExtensionHost, path: string): Promise<void> {
   state.policy = (await file.readIfChanged())!;
   host.observeSizes(state.quotas.counters);
   repeat(host, "reload the limits", () => reload(state, file));
+  repeat(host, "expire the reservations", async () =>
+    state.quotas.releaseExpired(host.clock.monotonicMs()),
+  );
   let counted: { policy: Policy; v2Index: number } | null = null;
   repeat(host, "count the prefixes", async () => {
+    if (host.failure !== null) return;
     const { replica } = host;
     const { counters } = state.quotas;
     const current = { policy: state.policy, v2Index: replica.v2Index };
@@ -40,15 +43,16 @@ export async function start(host: ExtensionHost, path: string): Promise<void> {
       await host.runSliced(countV2(replica, counters.all()));
       counted = current;
     }
-    await host.runSliced(counters.scan(replica.keys));
+    await host.runSliced(counters.scan(replica));
   });
 }
 
+/** The tasks outlast a failed assertion in the quotas, because rate limits and reloads need them. */
 function repeat(host: ExtensionHost, name: string, step: () => Promise<void>): void {
   host.run(name, async () => {
-    while (!host.stopping.aborted) {
+    while (!host.shuttingDown.aborted) {
       await step();
-      await pause(TICK_MS, host.stopping, host.timers);
+      await pause(TICK_MS, host.shuttingDown, host.timers);
     }
   });
 }

@@ -58,9 +58,7 @@ class Member {
   }
 
   scanStep(): void {
-    this.#scan ??= this.counters.scan({
-      countLive: (range) => this.harness.store.keys.countLive(range),
-    });
+    this.#scan ??= this.counters.scan(this.harness.store);
     if (this.#scan.next().done) this.#scan = null;
   }
 
@@ -128,6 +126,15 @@ for (const seed of [1, 2, 3]) {
     );
   });
 }
+
+test("a scan continues in the new store if a snapshot replaces the old one", () => {
+  const [member, leader] = [new Member(["a", "b"]), new Member([])];
+  leader.apply({ put: { key: bytes("b") } }, () => {});
+  member.scanStep();
+  installSnapshot(member, leader);
+  for (let step = 0; step < 4; step++) member.scanStep();
+  assert.equal(member.check(), 2);
+});
 
 function installSnapshot({ harness }: Member, leader: Member): void {
   const { backend, index } = leader.harness;

@@ -4,7 +4,7 @@
  * they are applied, and the scan itself sees the later ones, so the result is exact.
  */
 
-import { bytesToLatin1, keyAfterPrefix, latin1ToBytes } from "@kvorum/base";
+import { assertFeature, bytesToLatin1, keyAfterPrefix, latin1ToBytes } from "@kvorum/base";
 import { type ByteText, type KeyBrowser, NO_VALUE, type SizeObserver } from "@kvorum/store";
 import type { PrefixRule } from "../policy/policy.ts";
 
@@ -28,6 +28,17 @@ export class PrefixCounter {
     this.prefix = prefix;
     this.rule = rule;
     this.scanFrom = prefix;
+  }
+
+  addV3(keys: number, bytes: number): void {
+    const { v3 } = this;
+    v3.keys += keys;
+    v3.bytes += bytes;
+    assertFeature(v3.keys >= 0, "a prefix has a negative number of keys");
+    assertFeature(
+      v3.keys === 0 ? v3.bytes === 0 : v3.bytes >= v3.keys * this.prefix.length,
+      "the size of a prefix does not match its number of keys",
+    );
   }
 
   get keys(): number {
@@ -84,10 +95,8 @@ export class PrefixCounters implements SizeObserver {
   resized(key: ByteText, beforeBytes: number, afterBytes: number): void {
     const keys = Number(afterBytes !== NO_VALUE) - Number(beforeBytes !== NO_VALUE);
     const bytes = keys * key.length + Math.max(0, afterBytes) - Math.max(0, beforeBytes);
-    for (const { v3, scanFrom } of this.matching(key)) {
-      if (scanFrom !== null && key >= scanFrom) continue;
-      v3.keys += keys;
-      v3.bytes += bytes;
+    for (const counter of this.matching(key)) {
+      if (counter.scanFrom === null || key < counter.scanFrom) counter.addV3(keys, bytes);
     }
   }
 
@@ -98,17 +107,19 @@ export class PrefixCounters implements SizeObserver {
     }
   }
 
-  /** Completes the counters that are new or whose store was replaced. */
-  *scan(store: Pick<KeyBrowser, "countLive">): Generator<void, void> {
+  /**
+   * Completes the counters that are new or whose store was replaced. Each step reads `store.keys`
+   * again, because a snapshot may replace the store between steps.
+   */
+  *scan(store: { readonly keys: Pick<KeyBrowser, "countLive"> }): Generator<void, void> {
     for (const counter of this.#counters.values()) {
       while (counter.scanFrom !== null) {
         const end = keyAfterPrefix(latin1ToBytes(counter.prefix));
-        const { keys, bytes, next } = store.countLive({
+        const { keys, bytes, next } = store.keys.countLive({
           start: latin1ToBytes(counter.scanFrom),
           end,
         });
-        counter.v3.keys += keys;
-        counter.v3.bytes += bytes;
+        counter.addV3(keys, bytes);
         counter.scanFrom = next === null ? null : bytesToLatin1(next);
         yield;
       }

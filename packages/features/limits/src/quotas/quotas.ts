@@ -1,6 +1,6 @@
 /** Decides whether a write fits the quotas of its keys, and reserves space while it is in flight. */
 
-import { bytesToUtf8, latin1ToBytes } from "@kvorum/base";
+import { assertFeature, bytesToUtf8, latin1ToBytes } from "@kvorum/base";
 import { type ByteText, NO_VALUE } from "@kvorum/store";
 import { RESERVATION_MS } from "../bounds.ts";
 import type { Excess, PrefixLimit } from "../policy/policy.ts";
@@ -59,15 +59,22 @@ export class Quotas {
     return total;
   }
 
-  /** Returns the first quota that the growth exceeds. A prefix that is being counted has no total. */
-  excessOf(reservation: Reservation): QuotaExcess | null {
+  /**
+   * Returns the first quota that the growth exceeds. A prefix that is being counted has no total.
+   * @param failure - why the counters cannot be trusted. Any growth of a limited total then exceeds it.
+   */
+  excessOf(reservation: Reservation, failure: string | null = null): QuotaExcess | null {
     for (const [counter, { keys, bytes, valueBytes, key }] of reservation) {
       const { rule, reserved } = counter;
-      const exceeded = (limit: PrefixLimit): QuotaExcess => {
+      const exceeded = (limit: PrefixLimit, detail = `is ${rule[limit]}`): QuotaExcess => {
         const prefix = JSON.stringify(bytesToUtf8(latin1ToBytes(counter.prefix)));
-        return { limit, key, text: `${limit} for prefix ${prefix} is ${rule[limit]}` };
+        return { limit, key, text: `${limit} for prefix ${prefix} ${detail}` };
       };
       if (valueBytes > rule["max-value-bytes"]) return exceeded("max-value-bytes");
+      if (failure !== null) {
+        const limit = keys > 0 && rule["max-keys"] < Infinity ? "max-keys" : "max-bytes";
+        if (rule[limit] < Infinity) return exceeded(limit, `cannot be checked, because ${failure}`);
+      }
       if (counter.scanFrom !== null) continue;
       if (keys > 0 && counter.keys + reserved.keys + keys > rule["max-keys"]) {
         return exceeded("max-keys");
@@ -87,6 +94,11 @@ export class Quotas {
     if (!this.#reservations.delete(reservation)) return;
     for (const [counter, growth] of reservation) {
       adjust(counter.reserved, growth, -1);
+      const { keys, bytes } = counter.reserved;
+      assertFeature(
+        this.#reservations.size === 0 ? keys === 0 && bytes === 0 : keys >= 0 && bytes >= 0,
+        "the reserved space of a prefix does not match the writes in flight",
+      );
       if (isV2Write) adjust(counter.v2, growth, 1);
     }
   }

@@ -258,12 +258,13 @@ export class LimitedRequest implements RequestObserver, StoreView {
     );
     if (growth.size === 0) return;
     const isExempt = this.#sizeBytes <= SMALL_BYTES && this.#isEssential;
-    const excess = isExempt ? null : quotas.excessOf(growth);
+    const excess = isExempt ? null : quotas.excessOf(growth, host.failure);
     if (excess !== null && isEnforcing) {
       this.#rejectQuota(excess);
       return;
     }
     if (excess !== null) this.#state.record(this.#caller, excess, "allowed");
+    if (host.failure !== null) return;
     quotas.reserve(growth, host.clock.monotonicMs());
     this.#reservation = growth;
   }
