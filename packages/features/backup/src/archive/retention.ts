@@ -3,7 +3,7 @@
  * because a newer full snapshot replaces it, never because something is missing from a listing.
  */
 
-import { messageOf } from "@kvorum/base";
+import { assertFeature, messageOf } from "@kvorum/base";
 import { type Damage, orObjectError } from "../errors.ts";
 import type { Manifest, Point } from "../format/metadata.ts";
 import { chainStartMs, fullDataName, manifestName, parseName } from "../format/names.ts";
@@ -90,9 +90,29 @@ export function planRetention(
     if (base === undefined || chainStartMs(chain.name) + DAY_MS > base.timeMs) continue;
     removals.push({ chain, replacement: base, fulls: [], segments: [], strays: chain.strays });
   }
+  assertRestorable(own, removals);
   return removals.filter(
     ({ fulls, segments, strays }) => fulls.length + segments.length + strays.length > 0,
   );
+}
+
+/** Checks a plan before anything is removed. The conditions hold even for a corrupt archive. */
+function assertRestorable(own: readonly UsableChain[], removals: readonly Removal[]): void {
+  const count = (lists: readonly Pick<Removal, "fulls">[]) =>
+    lists.flatMap(({ fulls }) => fulls).length;
+  assertFeature(
+    count(own) - count(removals) >= Math.min(NEWEST_FULLS, count(own)),
+    "retention would keep too few full snapshots",
+  );
+  for (const { chain, replacement, fulls, segments } of removals) {
+    if (!chain.fulls.includes(replacement)) continue;
+    const removed = new Set(segments);
+    assertFeature(
+      fulls.every(({ index }) => index < replacement.index) &&
+        chain.segments.every(({ name, last }) => last <= replacement.index || !removed.has(name)),
+      "retention would remove an object that a restore needs",
+    );
+  }
 }
 
 function fullsToKeep(

@@ -4,6 +4,7 @@
  */
 
 import { join, resolve } from "node:path";
+import { FeatureAssertionError } from "@kvorum/base";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics } from "@kvorum/telemetry";
 import type { BackupProcess } from "../writer/child-process.ts";
@@ -71,6 +72,10 @@ export class ArchiverLink {
       },
       logInfo: (message, fields) => host.log.info(message, fields),
       countFailure: this.countFailure,
+      assertionFailed: (message) => {
+        host.reportFailure("archiver", new FeatureAssertionError(message));
+        return this.stop();
+      },
     };
     let isMarkDue = false;
     host.onApplied(() => {
@@ -97,7 +102,7 @@ export class ArchiverLink {
 
   /** Starts the process. Rejects if the settings are invalid. */
   async start(): Promise<BackupProcess<ArchiverCalls>> {
-    if (this.#isStopped) throw new Error("the member is shutting down");
+    if (this.#isStopped) throw new Error(this.#host.failure ?? "the member is shutting down");
     const child = this.#startArchiver(this.#handlers);
     this.#process = child;
     let isConfigured = false;

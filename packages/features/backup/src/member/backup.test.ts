@@ -96,6 +96,7 @@ test("a segment starts every interval, or immediately after an upload that took 
     clock: time,
     timers: time,
     stopping: stop.signal,
+    failure: null,
     metrics: new MetricsRegistry(),
     flags: { "backup-max-backlog": "1GiB" },
     config: {},

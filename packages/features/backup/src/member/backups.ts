@@ -76,6 +76,10 @@ export class Backups {
     this.#isWriter = settings.location.kind === "directory";
     this.#retention = { firstIndex: 0, maxBytes: parseSize(host.flags["backup-max-backlog"])! };
     host.retainLog(this.#retention);
+    // Otherwise the standbys would keep following this member's outdated status.
+    host.stopping.addEventListener("abort", () => {
+      if (host.failure !== null && settings.location.kind === "s3") this.#isWriter = false;
+    });
     this.link = new ArchiverLink(host, settings, startArchiver, (status) => {
       if (status.archived?.index !== this.#status.archived?.index && status.archived !== null) {
         this.#progressMs = host.clock.monotonicMs();
@@ -122,7 +126,7 @@ export class Backups {
    * stopped already, and no member may remain to take over.
    */
   async flush(): Promise<void> {
-    if (this.#startMs === null) return;
+    if (this.#startMs === null || this.#host.failure !== null) return;
     const { index } = this.link.mark();
     if (index > this.link.marks.settledIndex) await (await this.link.calls()).flush();
   }
@@ -250,12 +254,13 @@ export class Backups {
   }
 
   status(): MemberBackupStatus {
-    const { clock, replica } = this.#host;
+    const { clock, failure, replica } = this.#host;
     const { location, segmentIntervalMs } = this.#settings;
     const isStalled = clock.monotonicMs() - this.#progressMs > this.#takeoverMs + segmentIntervalMs;
+    const segment = failure ?? this.#syncError;
     const errors = {
       ...this.#status.errors,
-      ...(this.#syncError === null ? {} : { segment: this.#syncError }),
+      ...(segment === null ? {} : { segment }),
     };
     return {
       ...this.#status,
@@ -265,10 +270,14 @@ export class Backups {
           text.slice(0, STATUS_ERROR_CHARACTERS),
         ]),
       ),
+      activity: failure === null ? this.#status.activity : null,
       destination: location.url,
       endpoint: this.#endpoint,
       role: this.#isWriter ? "writer" : "standby",
-      healthy: replica.leaderSilenceMs < this.#takeoverMs && !(this.#isWriter && isStalled),
+      healthy:
+        failure === null &&
+        replica.leaderSilenceMs < this.#takeoverMs &&
+        !(this.#isWriter && isStalled),
       lagSeconds: this.lagSeconds,
     };
   }

@@ -4,6 +4,7 @@
  * background, so they never delay a segment.
  */
 
+import { FeatureAssertionError } from "@kvorum/base";
 import { summarize, summarizeFull } from "../archive/summary.ts";
 import { BackupError } from "../errors.ts";
 import { ArchiveClock } from "./archive-clock.ts";
@@ -43,14 +44,32 @@ export function openArchiver(
   };
 }
 
+/** Reports a failed assertion to the member before a caller can treat it as a transient error. */
+async function supervised<Result>(
+  { calls }: WriterContext,
+  work: Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof FeatureAssertionError) await calls.assertionFailed(error.message);
+    throw error;
+  }
+}
+
 /** Runs tasks one after another. */
 class Queue {
   #last: Promise<unknown> = Promise.resolve();
   size = 0;
+  readonly #context: WriterContext;
+
+  constructor(context: WriterContext) {
+    this.#context = context;
+  }
 
   run<Result>(task: () => Promise<Result>): Promise<Result> {
     this.size++;
-    const result = this.#last.then(task).finally(() => this.size--);
+    const result = supervised(this.#context, this.#last.then(task)).finally(() => this.size--);
     // The caller handles the failure.
     this.#last = result.catch(() => {});
     return result;
@@ -63,11 +82,13 @@ class Archiver {
   readonly #chain: ChainKeeper;
   readonly #backfill: Backfill;
   readonly #work: BackgroundWork;
-  readonly #segments = new Queue();
-  readonly #background = new Queue();
+  readonly #segments: Queue;
+  readonly #background: Queue;
 
   constructor(context: WriterContext) {
     this.#context = context;
+    this.#segments = new Queue(context);
+    this.#background = new Queue(context);
     this.#backfill = new Backfill(context);
     this.#status = new StatusReporter(context.calls, () => this.#chain.writer, this.#backfill);
     this.#chain = new ChainKeeper(context, this.#status);
@@ -88,7 +109,8 @@ class Archiver {
   async flush(): Promise<void> {
     await this.#write(() => this.#chain.flush());
     const { writer } = this.#chain;
-    if (writer !== null && !this.#backfill.hasRunFor(writer)) await this.#backfill.run(null);
+    if (writer !== null && !this.#backfill.hasRunFor(writer))
+      await supervised(this.#context, this.#backfill.run(null));
   }
 
   backfill(): Promise<void> {

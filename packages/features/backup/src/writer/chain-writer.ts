@@ -1,6 +1,6 @@
 /** Appends the member's committed log entries to a chain, as segments. */
 
-import { messageOf } from "@kvorum/base";
+import { assertFeature, messageOf } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
 import type { Archive } from "../archive/archive.ts";
@@ -126,6 +126,11 @@ export class ChainWriter {
     this.#unsent ??= await this.#nextSegment(marks);
     if (this.#unsent === null) return false;
     const { name, header, chunks } = this.#unsent;
+    assertFeature(header.first === this.#tail.index + 1, "a segment does not continue its chain");
+    assertFeature(
+      this.successor === null || header.last <= this.successor.index,
+      "a segment extends past the hole that it fills",
+    );
     // If the object exists, another writer has archived the same entries.
     await this.#context.archive.destination.create(name, chunks);
     this.#unsent = null;
@@ -174,7 +179,9 @@ export class ChainWriter {
     const tail = this.#tail;
     const last = entries.at(-1)!.Index;
     const { archiveClock, member, settings } = this.#context;
-    const bound = marks.find(({ index }) => index >= last)!;
+    const bound = marks.find(({ index }) => index >= last);
+    assertFeature(bound !== undefined, "a segment has entries that the member has not applied");
+    assertFeature(entries.length === last - tail.index, "a segment omits or repeats entries");
     const fields = {
       chain: this.name,
       clusterId: member.clusterId,

@@ -120,6 +120,8 @@ export interface MemberCalls {
   setStatus(status: ArchiverStatus): void;
   logInfo(message: string, fields: LogFields): void;
   countFailure(operation: Operation, message: string): void;
+  /** Stops this member's backups, and kills the archiver. */
+  assertionFailed(message: string): void;
 }
 
 /** The methods that the member can call on the archiver. */
