@@ -3,7 +3,7 @@
  * `readCatalog()`.
  */
 
-import { bytesToUtf8 } from "@kvorum/base";
+import { assertFeature, bytesToUtf8 } from "@kvorum/base";
 import { worstState } from "../model/assessment.ts";
 import {
   type Drain,
@@ -430,12 +430,14 @@ export class CatalogView {
 
   #rebuild(names: Iterable<FullName>, revision: number): InstanceChange[] {
     const changes: InstanceChange[] = [];
-    const touched = new Map<ServiceTable, Set<string>>();
+    // The changed services, each with its revision before the change.
+    const touched = new Map<ServiceTable, Map<string, number>>();
     const datacenters = new Set<string>();
     for (const name of names) {
       datacenters.add(name.datacenter);
       const table = this.#table(name);
-      const keys = this.#instanceKeys.get(pathOf(name))!;
+      const keys = this.#instanceKeys.get(pathOf(name));
+      assertFeature(keys !== undefined, "an instance has outlived its keys");
       const previous = table.instance(name.service, name.id);
       const isLocal = table === this.#local;
       const current = buildInstance(name, keys, (node) =>
@@ -444,12 +446,20 @@ export class CatalogView {
       if (current === null && keys.health === null && keys.unreadableDefinition === null)
         this.#instanceKeys.delete(pathOf(name));
       if (previous === null && current === null) continue;
+      const services = touched.get(table) ?? new Map<string, number>();
+      touched.set(table, services.set(name.service, table.revisionOf(name.service)));
       table.set(name.service, name.id, current);
-      touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
       if (isLocal) this.#indexByNode(previous, current);
       changes.push({ previous, current });
     }
-    for (const [table, services] of touched) table.touch(services, revision);
+    for (const [table, services] of touched) {
+      table.touch(services.keys(), revision);
+      for (const [service, before] of services)
+        assertFeature(
+          table.revisionOf(service) > before,
+          "a service changed without a new revision",
+        );
+    }
     for (const name of datacenters) {
       const table = this.#remote.get(name);
       if (table?.isEmpty !== true) continue;
@@ -461,10 +471,14 @@ export class CatalogView {
 
   #indexByNode(previous: Instance | null, current: Instance | null): void {
     const index = this.#instancesByNode;
-    if (previous !== null) {
+    if (previous !== null && previous.node !== "") {
       const siblings = index.get(previous.node);
-      siblings?.delete(previous);
-      if (siblings?.size === 0) index.delete(previous.node);
+      assertFeature(
+        siblings?.has(previous) === true,
+        "an instance is missing from its node's index",
+      );
+      siblings.delete(previous);
+      if (siblings.size === 0) index.delete(previous.node);
     }
     if (current !== null && current.node !== "")
       index.set(current.node, (index.get(current.node) ?? new Set<Instance>()).add(current));

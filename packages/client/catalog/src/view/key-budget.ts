@@ -9,6 +9,7 @@
  * to all services together.
  */
 
+import { assertFeature } from "@kvorum/base";
 import { NODE_CHECKS, type ParsedKey } from "../model/keys.ts";
 import { MAX_VALUE_BYTES } from "../model/limits.ts";
 
@@ -119,11 +120,17 @@ export class KeyBudget {
 
   /** @param key - must have been admitted. */
   release(key: string, { owner, scopes }: KeyOwner): void {
+    const held = this.#keysByOwner.get(owner);
+    assertFeature(held?.has(key) === true, "the catalog released a key that it does not hold");
     this.#charge(scopes, -this.#keys.get(key)!.bytes);
     this.#keys.delete(key);
-    const held = this.#keysByOwner.get(owner)!;
     held.delete(key);
     if (held.size === 0) this.#keysByOwner.delete(owner);
+    // Each owner has one scope besides ALL_SERVICES.
+    assertFeature(
+      this.#bytesByScope.size <= this.#keysByOwner.size + 1,
+      "the catalog counts memory for keys that it does not hold",
+    );
   }
 
   #limitOf(scope: string): number {
@@ -135,6 +142,7 @@ export class KeyBudget {
   #charge(scopes: readonly string[], bytes: number): void {
     for (const scope of scopes) {
       const sum = (this.#bytesByScope.get(scope) ?? 0) + bytes;
+      assertFeature(sum >= 0, "the catalog released more memory than it counted");
       if (sum === 0) this.#bytesByScope.delete(scope);
       else this.#bytesByScope.set(scope, sum);
     }

@@ -58,8 +58,9 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
       return index.view.isLoaded ? domains[0]!.reverse(address) : "SERVFAIL";
     },
     isAllowed,
-    isFresh: () => maxStaleMs === 0 || host.replica.leaderSilenceMs <= maxStaleMs,
-    isIsolated: () => !index.view.isLoaded || host.replica.isIsolated,
+    isFresh: () =>
+      host.failure === null && (maxStaleMs === 0 || host.replica.leaderSilenceMs <= maxStaleMs),
+    isIsolated: () => host.failure !== null || !index.view.isLoaded || host.replica.isIsolated,
     random: Math.random,
     onResponse(protocol, rcode, isTruncated) {
       metrics.responses.child(protocol, rcode).increment();

@@ -3,6 +3,7 @@
  * transaction. The transaction is conditional on everything that the evaluation has read.
  */
 
+import { assertFeature } from "@kvorum/base";
 import {
   contains,
   type Interval,
@@ -254,10 +255,28 @@ export class KvPlan {
   #put(key: Buffer, content: KvContent): KvEntry {
     const current = this.#get(key);
     if (current !== null && encodeContent(current).equals(encodeContent(content))) return current;
+    if (current?.session || content.session)
+      this.#assertHandover(key, current?.session ?? "", content.session);
     const createIndex = this.#snapshot.read(key)?.createRevision ?? PENDING;
     const entry = { ...content, key, createIndex, modifyIndex: PENDING };
     this.#changes.set(idOf(key), entry);
     return entry;
+  }
+
+  /** A key has at most one holder, and the reaper can find each lock. An empty ID means no holder. */
+  #assertHandover(key: Buffer, from: string, to: string): void {
+    const target = idOf(sessionKey(to));
+    if (idOf(sessionKey(from)) === target) return;
+    assertFeature(
+      !this.#isLocked(from, key),
+      "a key would be taken from the session that holds it",
+    );
+    if (to === "") return;
+    assertFeature(this.#isLocked(to, key), "a lock would not be released with its session");
+    assertFeature(
+      this.#guards.has(target),
+      "a lock would not depend on the existence of its session",
+    );
   }
 
   /** If a concurrent `acquire` adds a lock key, that key stays until its session is invalidated. */

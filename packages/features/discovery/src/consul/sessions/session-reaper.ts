@@ -109,7 +109,7 @@ export class SessionReaper {
 
   #check(session: StoredSession, checks: NodeChecks): void {
     const reason = checks.problemOf(session);
-    if (reason === null) return;
+    if (reason === null || this.#host.stopping.aborted) return;
     this.#watched.delete(session);
     this.#host.log.info("invalidating a Consul session", { session: session.id, reason });
     this.#due.add(session.id);

@@ -1,3 +1,4 @@
+import { assertFeature } from "@kvorum/base";
 import type { KeyUpdate } from "@kvorum/catalog";
 import { MultiMap } from "../../member/multi-map.ts";
 import { SESSIONS_PREFIX } from "./keys.ts";
@@ -80,5 +81,9 @@ export class SessionTable {
     if (previous !== undefined) index(previous, false);
     if (session === null) this.#sessions.delete(id);
     else index(this.#sessions.set(id, session).get(id)!, true);
+    assertFeature(
+      this.#byNode.size === this.size && this.#byOwner.size === this.size,
+      "the session indexes do not match the sessions",
+    );
   }
 }
