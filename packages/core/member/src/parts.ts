@@ -483,6 +483,7 @@ function createDuties(
       limits: flowLimits(settings.flowLimits),
       reads,
       timers,
+      hasPeer: () => links.longestActiveVoter !== null,
       redirect: () => leadership.isolation.markBusy(),
       resign: () => {
         const target = leadership.isLeader ? links.longestActiveVoter : null;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { startDefragRelief } from "./defrag-relief.ts";
 
-function start() {
+function start(hasPeer = true) {
   const timers = new FakeTime();
   const backend = { pendingBytes: 0 };
   const events: string[] = [];
@@ -14,6 +14,7 @@ function start() {
     limits: { pendingBackendBytes: 400 },
     reads: { afterReadIndex: (reader) => readers.push(reader) },
     resign: () => events.push("resign"),
+    hasPeer: () => hasPeer,
     redirect: () => {
       events.push("redirect");
       return () => events.push("serve");
@@ -33,6 +34,10 @@ test("a defragmenting leader resigns only once its pending writes near the limit
   assert.deepEqual(eventsAt(101), ["resign"]);
   finish();
   assert.deepEqual([eventsAt(400), readers], [[], []]);
+});
+
+test("a member without peers keeps its clients, because it can still serve their reads", () => {
+  assert.deepEqual(start(false).eventsAt(401), ["resign"]);
 });
 
 test("clients are redirected before the limit, and until the member has caught up", () => {

@@ -21,6 +21,8 @@ export interface DefragReliefOptions {
   readonly timers: Timers;
   /** Starts a leadership transfer if this member leads and another voter is connected. */
   readonly resign: () => void;
+  /** Whether another voter is connected. Otherwise, clients have no other member to use. */
+  readonly hasPeer: () => boolean;
   /** Redirects clients until the returned function is called. */
   readonly redirect: () => () => void;
 }
@@ -32,7 +34,7 @@ export function startDefragRelief(options: DefragReliefOptions): () => void {
   const check = (): void => {
     const share = backend.pendingBytes / limits.pendingBackendBytes;
     if (share > RESIGN_SHARE) options.resign();
-    if (share > REDIRECT_SHARE) stopRedirecting ??= options.redirect();
+    if (share > REDIRECT_SHARE && options.hasPeer()) stopRedirecting ??= options.redirect();
     timer = timers.after(CHECK_INTERVAL_MS, check);
   };
   let timer = timers.after(CHECK_INTERVAL_MS, check);
