@@ -8,12 +8,14 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import type { Credentials } from "@kvorum/client";
+import { type Credentials, cluster } from "@kvorum/client";
 import {
+  HANG_LIMIT_MS,
   kvorumServer,
-  type MemberProcess,
+  MemberProcess,
   repositoryRoot,
   TemporaryDirectory,
+  until,
 } from "@kvorum/testkit";
 import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
@@ -34,6 +36,22 @@ function pack(member: MemberProcess, archive: string, name: string): void {
   runProgram("tar", ["czf", archive, "-C", directory.path, name]);
 }
 
+/** Adds and removes a learner, because a member writes `kvorum.peers` only if it has had a peer. */
+async function recordPeer(member: MemberProcess): Promise<void> {
+  using client = clientOf(member);
+  await using peer = await MemberProcess.prepare({ command: member.command });
+  const request = { peerURLs: [peer.peerUrl], isLearner: true };
+  const added = await client.unary(cluster.memberAdd, request);
+  peer.flags = [
+    `--initial-cluster=${member.name}=${member.peerUrl},${peer.name}=${peer.peerUrl}`,
+    "--initial-cluster-state=existing",
+  ];
+  await peer.start();
+  const path = join(member.dataDirectory, "member/kvorum.peers");
+  await until(async () => existsSync(path), { limitMs: HANG_LIMIT_MS, what: path });
+  await client.unary(cluster.memberRemove, { ID: added.member!.ID });
+}
+
 async function writeRelease(folder: string): Promise<void> {
   const command = kvorumServer();
   if (command === null)
@@ -41,6 +59,7 @@ async function writeRelease(folder: string): Promise<void> {
   const member = await prepareMember(command);
   try {
     await member.start();
+    await recordPeer(member);
     {
       using client = clientOf(member);
       await putSampleData(client);

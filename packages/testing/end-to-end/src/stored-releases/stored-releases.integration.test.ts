@@ -43,6 +43,7 @@ for (const release of storedReleases()) {
       await member.start();
       using client = clientOf(member, credentials);
       assert.deepEqual(await storedContent(client), linesOf(join(folder, `${kind}.jsonl`)));
+      assert.doesNotMatch(member.output, /failed to read the peers' releases/);
       if (existsSync(v2))
         assert.deepEqual(await v2Store(member), JSON.parse(readFileSync(v2, "utf8")));
     });
