@@ -1,11 +1,12 @@
 /**
- * The server binaries that cluster members run. Tests refer to them as "go" (the etcd on PATH),
+ * The server binaries that cluster members run. Tests refer to them as "go" (3.4 by default),
  * "go-3.7" and "kvorum", so that one test can run on both uniform and mixed clusters. If a binary is
  * missing, the test is skipped and the reason is reported.
  */
 
 import {
   etcd37Server,
+  goServer,
   kvorumServer,
   referenceServer,
   type ServerCommand,
@@ -13,9 +14,19 @@ import {
 
 export type ProgramKind = "go" | "go-3.7" | "kvorum";
 
+/** Returns Go etcd 3.4 or the release that KVORUM_GO_RELEASE selects, or why it is unavailable. */
+function selectedGoServer(): ServerCommand | string {
+  const minor = process.env["KVORUM_GO_RELEASE"] || "3.4";
+  if (minor === "3.4") return referenceServer() ?? "not on PATH: etcd of Go etcd 3.4";
+  if (minor !== "3.5" && minor !== "3.6" && minor !== "3.7") {
+    throw new Error(`KVORUM_GO_RELEASE must be 3.4, 3.5, 3.6 or 3.7, not ${minor}`);
+  }
+  return goServer(minor) ?? `not on PATH: etcd-${minor}`;
+}
+
 /** Returns the command for this kind of server, or the reason why it is unavailable. */
 export function clusterProgram(kind: ProgramKind): ServerCommand | string {
-  if (kind === "go") return referenceServer() ?? "not on PATH: etcd of Go etcd 3.4";
+  if (kind === "go") return selectedGoServer();
   if (kind === "go-3.7") return etcd37Server() ?? "not on PATH: etcd-3.7";
   return (
     kvorumServer() ?? "packages/commands/etcd is not built (packages/commands/etcd/dist/main.js)"
