@@ -8,7 +8,7 @@ import { startTestMember, until } from "@kvorum/testkit/features";
 
 /** Makes the archiver's log reader return an entry twice. */
 const FAULT = `
-  import { CommittedLogReader } from "${import.meta.resolve("@kvorum/storage")}";
+  const { CommittedLogReader } = await import(${JSON.stringify(import.meta.resolve("@kvorum/storage"))});
   const { read } = CommittedLogReader.prototype;
   CommittedLogReader.prototype.read = function (...args) {
     return read.apply(this, args).flatMap((entry) => Buffer.from(entry.Data ?? "").includes("twice") ? [entry, entry] : entry);

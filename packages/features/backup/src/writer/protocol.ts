@@ -121,7 +121,7 @@ export interface MemberCalls {
   logInfo(message: string, fields: LogFields): void;
   countFailure(operation: Operation, message: string): void;
   /** Stops this member's backups, and kills the archiver. */
-  assertionFailed(message: string): void;
+  assertionFailed(message: string): Promise<void>;
 }
 
 /** The methods that the member can call on the archiver. */
