@@ -1,14 +1,6 @@
 /** Creates a member's raft node, with its limits, tick counts and logging. */
 
-import {
-  type EventSink,
-  eventLevels,
-  type LogArchive,
-  type RaftEvent,
-  RawNode,
-  renderEvent,
-} from "@kvorum/raft";
-import type { Logger } from "@kvorum/telemetry";
+import { type LogArchive, RawNode } from "@kvorum/raft";
 import { flowLimits } from "./common/limits.ts";
 import type { MemberEnvironment, MemberSettings } from "./common/member-options.ts";
 import type { Disk } from "./disk/disk.ts";
@@ -36,17 +28,8 @@ export function createRaftNode(
     yieldPreVotes: true,
     quietCommits: true,
     asyncStorageWrites: true,
-    events: raftEvents(logger.named("raft")),
+    logger: logger.named("raft"),
   });
   if (disk.initialPeers !== null) node.bootstrap(disk.initialPeers);
   return node;
-}
-
-function raftEvents(logger: Logger): EventSink {
-  return {
-    event: (event: RaftEvent) => {
-      const level = eventLevels[event.kind];
-      if (logger.isEnabled(level)) logger[level](renderEvent(event));
-    },
-  };
 }

@@ -41,7 +41,6 @@ test("resolveConfig() rejects invalid or contradictory options", () => {
     { maxInflightMessages: 0 },
     { maxInflightBytes: 5, maxMessageBytes: 6 },
     { maxUncommittedBytes: -1 },
-    { readOnly: "lease-based" },
   ];
   for (const knobs of wrong) {
     assert.throws(

@@ -4,17 +4,10 @@
  */
 
 import { assert } from "@kvorum/base";
-import { type EventSink, NO_EVENTS } from "./events.ts";
 import { DEFAULT_MAX_INFLIGHT_MESSAGES, DEFAULT_MAX_MESSAGE_BYTES } from "./limits.ts";
+import { type RaftLogger, SILENT } from "./logging.ts";
 import { isLocalThread, NONE } from "./messages.ts";
 import type { LogArchive, Storage } from "./storage.ts";
-
-/** How a leader confirms its leadership before it serves a read. */
-export type ReadOnlyOption =
-  /** Confirm with a quorum. */
-  | "safe"
-  /** Rely on the leader lease. Assumes bounded clock drift and requires checkQuorum. */
-  | "lease-based";
 
 export interface RaftConfig {
   /** The local member's id. Must not be zero or one of the two reserved local thread ids. */
@@ -69,11 +62,6 @@ export interface RaftConfig {
    * trip split the vote, and no leader is elected for another timeout.
    */
   readonly yieldPreVotes?: boolean;
-  readonly readOnly?: ReadOnlyOption;
-  /** Whether a follower drops proposals instead of forwarding them to the leader. */
-  readonly disableProposalForwarding?: boolean;
-  /** Whether to skip the validation of conf changes when they are proposed. */
-  readonly disableConfChangeValidation?: boolean;
   /**
    * If true, a leader marks an append that only carries the commit index as needing no response,
    * provided that the response would add no information. Followers that do not support the mark
@@ -82,12 +70,10 @@ export interface RaftConfig {
   readonly quietCommits?: boolean;
   /** Provides compacted entries to lagging followers. Without it, they receive a snapshot. */
   readonly archive?: LogArchive | null;
-  /** Whether a leader steps down immediately when it is no longer a voter. */
-  readonly stepDownOnRemoval?: boolean;
   /** Whether storage writes are asynchronous and acknowledged by messages. See Ready. */
   readonly asyncStorageWrites?: boolean;
-  /** Receives the core's events. Optional; the core behaves the same without it. */
-  readonly events?: EventSink;
+  /** Receives the core's log lines. Optional; the core behaves the same without it. */
+  readonly logger?: RaftLogger;
 }
 
 /**
@@ -114,14 +100,10 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     checkQuorum: config.checkQuorum ?? false,
     preVote: config.preVote ?? false,
     yieldPreVotes: config.yieldPreVotes ?? false,
-    readOnly: config.readOnly ?? "safe",
-    disableProposalForwarding: config.disableProposalForwarding ?? false,
-    disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     archive: config.archive ?? null,
     quietCommits: config.quietCommits ?? false,
-    stepDownOnRemoval: config.stepDownOnRemoval ?? false,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
-    events: config.events ?? NO_EVENTS,
+    logger: config.logger ?? SILENT,
   };
   validate(resolved);
   return resolved;
@@ -148,9 +130,5 @@ function validate(config: ResolvedConfig): void {
   assert(
     config.maxInflightBytes === 0 || config.maxInflightBytes >= config.maxMessageBytes,
     "max inflight bytes must be at least max message bytes",
-  );
-  assert(
-    config.readOnly !== "lease-based" || config.checkQuorum,
-    "lease-based reads need check quorum",
   );
 }

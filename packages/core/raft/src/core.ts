@@ -11,11 +11,10 @@
  */
 
 import { AssertionError, assert } from "@kvorum/base";
-import type { NewMember } from "./confchange/changer.ts";
-import { restoreMembership } from "./confchange/restore.ts";
+import { type NewMember, restoreMembership } from "./confchange/changer.ts";
 import { type RaftConfig, type ResolvedConfig, resolveConfig } from "./config.ts";
-import type { EventSink } from "./events.ts";
 import { RaftLog } from "./log.ts";
+import { createLogger, hex, type RaftLogger } from "./logging.ts";
 import {
   createEntry,
   createMessage,
@@ -31,7 +30,7 @@ import {
 import { ReadQueue } from "./read-queue.ts";
 import type { Role } from "./roles.ts";
 import type { InitialState } from "./storage.ts";
-import { allVoters } from "./tracker/configuration.ts";
+import { renderConfiguration } from "./tracker/configuration.ts";
 import { ProgressTracker } from "./tracker/progress-tracker.ts";
 
 /** A read that the local application may serve once it has applied `index`. */
@@ -44,7 +43,8 @@ export interface ReadState {
 export class Core {
   readonly id: bigint;
   readonly config: ResolvedConfig;
-  readonly events: EventSink;
+  /** Starts each line with this member's ID. */
+  readonly logger: RaftLogger;
   readonly log: RaftLog;
   readonly tracker: ProgressTracker;
 
@@ -81,12 +81,12 @@ export class Core {
     const resolved = resolveConfig(config);
     this.config = resolved;
     this.id = resolved.id;
-    this.events = resolved.events;
+    this.logger = createLogger((level, line) => resolved.logger[level](`${hex(this.id)} ${line}`));
     this.log = new RaftLog({
       storage: resolved.storage,
       maxApplyingBytes: resolved.maxApplyingBytes,
       appliesOnlyStable: resolved.asyncStorageWrites,
-      events: resolved.events,
+      logger: resolved.logger,
     });
     this.tracker = new ProgressTracker(resolved.id);
 
@@ -94,20 +94,14 @@ export class Core {
     const membership = restoreMembership(initial.confState, this.newMember());
     this.tracker.install(membership.configuration, membership.members);
     this.isLearner = this.tracker.self?.isLearner ?? false;
-    this.events.event({
-      kind: "configuration-switched",
-      id: this.id,
-      configuration: membership.configuration,
-    });
+    this.logger.info(`switched to configuration ${renderConfiguration(membership.configuration)}`);
     this.#load(initial);
     this.becomeFollower(this.term, NONE);
-    this.events.event({
-      kind: "started",
-      id: this.id,
-      peers: allVoters(membership.configuration),
-      term: this.term,
-      log: this.log,
-    });
+    this.config.logger.info(
+      `newRaft ${hex(this.id)} [peers: [${membership.configuration.voters.map(hex).join(",")}], ` +
+        `term: ${this.term}, commit: ${this.log.committed}, applied: ${this.log.applied}, ` +
+        `lastindex: ${this.log.lastIndex()}, lastterm: ${this.log.lastTerm()}]`,
+    );
   }
 
   #load(initial: InitialState): void {
@@ -157,7 +151,7 @@ export class Core {
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
     this.#drawElectionTimeout();
-    this.abortTransfer();
+    this.leadTransferee = NONE;
     this.tracker.clearVotes();
     const lastIndex = this.log.lastIndex();
     for (const progress of this.tracker.members) {
@@ -183,7 +177,7 @@ export class Core {
     this.#reset(term);
     this.lead = lead;
     this.role = "follower";
-    this.events.event({ kind: "became-follower", id: this.id, term });
+    this.logger.info(`became follower at term ${term}`);
   }
 
   becomeCandidate(): void {
@@ -191,7 +185,7 @@ export class Core {
     this.#reset(this.term + 1);
     this.vote = this.id;
     this.role = "candidate";
-    this.events.event({ kind: "became-candidate", id: this.id, term: this.term });
+    this.logger.info(`became candidate at term ${this.term}`);
   }
 
   /** Enters the pre-vote phase without changing the term, the vote or the timers. */
@@ -200,7 +194,7 @@ export class Core {
     this.tracker.clearVotes();
     this.lead = NONE;
     this.role = "pre-candidate";
-    this.events.event({ kind: "became-pre-candidate", id: this.id, term: this.term });
+    this.logger.info(`became pre-candidate at term ${this.term}`);
   }
 
   becomeLeader(): void {
@@ -217,10 +211,12 @@ export class Core {
     this.pendingConfIndex = this.log.lastIndex();
     const isAppended = this.appendEntries([createEntry(EntryType.EntryNormal, null)]);
     assert(isAppended, "the empty entry of a new leader is never rejected");
-    this.events.event({ kind: "became-leader", id: this.id, term: this.term });
+    this.logger.info(`became leader at term ${this.term}`);
   }
 
-  abortTransfer(): void {
+  abortTransfer(reason: string): void {
+    const to = hex(this.leadTransferee);
+    this.logger.info(`[term ${this.term}] aborted transfer of leadership to ${to}: ${reason}`);
     this.leadTransferee = NONE;
   }
 
@@ -269,7 +265,9 @@ export class Core {
       payloadBytes > 0 &&
       this.uncommittedBytes + payloadBytes > this.config.maxUncommittedBytes
     ) {
-      this.events.event({ kind: "proposal-over-quota", id: this.id });
+      this.logger.debug(
+        "appending new entries to log would exceed uncommitted entry size limit; dropping proposal",
+      );
       return false;
     }
     this.uncommittedBytes += payloadBytes;

@@ -5,10 +5,9 @@
 import { latin1ToBytes } from "@kvorum/base";
 import { isConfChangeEntry } from "./confchange/conf-change.ts";
 import type { Core } from "./core.ts";
-import type { LogPosition } from "./events.ts";
+import { hex, messageTypeName } from "./logging.ts";
 import { createMessage, type Message, MessageType, NONE } from "./messages.ts";
 import { broadcastAppend } from "./sending.ts";
-import { allVoters } from "./tracker/configuration.ts";
 
 /**
  * The kind of campaign. "pre-election" runs a pre-vote first. "transfer" is requested by the leader
@@ -40,22 +39,25 @@ export function isForced(message: Message): boolean {
  * unapplied conf change.
  */
 export function maybeCampaign(core: Core, kind: Campaign): void {
-  const { events, id, term } = core;
+  const { term } = core;
   if (core.role === "leader") {
-    events.event({ kind: "campaign-ignored-leader", id });
+    core.logger.debug("ignoring MsgHup because already leader");
     return;
   }
   if (!core.isPromotable()) {
-    events.event({ kind: "campaign-unpromotable", id });
+    core.logger.warn("is unpromotable and can not campaign");
     return;
   }
   // Campaigning with a committed but unapplied conf change could elect a second leader.
   const range = { to: core.log.committed, pageBytes: core.config.maxApplyingBytes };
   if (core.log.hasUnapplied(isConfChangeEntry, range)) {
-    events.event({ kind: "campaign-pending-conf-change", id, term });
+    core.logger.warn(
+      `cannot campaign at term ${term} since there are still pending configuration changes to ` +
+        "apply",
+    );
     return;
   }
-  events.event({ kind: "election-starts", id, term });
+  core.logger.info(`is starting a new election at term ${term}`);
   campaign(core, kind);
 }
 
@@ -65,8 +67,8 @@ function campaign(core: Core, kind: Campaign): void {
   const isPoll = kind === "pre-election";
   const type = isPoll ? MessageType.MsgPreVote : MessageType.MsgVote;
   const term = isPoll ? core.term + 1 : core.term;
-  const last = lastPosition(core);
-  for (const to of allVoters(core.tracker.configuration)) {
+  const last = { term: core.log.lastTerm(), index: core.log.lastIndex() };
+  for (const to of core.tracker.configuration.voters) {
     if (to === core.id) {
       // Like any other vote, the local vote is counted only once it is durable.
       const vote = createMessage(responseType(type), to);
@@ -74,7 +76,10 @@ function campaign(core: Core, kind: Campaign): void {
       core.send(vote);
       continue;
     }
-    core.events.event({ kind: "vote-requested", id: core.id, last, type, to, term: core.term });
+    core.logger.info(
+      `[logterm: ${last.term}, index: ${last.index}] sent ${messageTypeName(type)} request to ` +
+        `${hex(to)} at term ${core.term}`,
+    );
     const request = createMessage(type, to);
     request.term = term;
     request.index = last.index;
@@ -92,15 +97,10 @@ export function isHeldByLease(core: Core, message: Message): boolean {
   const { checkQuorum, electionTicks } = core.config;
   if (!checkQuorum || core.lead === NONE || core.electionElapsed >= electionTicks) return false;
   if (isForced(message)) return false;
-  core.events.event({
-    kind: "vote-ignored-lease",
-    id: core.id,
-    last: lastPosition(core),
-    vote: core.vote,
-    message,
-    term: core.term,
-    remainingTicks: electionTicks - core.electionElapsed,
-  });
+  core.logger.info(
+    `${voteText(core, "ignored", message)}: lease is not expired (remaining ticks: ` +
+      `${electionTicks - core.electionElapsed})`,
+  );
   return true;
 }
 
@@ -117,14 +117,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
     rejectVote(core, message);
     return;
   }
-  core.events.event({
-    kind: "vote-cast",
-    id: core.id,
-    last: lastPosition(core),
-    vote: core.vote,
-    message,
-    term: core.term,
-  });
+  core.logger.info(voteText(core, "cast", message));
   const response = createMessage(responseType(message.type), message.from);
   // Respond with the requested term, because a pre-vote is for the next term. A grant with the
   // local term would look stale.
@@ -138,7 +131,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
   // Two pre-candidates that grant each other's pre-votes would both become candidates and split the
   // vote. A pre-vote is not binding, so it is safe to abandon.
   if (core.config.yieldPreVotes && core.role === "pre-candidate" && message.from > core.id) {
-    core.events.event({ kind: "poll-yielded", id: core.id, to: message.from, term: core.term });
+    core.logger.info(`yields its pre-vote to ${hex(message.from)} at term ${core.term}`);
     core.becomeFollower(core.term, NONE);
   }
 }
@@ -148,14 +141,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
  * the current term.
  */
 export function rejectVote(core: Core, message: Message): void {
-  core.events.event({
-    kind: "vote-rejected",
-    id: core.id,
-    last: lastPosition(core),
-    vote: core.vote,
-    message,
-    term: core.term,
-  });
+  core.logger.info(voteText(core, "rejected", message));
   // At term 0 there is no term to report. The candidate will retry.
   if (core.term === 0) return;
   const response = createMessage(responseType(message.type), message.from);
@@ -166,13 +152,18 @@ export function rejectVote(core: Core, message: Message): void {
 
 /** Handles a response to this candidate's vote or pre-vote request. */
 export function handleVoteResponse(core: Core, message: Message): void {
-  const { events, id, tracker } = core;
+  const { tracker } = core;
   const { type, from } = message;
   const isGranted = !message.reject;
-  events.event({ kind: "vote-received", id, type, from, term: core.term, isGranted });
+  core.logger.info(
+    `received ${messageTypeName(type)}${isGranted ? "" : " rejection"} from ${hex(from)} at ` +
+      `term ${core.term}`,
+  );
   tracker.recordVote(from, isGranted);
   const { granted, rejected, result } = tracker.tallyVotes();
-  events.event({ kind: "votes-counted", id, type, granted, rejected });
+  core.logger.info(
+    `has received ${granted} ${messageTypeName(type)} votes and ${rejected} vote rejections`,
+  );
   switch (result) {
     case "won":
       if (core.role === "pre-candidate") {
@@ -194,7 +185,7 @@ export function handleVoteResponse(core: Core, message: Message): void {
 export function checkQuorum(core: Core): void {
   const { tracker } = core;
   if (!tracker.isQuorumActive()) {
-    core.events.event({ kind: "quorum-lost", id: core.id });
+    core.logger.warn("stepped down to follower since quorum is not active");
     core.becomeFollower(core.term, NONE);
   }
   for (const progress of tracker.members) {
@@ -202,8 +193,13 @@ export function checkQuorum(core: Core): void {
   }
 }
 
-function lastPosition(core: Core): LogPosition {
-  return { term: core.log.lastTerm(), index: core.log.lastIndex() };
+function voteText(core: Core, action: "cast" | "rejected" | "ignored", request: Message): string {
+  const { log, vote, term } = core;
+  return (
+    `[logterm: ${log.lastTerm()}, index: ${log.lastIndex()}, vote: ${hex(vote)}] ` +
+    `${action} ${messageTypeName(request.type)} ${action === "cast" ? "for" : "from"} ` +
+    `${hex(request.from)} [logterm: ${request.logTerm}, index: ${request.index}] at term ${term}`
+  );
 }
 
 function responseType(type: number): number {

@@ -3,9 +3,10 @@
  * 9.7 and 12S.2 to 12S.5.
  */
 
+import { restoreMembership } from "./confchange/changer.ts";
 import { isConfChangeEntry } from "./confchange/conf-change.ts";
-import { restoreMembership } from "./confchange/restore.ts";
 import type { Core } from "./core.ts";
+import { hex, snapshotPosition } from "./logging.ts";
 import { switchMembership } from "./membership.ts";
 import {
   createMessage,
@@ -19,7 +20,7 @@ import {
 import { EMPTY_CONFIGURATION } from "./tracker/configuration.ts";
 
 export function handleAppend(core: Core, message: Message): void {
-  const { log, events, id } = core;
+  const { log } = core;
   if (message.index < log.committed) {
     // Committed entries cannot change. Report the commit index so that the leader resumes from
     // there.
@@ -39,7 +40,10 @@ export function handleAppend(core: Core, message: Message): void {
   }
   const existing = log.term(message.index);
   const term = typeof existing === "number" ? existing : 0;
-  events.event({ kind: "append-rejected", id, term, message });
+  core.logger.debug(
+    `[logterm: ${term}, index: ${message.index}] rejected MsgApp ` +
+      `[logterm: ${message.logTerm}, index: ${message.index}] from ${hex(message.from)}`,
+  );
   // The hint lets the leader skip all terms in its log that cannot match this log.
   const hint = log.findByTerm({
     index: Math.min(message.index, log.lastIndex()),
@@ -62,12 +66,12 @@ export function handleHeartbeat(core: Core, message: Message): void {
 
 export function handleSnapshot(core: Core, message: Message): void {
   const snapshot = message.snapshot ?? { data: null, metadata: null };
-  const { log, events, id } = core;
+  const { log } = core;
   if (restore(core, snapshot)) {
-    events.event({ kind: "snapshot-restored", id, commit: log.committed, snapshot });
+    core.logger.info(`[commit: ${log.committed}] restored snapshot ${snapshotPosition(snapshot)}`);
     acknowledge(core, message.from, log.lastIndex());
   } else {
-    events.event({ kind: "snapshot-ignored", id, commit: log.committed, snapshot });
+    core.logger.info(`[commit: ${log.committed}] ignored snapshot ${snapshotPosition(snapshot)}`);
     acknowledge(core, message.from, log.committed);
   }
 }
@@ -77,28 +81,30 @@ export function handleSnapshot(core: Core, message: Message): void {
  * installed.
  */
 function restore(core: Core, snapshot: Snapshot): boolean {
-  const { log, events, id } = core;
+  const { log, id } = core;
   const index = snapshotIndex(snapshot);
   const term = snapshotTerm(snapshot);
   if (index <= log.committed) return false;
   if (core.role !== "follower") {
-    events.event({ kind: "snapshot-rejected-role", id, role: core.role });
+    core.logger.warn(`attempted to restore snapshot as ${core.role}; should never happen`);
     core.becomeFollower(core.term + 1, NONE);
     return false;
   }
   const confState = snapshot.metadata?.confState ?? null;
   const isMember =
-    confState !== null &&
-    (confState.voters.includes(id) ||
-      confState.learners.includes(id) ||
-      confState.votersOutgoing.includes(id));
+    confState !== null && (confState.voters.includes(id) || confState.learners.includes(id));
   if (confState === null || !isMember) {
-    events.event({ kind: "snapshot-rejected-not-member", id, snapshot });
+    core.logger.warn(
+      `attempted to restore snapshot ${snapshotPosition(snapshot)} but it is not in its ` +
+        "ConfState; should never happen",
+    );
     return false;
   }
   if (log.matchesTerm({ index, term })) {
     log.commitTo(index);
-    events.event({ kind: "snapshot-fast-forwarded", id, commit: log.committed, snapshot });
+    core.logger.info(
+      `[commit: ${log.committed}] fast-forwarded commit to snapshot ${snapshotPosition(snapshot)}`,
+    );
     return false;
   }
   // Reject the snapshot if the application is about to apply a conf change that the snapshot
@@ -106,19 +112,19 @@ function restore(core: Core, snapshot: Snapshot): boolean {
   // configuration. The leader will retry.
   const range = { to: log.applying, pageBytes: core.config.maxApplyingBytes };
   if (log.unstable.snapshot === null && log.hasUnapplied(isConfChangeEntry, range)) {
-    events.event({ kind: "snapshot-deferred", id, commit: log.committed, snapshot });
+    core.logger.info(
+      `[commit: ${log.committed}] deferred snapshot ${snapshotPosition(snapshot)}: a conf ` +
+        "change is being applied",
+    );
     return false;
   }
   log.restore(snapshot);
   core.tracker.install(EMPTY_CONFIGURATION, []);
   switchMembership(core, restoreMembership(confState, core.newMember()));
-  events.event({
-    kind: "state-restored",
-    id,
-    commit: log.committed,
-    last: { index: log.lastIndex(), term: log.lastTerm() },
-    snapshot,
-  });
+  core.logger.info(
+    `[commit: ${log.committed}, lastindex: ${log.lastIndex()}, lastterm: ${log.lastTerm()}] ` +
+      `restored snapshot ${snapshotPosition(snapshot)}`,
+  );
   return true;
 }
 

@@ -2,14 +2,8 @@
 
 export { decodeConfChange, isConfChangeEntry } from "./confchange/conf-change.ts";
 export type { ReadState } from "./core.ts";
-export {
-  type EventSink,
-  eventLevels,
-  messageTypeName,
-  type RaftEvent,
-  renderEvent,
-} from "./events.ts";
 export { DEFAULT_MAX_MESSAGE_BYTES } from "./limits.ts";
+export { messageTypeName } from "./logging.ts";
 export { MemoryStorage } from "./memory-storage.ts";
 export {
   countWithin,
@@ -23,5 +17,4 @@ export { type Peer, RawNode } from "./raw-node.ts";
 export { holdVoteRequests, type Ready } from "./ready.ts";
 export { roleNames } from "./roles.ts";
 export type { ArchivedEntries, LogArchive } from "./storage.ts";
-export { allVoters } from "./tracker/configuration.ts";
 export type { Progress, ProgressState } from "./tracker/progress.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AssertionError, SeededRandom } from "@kvorum/base";
-import { NO_EVENTS } from "./events.ts";
 import { RaftLog } from "./log.ts";
+import { SILENT } from "./logging.ts";
 import { MemoryStorage } from "./memory-storage.ts";
 import { countWithin, type Entry, entriesSizeBytes } from "./messages.ts";
 
@@ -31,7 +31,7 @@ function logOf({ dummy, stableTo, lastTo }: Shape): RaftLog {
     storage,
     maxApplyingBytes: 1000,
     appliesOnlyStable: false,
-    events: NO_EVENTS,
+    logger: SILENT,
   });
   log.append(entriesOf(stableTo + 1, lastTo));
   return log;
@@ -114,7 +114,7 @@ test("the log rejects operations that would break its invariants", () => {
 
 test("nextCommitted() waits for applied entries to be acknowledged once maxApplyingBytes is reached", () => {
   const storage = new MemoryStorage();
-  const options = { storage, appliesOnlyStable: false, events: NO_EVENTS };
+  const options = { storage, appliesOnlyStable: false, logger: SILENT };
   const log = new RaftLog({ ...options, maxApplyingBytes: 20 });
   log.append([entry(1, 1, 30), entry(2, 1, 1)]);
   log.commitTo(1);

@@ -7,7 +7,7 @@
  */
 
 import { AssertionError, assert } from "@kvorum/base";
-import type { EventSink } from "./events.ts";
+import { type RaftLogger, snapshotPosition } from "./logging.ts";
 import {
   countWithin,
   type Entry,
@@ -33,7 +33,7 @@ export class RaftLog {
   readonly #maxApplyingBytes: number;
   /** Whether only locally durable entries may be applied. */
   readonly #onlyStable: boolean;
-  readonly #events: EventSink;
+  readonly #logger: RaftLogger;
   /** Encoded size of the entries being applied and not yet acknowledged. */
   #applyingBytes = 0;
   #isApplyingPaused = false;
@@ -42,13 +42,13 @@ export class RaftLog {
     readonly storage: Storage;
     readonly maxApplyingBytes: number;
     readonly appliesOnlyStable: boolean;
-    readonly events: EventSink;
+    readonly logger: RaftLogger;
   }) {
     this.storage = options.storage;
     this.#maxApplyingBytes = options.maxApplyingBytes;
     this.#onlyStable = options.appliesOnlyStable;
-    this.#events = options.events;
-    this.unstable = new Unstable(this.storage.lastIndex() + 1, options.events);
+    this.#logger = options.logger;
+    this.unstable = new Unstable(this.storage.lastIndex() + 1, options.logger);
     this.committed = this.storage.firstIndex() - 1;
     this.applying = this.committed;
     this.applied = this.committed;
@@ -133,12 +133,10 @@ export class RaftLog {
       if (index > lastIndex) return i;
       const existing = this.term(index);
       if (existing === term) continue;
-      this.#events.event({
-        kind: "conflict-found",
-        index,
-        existingTerm: typeof existing === "number" ? existing : 0,
-        conflictingTerm: term,
-      });
+      this.#logger.info(
+        `found conflict at index ${index} [existing term: ` +
+          `${typeof existing === "number" ? existing : 0}, conflicting term: ${term}]`,
+      );
       return i;
     }
     return entries.length;
@@ -228,7 +226,13 @@ export class RaftLog {
 
   /** Resets the log to a received snapshot, which is then committed but not yet applied. */
   restore(snapshot: Snapshot): void {
-    this.#events.event({ kind: "log-restore-starts", log: this, snapshot });
+    this.#logger.info(
+      `log [committed=${this.committed}, applied=${this.applied}, applying=${this.applying}, ` +
+        `unstable.offset=${this.unstable.offset}, ` +
+        `unstable.offsetInProgress=${this.unstable.offsetInProgress}, ` +
+        `len(unstable.Entries)=${this.unstable.entries.length}] starts to restore snapshot ` +
+        snapshotPosition(snapshot),
+    );
     this.committed = snapshotIndex(snapshot);
     this.unstable.restore(snapshot);
   }

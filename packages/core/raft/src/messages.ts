@@ -14,13 +14,10 @@ export type HardState = raftpb.HardState;
 export type Snapshot = raftpb.Snapshot;
 export type ConfState = raftpb.ConfState;
 export type ConfChange = raftpb.ConfChange;
-export type ConfChangeSingle = raftpb.ConfChangeSingle;
-export type ConfChangeV2 = raftpb.ConfChangeV2;
 
 export const EntryType = raftpb.EntryType;
 export const MessageType = raftpb.MessageType;
 export const ConfChangeType = raftpb.ConfChangeType;
-export const ConfChangeTransition = raftpb.ConfChangeTransition;
 
 /** The id that means "no member", as when the leader is unknown or no vote has been cast. */
 export const NONE = 0n;

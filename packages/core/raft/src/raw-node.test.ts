@@ -251,16 +251,12 @@ test("an empty proposal fails an assertion, and a proposal without a leader is d
   assert.equal(node.propose([latin1ToBytes("x")]), "dropped");
 });
 
-test("an undecodable conf change or an unknown transition fails an assertion on the leader", () => {
+test("an undecodable conf change fails an assertion on the leader", () => {
   const member = start();
   member.node.bootstrap(peers);
   handle(member);
   member.node.campaign();
   while (member.node.hasReady()) handle(member);
-  assert.throws(
-    () => member.node.proposeConfChange({ transition: 7, changes: [], context: null }),
-    AssertionError,
-  );
   const message = createMessage(MessageType.MsgProp, ID);
   message.from = 5n;
   message.entries = [createEntry(EntryType.EntryConfChange, new Uint8Array([0xff]))];

@@ -8,11 +8,12 @@
  */
 
 import { AssertionError, assert } from "@kvorum/base";
-import { type AnyConfChange, encodeConfChange, toConfChangeV2 } from "./confchange/conf-change.ts";
+import { encodeConfChange } from "./confchange/conf-change.ts";
 import type { RaftConfig } from "./config.ts";
 import { Core } from "./core.ts";
 import { applyConfChange } from "./membership.ts";
 import {
+  type ConfChange,
   ConfChangeType,
   type ConfState,
   createEntry,
@@ -198,10 +199,9 @@ export class RawNode {
 
   /**
    * Proposes a configuration change. A null result does not guarantee that the change is in the
-   * log, because a change that is not allowed now is replaced by an empty entry. Throws an
-   * AssertionError for an unknown transition.
+   * log, because a change that is not allowed now is replaced by an empty entry.
    */
-  proposeConfChange(change: AnyConfChange): StepRejection | null {
+  proposeConfChange(change: ConfChange): StepRejection | null {
     return this.#proposeOwn([encodeConfChange(change)]);
   }
 
@@ -215,11 +215,11 @@ export class RawNode {
 
   /**
    * Applies a committed conf change. Call this method for every conf change, in order, before
-   * acknowledging the batch that contains the change. To reject a change, set its node ids to 0 on
+   * acknowledging the batch that contains the change. To reject a change, set its node id to 0 on
    * all members. Store the returned ConfState in later snapshots. Throws an AssertionError if the
    * configuration does not allow the change.
    */
-  applyConfChange(change: AnyConfChange): ConfState {
+  applyConfChange(change: ConfChange): ConfState {
     return applyConfChange(this.core, change);
   }
 
@@ -232,8 +232,8 @@ export class RawNode {
    * ensure that the other voter does not remove this member in the same way.
    */
   excludeVoter(voterId: bigint): void {
-    const { voters, votersOutgoing } = this.core.tracker.configuration;
-    assert(voters.length === 2 && votersOutgoing.length === 0, "there are not two voters");
+    const { voters } = this.core.tracker.configuration;
+    assert(voters.length === 2, "there are not two voters");
     const isOther = voters.includes(voterId) && voters.includes(this.id) && voterId !== this.id;
     assert(isOther, "it is not the other voter");
     const type = ConfChangeType.ConfChangeRemoveNode;
@@ -311,7 +311,7 @@ export class RawNode {
     core.log.append(entries);
     // Safe to commit, because every initial member writes the same entries.
     core.log.committed = entries.length;
-    for (const change of changes) applyConfChange(core, toConfChangeV2(change));
+    for (const change of changes) applyConfChange(core, change);
   }
 
   // Outputs

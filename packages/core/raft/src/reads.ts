@@ -13,7 +13,6 @@ import type { Core } from "./core.ts";
 import { MAX_WAITING_READS } from "./limits.ts";
 import { createMessage, type Message, MessageType, NONE } from "./messages.ts";
 import { broadcastHeartbeat } from "./sending.ts";
-import { isJoint } from "./tracker/configuration.ts";
 import type { Progress } from "./tracker/progress.ts";
 
 /** Handles a read index request on the leader. */
@@ -37,7 +36,7 @@ export function releaseParkedReads(core: Core): void {
 
 function startRead(core: Core, request: Message): void {
   const { reads, tracker } = core;
-  if (core.config.readOnly === "lease-based" || isSoleVoter(core)) {
+  if (isSoleVoter(core)) {
     serveRead(core, request, core.log.committed);
     return;
   }
@@ -83,13 +82,9 @@ function serveRead(core: Core, request: Message, index: number): void {
 
 function isSoleVoter(core: Core): boolean {
   const { configuration } = core.tracker;
-  return (
-    !isJoint(configuration) &&
-    configuration.voters.length === 1 &&
-    configuration.voters[0] === core.id
-  );
+  return configuration.voters.length === 1 && configuration.voters[0] === core.id;
 }
 
 function dropRead(core: Core, waitingCount: number): void {
-  core.events.event({ kind: "read-dropped", id: core.id, waitingCount });
+  core.logger.warn(`dropped a read, since ${waitingCount} are waiting already`);
 }

@@ -4,10 +4,11 @@
  */
 
 import type { Core } from "./core.ts";
+import { followerText, hex } from "./logging.ts";
 import type { Message } from "./messages.ts";
 import { confirmReads, releaseParkedReads } from "./reads.ts";
 import { broadcastAppend, trySend } from "./sending.ts";
-import type { Progress } from "./tracker/progress.ts";
+import { type Progress, renderProgress } from "./tracker/progress.ts";
 import { maybeFinishTransfer } from "./transfer.ts";
 
 /**
@@ -21,8 +22,11 @@ export function handleAppendResponse(core: Core, progress: Progress, message: Me
 }
 
 function handleRejection(core: Core, progress: Progress, message: Message): void {
-  const { events, id, log } = core;
-  events.event({ kind: "append-rejection-received", id, message });
+  const { log } = core;
+  core.logger.debug(
+    `received MsgAppResp(rejected, hint: (index ${message.rejectHint}, term ` +
+      `${message.logTerm})) from ${hex(message.from)} for index ${message.index}`,
+  );
   let hint = message.rejectHint;
   // Use the term of the follower's entry at the hint index to skip all entries with higher terms,
   // which cannot match.
@@ -34,13 +38,13 @@ function handleRejection(core: Core, progress: Progress, message: Message): void
   if (isArchivedConflict) hint = Math.max(1, message.index - 4 ** progress.archivedConflicts);
   if (!progress.maybeDecrease({ rejected: message.index, hint })) return;
   if (isArchivedConflict) progress.archivedConflicts++;
-  events.event({ kind: "progress-decreased", id, progress });
+  core.logger.debug(`decreased progress of ${hex(progress.id)} to [${renderProgress(progress)}]`);
   if (progress.state === "replicate") progress.becomeProbe();
   trySend(core, progress, "question");
 }
 
 function handleAcceptance(core: Core, progress: Progress, index: number): void {
-  const { events, id, log } = core;
+  const { id, log } = core;
   // No follower can be ahead of the leader in this term. Accepting such an index would block
   // commits.
   if (index > log.lastIndex()) return;
@@ -56,7 +60,10 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
     case "snapshot":
       // Regardless of which snapshot the follower installed, it can now catch up from the log.
       if (progress.match + 1 >= log.firstIndex()) {
-        events.event({ kind: "snapshot-recovered", id, progress });
+        core.logger.debug(
+          "recovered from needing snapshot, resumed sending replication messages to " +
+            followerText(progress),
+        );
         progress.becomeProbe();
         progress.becomeReplicate();
       }
@@ -86,7 +93,7 @@ export function handleHeartbeatResponse(core: Core, progress: Progress, message:
   if (progress.match < core.log.lastIndex() || progress.state === "probe") {
     trySend(core, progress, "question");
   }
-  if (core.config.readOnly === "safe" && message.context !== null && message.context.length > 0) {
+  if (message.context !== null && message.context.length > 0) {
     confirmReads(core, progress, message.context);
   }
 }
@@ -94,20 +101,26 @@ export function handleHeartbeatResponse(core: Core, progress: Progress, message:
 /** Handles a delivery failure reported by the driver: stops streaming and returns to probing. */
 export function handleUnreachable(core: Core, progress: Progress): void {
   if (progress.state === "replicate") progress.becomeProbe();
-  core.events.event({ kind: "unreachable", id: core.id, progress });
+  core.logger.debug(
+    `failed to send message to ${hex(progress.id)} because it is unreachable ` +
+      `[${renderProgress(progress)}]`,
+  );
 }
 
 /** Handles the driver's report that sending a snapshot succeeded or failed. */
 export function handleSnapshotStatus(core: Core, progress: Progress, message: Message): void {
   if (progress.state !== "snapshot") return;
-  const { events, id } = core;
   if (message.reject) {
     progress.pendingSnapshot = 0;
     progress.becomeProbe();
-    events.event({ kind: "snapshot-failed", id, progress });
+    core.logger.debug(
+      `snapshot failed, resumed sending replication messages to ${followerText(progress)}`,
+    );
   } else {
     progress.becomeProbe();
-    events.event({ kind: "snapshot-succeeded", id, progress });
+    core.logger.debug(
+      `snapshot succeeded, resumed sending replication messages to ${followerText(progress)}`,
+    );
   }
   // Wait for a response from the follower before the next append.
   progress.isFlowPaused = true;

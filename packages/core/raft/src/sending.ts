@@ -5,6 +5,7 @@
 
 import { AssertionError } from "@kvorum/base";
 import type { Core } from "./core.ts";
+import { followerText, hex, snapshotPosition } from "./logging.ts";
 import {
   createMessage,
   type Entry,
@@ -87,27 +88,28 @@ function sendAppend(
 }
 
 function trySendSnapshot(core: Core, progress: Progress): boolean {
-  const { log, events, id } = core;
+  const { log } = core;
   if (!progress.recentActive) {
-    events.event({ kind: "snapshot-withheld", id, to: progress.id });
+    core.config.logger.debug(
+      `ignore sending snapshot to ${hex(progress.id)} since it is not recently active`,
+    );
     return false;
   }
   const snapshot = log.snapshot();
   if (snapshot === "temporarily-unavailable") {
-    events.event({ kind: "snapshot-unavailable", id, to: progress.id });
+    core.logger.debug(
+      `failed to send snapshot to ${hex(progress.id)} because snapshot is temporarily ` +
+        "unavailable",
+    );
     return false;
   }
   if (isEmptySnapshot(snapshot)) throw new AssertionError("need a non-empty snapshot to send");
-  events.event({
-    kind: "snapshot-sent",
-    id,
-    firstIndex: log.firstIndex(),
-    commit: log.committed,
-    snapshot,
-    progress,
-  });
+  core.logger.debug(
+    `[firstindex: ${log.firstIndex()}, commit: ${log.committed}] sent ` +
+      `snapshot${snapshotPosition(snapshot)} to ${followerText(progress)}`,
+  );
   progress.becomeSnapshot(snapshotIndex(snapshot));
-  events.event({ kind: "replication-paused", id, progress });
+  core.logger.debug(`paused sending replication messages to ${followerText(progress)}`);
   const message = createMessage(MessageType.MsgSnap, progress.id);
   message.snapshot = snapshot;
   core.send(message);

@@ -14,7 +14,7 @@ import {
   rejectVote,
 } from "./election.ts";
 import { handleAppend, handleHeartbeat, handleSnapshot } from "./following.ts";
-import { appliedTo } from "./membership.ts";
+import { hex, messageTypeName } from "./logging.ts";
 import {
   createMessage,
   type Entry,
@@ -99,15 +99,7 @@ function tickLeader(core: Core): void {
     core.electionElapsed = 0;
     if (core.config.checkQuorum) checkQuorum(core);
     if (core.role === "leader" && core.leadTransferee !== NONE) {
-      const to = core.leadTransferee;
-      core.abortTransfer();
-      core.events.event({
-        kind: "transfer-aborted",
-        id: core.id,
-        term: core.term,
-        to,
-        reason: "it took too long",
-      });
+      core.abortTransfer("it took too long");
     }
   }
   // The quorum check may have made the leader step down.
@@ -134,7 +126,10 @@ function admitHigherTerm(core: Core, message: Message): boolean {
   // because the response carries the future term that this member requested.
   if (type === MessageType.MsgPreVote) return true;
   if (type === MessageType.MsgPreVoteResp && !message.reject) return true;
-  core.events.event({ kind: "higher-term-received", id: core.id, term: core.term, message });
+  core.logger.info(
+    `[term: ${core.term}] received a ${messageTypeName(message.type)} message with higher term ` +
+      `from ${hex(message.from)} [term: ${message.term}]`,
+  );
   const isFromLeader =
     type === MessageType.MsgApp ||
     type === MessageType.MsgHeartbeat ||
@@ -144,7 +139,7 @@ function admitHigherTerm(core: Core, message: Message): boolean {
 }
 
 function handleLowerTerm(core: Core, message: Message): void {
-  const { events, id, term } = core;
+  const { term } = core;
   const { type } = message;
   const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat;
   if (isFromLeader && (core.config.checkQuorum || core.config.preVote)) {
@@ -162,11 +157,19 @@ function handleLowerTerm(core: Core, message: Message): void {
   if (type === MessageType.MsgStorageAppendResp) {
     // Ignore the acknowledged entries, because a later write to the same index may be queued.
     // Accept the snapshot, which is never overwritten.
-    if (message.index !== 0) events.event({ kind: "stale-storage-append", id, term, message });
+    if (message.index !== 0) {
+      core.logger.info(
+        `[term: ${term}] ignored entry appends from a ${messageTypeName(message.type)} message ` +
+          `with lower term [term: ${message.term}]`,
+      );
+    }
     handleStoredSnapshot(core, message);
     return;
   }
-  events.event({ kind: "lower-term-ignored", id, term, message });
+  core.logger.info(
+    `[term: ${term}] ignored a ${messageTypeName(message.type)} message with lower term from ` +
+      `${hex(message.from)} [term: ${message.term}]`,
+  );
 }
 
 function handleStorageAppendResponse(core: Core, message: Message): void {
@@ -207,7 +210,7 @@ function stepLeader(core: Core, message: Message): StepRejection | null {
   }
   const progress = core.tracker.find(message.from);
   if (progress === null) {
-    core.events.event({ kind: "sender-unknown", id: core.id, from: message.from });
+    core.logger.debug(`no progress available for ${hex(message.from)}`);
     return null;
   }
   switch (message.type) {
@@ -235,7 +238,7 @@ function stepCandidate(core: Core, message: Message): StepRejection | null {
     core.role === "pre-candidate" ? MessageType.MsgPreVoteResp : MessageType.MsgVoteResp;
   switch (message.type) {
     case MessageType.MsgProp:
-      core.events.event({ kind: "proposal-without-leader", id: core.id, term: core.term });
+      core.logger.info(`no leader at term ${core.term}; dropping proposal`);
       return "dropped";
     case MessageType.MsgApp:
     case MessageType.MsgHeartbeat:
@@ -247,20 +250,17 @@ function stepCandidate(core: Core, message: Message): StepRejection | null {
       handleVoteResponse(core, message);
       return null;
     case MessageType.MsgTimeoutNow:
-      core.events.event({
-        kind: "timeout-now-ignored",
-        id: core.id,
-        term: core.term,
-        role: roleNames[core.role],
-        from: message.from,
-      });
+      core.logger.debug(
+        `[term ${core.term} state ${roleNames[core.role]}] ignored MsgTimeoutNow from ` +
+          hex(message.from),
+      );
       return null;
   }
   return null;
 }
 
 function stepFollower(core: Core, message: Message): StepRejection | null {
-  const { id, term } = core;
+  const { term } = core;
   switch (message.type) {
     case MessageType.MsgProp:
       return forwardProposal(core, message);
@@ -283,7 +283,10 @@ function stepFollower(core: Core, message: Message): StepRejection | null {
       forgetLeader(core);
       return null;
     case MessageType.MsgTimeoutNow:
-      core.events.event({ kind: "timeout-now-received", id, term, from: message.from });
+      core.logger.info(
+        `[term ${term}] received MsgTimeoutNow from ${hex(message.from)} and starts an election ` +
+          "to get leadership.",
+      );
       // Skip the pre-vote even if it is enabled, because the leader requested this election.
       maybeCampaign(core, "transfer");
       return null;
@@ -303,13 +306,9 @@ function followLeader(core: Core, message: Message): void {
 }
 
 function forwardProposal(core: Core, message: Message): StepRejection | null {
-  const { id, lead, term } = core;
+  const { lead, term } = core;
   if (lead === NONE) {
-    core.events.event({ kind: "proposal-without-leader", id, term });
-    return "dropped";
-  }
-  if (core.config.disableProposalForwarding) {
-    core.events.event({ kind: "proposal-not-forwarded", id, lead, term });
+    core.logger.info(`no leader at term ${term}; dropping proposal`);
     return "dropped";
   }
   const forwarded = createMessage(MessageType.MsgProp, lead);
@@ -321,7 +320,7 @@ function forwardProposal(core: Core, message: Message): StepRejection | null {
 
 function forwardRead(core: Core, message: Message): void {
   if (core.lead === NONE) {
-    core.events.event({ kind: "read-without-leader", id: core.id, term: core.term });
+    core.logger.info(`no leader at term ${core.term}; dropping index reading msg`);
     return;
   }
   const forwarded = createMessage(MessageType.MsgReadIndex, core.lead);
@@ -333,12 +332,9 @@ function forwardRead(core: Core, message: Message): void {
 function takeReadResponse(core: Core, message: Message): void {
   const entriesCount = message.entries.length;
   if (entriesCount !== 1) {
-    core.events.event({
-      kind: "read-response-invalid",
-      id: core.id,
-      from: message.from,
-      entriesCount,
-    });
+    core.logger.error(
+      `invalid format of MsgReadIndexResp from ${hex(message.from)}, entries count: ${entriesCount}`,
+    );
     return;
   }
   const context = message.entries[0]!.Data ?? new Uint8Array(0);
@@ -346,16 +342,17 @@ function takeReadResponse(core: Core, message: Message): void {
 }
 
 function forgetLeader(core: Core): void {
-  if (core.config.readOnly === "lease-based") {
-    core.events.event({ kind: "forget-leader-rejected" });
-    return;
-  }
   if (core.lead === NONE) return;
-  const { id, lead, term } = core;
-  core.events.event({ kind: "leader-forgotten", id, lead, term });
+  const { lead, term } = core;
+  core.logger.info(`forgetting leader ${hex(lead)} at term ${term}`);
   core.lead = NONE;
 }
 
 function copyEntries(entries: readonly Entry[]): Entry[] {
   return entries.map((entry) => ({ ...entry }));
+}
+
+/** Records that the application has applied entries up to `index`. `bytes` is their encoded size. */
+function appliedTo({ log }: Core, index: number, bytes: number): void {
+  log.appliedTo(Math.max(index, log.applied), bytes);
 }

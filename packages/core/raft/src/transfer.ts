@@ -6,37 +6,38 @@
  */
 
 import type { Core } from "./core.ts";
+import { hex } from "./logging.ts";
 import { createMessage, type Message, MessageType, NONE } from "./messages.ts";
 import type { Progress } from "./tracker/progress.ts";
 
 /** Starts a leadership transfer on the leader. Returns true if the target must first catch up. */
 export function startTransfer(core: Core, target: Progress): boolean {
-  const { events, id, term } = core;
+  const { id, term } = core;
   const to = target.id;
   if (target.isLearner) {
-    events.event({ kind: "transfer-ignored", id, term, to, reason: "it is a learner" });
+    logIgnored(core, to, "it is a learner");
     return false;
   }
   if (core.leadTransferee === to) {
-    events.event({ kind: "transfer-ignored", id, term, to, reason: "it is in progress" });
+    logIgnored(core, to, "it is in progress");
     return false;
   }
   if (core.leadTransferee !== NONE) {
-    const previous = core.leadTransferee;
-    core.abortTransfer();
-    events.event({ kind: "transfer-aborted", id, term, to: previous, reason: "another is wanted" });
+    core.abortTransfer("another is wanted");
   }
   if (to === id) {
-    events.event({ kind: "transfer-ignored", id, term, to, reason: "it is the leader" });
+    logIgnored(core, to, "it is the leader");
     return false;
   }
-  events.event({ kind: "transfer-starts", id, term, to });
+  core.logger.info(`[term ${term}] starts to transfer leadership to ${hex(to)}`);
   // The transfer must finish within one election timeout, so reset the timer.
   core.electionElapsed = 0;
   core.leadTransferee = to;
   if (target.match !== core.log.lastIndex()) return true;
   sendTimeoutNow(core, to);
-  events.event({ kind: "timeout-now-sent-at-once", id, to });
+  core.logger.info(
+    `sends MsgTimeoutNow to ${hex(to)} immediately as ${hex(to)} already has up-to-date log`,
+  );
   return false;
 }
 
@@ -47,7 +48,7 @@ export function startTransfer(core: Core, target: Progress): boolean {
 export function maybeFinishTransfer(core: Core, progress: Progress): void {
   if (progress.id !== core.leadTransferee || progress.match !== core.log.lastIndex()) return;
   sendTimeoutNow(core, progress.id);
-  core.events.event({ kind: "timeout-now-sent", id: core.id, to: progress.id });
+  core.logger.info(`sent MsgTimeoutNow to ${hex(progress.id)} after received MsgAppResp`);
 }
 
 /**
@@ -56,7 +57,7 @@ export function maybeFinishTransfer(core: Core, progress: Progress): void {
  */
 export function forwardTransfer(core: Core, request: Message): void {
   if (core.lead === NONE) {
-    core.events.event({ kind: "transfer-without-leader", id: core.id, term: core.term });
+    core.logger.info(`no leader at term ${core.term}; dropping leader transfer msg`);
     return;
   }
   const forwarded = createMessage(MessageType.MsgTransferLeader, core.lead);
@@ -66,4 +67,8 @@ export function forwardTransfer(core: Core, request: Message): void {
 
 function sendTimeoutNow(core: Core, to: bigint): void {
   core.send(createMessage(MessageType.MsgTimeoutNow, to));
+}
+
+function logIgnored({ logger, term }: Core, to: bigint, reason: string): void {
+  logger.info(`[term ${term}] ignored transfer of leadership to ${hex(to)}: ${reason}`);
 }

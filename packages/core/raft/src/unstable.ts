@@ -8,7 +8,7 @@
  */
 
 import { assert } from "@kvorum/base";
-import type { EventSink } from "./events.ts";
+import type { RaftLogger } from "./logging.ts";
 import { type Entry, type Snapshot, snapshotIndex, snapshotTerm } from "./messages.ts";
 
 export class Unstable {
@@ -18,12 +18,12 @@ export class Unstable {
   entries: Entry[] = [];
   offset: number;
   offsetInProgress: number;
-  readonly #events: EventSink;
+  readonly #logger: RaftLogger;
 
-  constructor(offset: number, events: EventSink) {
+  constructor(offset: number, logger: RaftLogger) {
     this.offset = offset;
     this.offsetInProgress = offset;
-    this.#events = events;
+    this.#logger = logger;
   }
 
   /** The last index held here, or -1 if there is neither an entry nor a snapshot. */
@@ -66,15 +66,18 @@ export class Unstable {
     const { term, index } = at;
     const known = this.term(index);
     if (known === -1) {
-      this.#events.event({ kind: "stable-entry-missing", index });
+      this.#logger.info(`entry at index ${index} missing from unstable log; ignoring`);
       return;
     }
     if (index < this.offset) {
-      this.#events.event({ kind: "stable-entry-is-snapshot", index });
+      this.#logger.info(`entry at index ${index} matched unstable snapshot; ignoring`);
       return;
     }
     if (known !== term) {
-      this.#events.event({ kind: "stable-entry-mismatched", index, term, existingTerm: known });
+      this.#logger.info(
+        `entry at (index,term)=(${index},${term}) mismatched with entry at (${index},${known}) ` +
+          "in unstable log; ignoring",
+      );
       return;
     }
     const count = index + 1 - this.offset;
@@ -107,12 +110,12 @@ export class Unstable {
       // Arrays that were handed out are copies, but in-flight writes still refer to these entries.
       // Both branches continue with a new array.
       if (from <= this.offset) {
-        this.#events.event({ kind: "unstable-replaced", index: from });
+        this.#logger.info(`replace the unstable entries from index ${from}`);
         this.offset = from;
         this.offsetInProgress = from;
         this.entries = [];
       } else {
-        this.#events.event({ kind: "unstable-truncated", index: from });
+        this.#logger.info(`truncate the unstable entries before index ${from}`);
         this.entries = this.entries.slice(0, from - this.offset);
         if (this.offsetInProgress > from) this.offsetInProgress = from;
       }

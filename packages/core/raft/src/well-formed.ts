@@ -3,7 +3,14 @@
  * network, so malformed ones are rejected here before they can corrupt state.
  */
 
-import { type Message, MessageType, snapshotIndex, snapshotTerm, typeTable } from "./messages.ts";
+import {
+  EntryType,
+  type Message,
+  MessageType,
+  snapshotIndex,
+  snapshotTerm,
+  typeTable,
+} from "./messages.ts";
 
 export function isWellFormed(message: Message): boolean {
   if (
@@ -23,7 +30,11 @@ export function isWellFormed(message: Message): boolean {
     case MessageType.MsgSnap:
       return isSnapshotInRange(message);
     case MessageType.MsgProp:
-      return message.entries.length > 0;
+      // No member could apply a ConfChangeV2.
+      return (
+        message.entries.length > 0 &&
+        message.entries.every(({ Type }) => Type !== EntryType.EntryConfChangeV2)
+      );
     case MessageType.MsgReadIndex:
       return message.entries.length === 1;
     default:

@@ -9,7 +9,7 @@
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
-import { allVoters, type RawNode } from "@kvorum/raft";
+import type { RawNode } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import type { MemberSettings } from "../common/member-options.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
@@ -86,7 +86,7 @@ export class FastFailover {
   /** Higher IDs campaign first, because raft resolves concurrent pre-votes in their favor. */
   #earlierVotersCount(): number {
     const { id, node, links } = this.#options;
-    const voters = allVoters(node.status().configuration);
+    const voters = node.status().configuration.voters;
     return voters.filter((voter) => voter > id && links.isActive(voter)).length;
   }
 

@@ -6,7 +6,7 @@
 
 import type { Clock, Timers } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import { allVoters, type RawNode } from "@kvorum/raft";
+import type { RawNode } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
@@ -182,7 +182,7 @@ export class Leadership implements Leading {
 
   configurationChanged(): void {
     const { id, node } = this.#options;
-    const voters = allVoters(node.status().configuration);
+    const voters = node.status().configuration.voters;
     this.#isOnlyVoter = voters.length === 1 && voters[0] === id;
   }
 

@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
-import { MemoryStorage, MessageType, type RaftEvent, RawNode } from "@kvorum/raft";
+import { MemoryStorage, MessageType, RawNode } from "@kvorum/raft";
 import { StorageReports } from "./storage-reports.ts";
 
-/** Creates a follower of member 2 with an in-memory log, and records its raft events. */
-function startFollower(): { node: RawNode; storage: MemoryStorage; events: RaftEvent[] } {
+/** Creates a follower of member 2 with an in-memory log, and records its log lines. */
+function startFollower(): { node: RawNode; storage: MemoryStorage; lines: string[] } {
   const storage = new MemoryStorage();
-  const events: RaftEvent[] = [];
+  const lines: string[] = [];
+  const log = (line: string) => lines.push(line);
   const node = new RawNode({
     id: 1n,
     storage,
@@ -15,9 +16,9 @@ function startFollower(): { node: RawNode; storage: MemoryStorage; events: RaftE
     electionTicks: 10,
     heartbeatTicks: 1,
     asyncStorageWrites: true,
-    events: { event: (event) => events.push(event) },
+    logger: { debug: log, info: log, warn: log, error: log },
   });
-  return { node, storage, events };
+  return { node, storage, lines };
 }
 
 function append(at: { index: number; commit: number; isNew: boolean }): raftpb.Message {
@@ -37,7 +38,7 @@ function append(at: { index: number; commit: number; isNew: boolean }): raftpb.M
 }
 
 test("shouldDeliver() reports an entry to raft only once when two appends depend on it", () => {
-  const { node, storage, events } = startFollower();
+  const { node, storage, lines } = startFollower();
   const reports = new StorageReports();
   const waiting: raftpb.Message[] = [];
   const takeAppend = (): void => {
@@ -55,7 +56,7 @@ test("shouldDeliver() reports an entry to raft only once when two appends depend
 
   for (const response of waiting) if (reports.shouldDeliver(response)) node.step(response);
 
-  assert.ok(!events.some(({ kind }) => kind === "stable-entry-missing"));
+  assert.ok(!lines.some((line) => line.includes("missing from unstable log")));
   assert.deepEqual(
     node.ready().storageApply?.entries.map(({ Index }) => Index),
     [1],

@@ -1,29 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AssertionError, SeededRandom } from "@kvorum/base";
-import {
-  type ConfChangeSingle,
-  ConfChangeTransition,
-  ConfChangeType,
-  createEntry,
-  EntryType,
-} from "../messages.ts";
-import {
-  EMPTY_CONFIGURATION,
-  isEquivalentConfState,
-  isJoint,
-  renderConfiguration,
-  toConfState,
-} from "../tracker/configuration.ts";
-import {
-  applyChange,
-  ConfChangeError,
-  checkMembership,
-  type Membership,
-  simpleChange,
-} from "./changer.ts";
-import { changeKind, decodeConfChange, encodeConfChange, toConfChangeV2 } from "./conf-change.ts";
-import { restoreMembership } from "./restore.ts";
+import { ConfChangeType, createEntry, createMessage, EntryType, MessageType } from "../messages.ts";
+import { EMPTY_CONFIGURATION, renderConfiguration, toConfState } from "../tracker/configuration.ts";
+import { isWellFormed } from "../well-formed.ts";
+import { applyChange, ConfChangeError, type Membership, restoreMembership } from "./changer.ts";
+import { decodeConfChange, encodeConfChange } from "./conf-change.ts";
 
 const fresh = { lastIndex: 10, maxInflightMessages: 4, maxInflightBytes: 0 };
 const none: Membership = { configuration: EMPTY_CONFIGURATION, members: [] };
@@ -31,24 +13,15 @@ const none: Membership = { configuration: EMPTY_CONFIGURATION, members: [] };
 test("random changes keep the invariants, and each result can be restored from its ConfState", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
-  const transitions = Object.values(ConfChangeTransition);
   const types = Object.values(ConfChangeType);
   let appliedCount = 0;
   for (let round = 0; round < 100; round++) {
     let membership = none;
     for (let step = 0; step < 40; step++) {
-      const changes: ConfChangeSingle[] = Array.from({ length: random.below(4) }, () => ({
-        type: random.pick(types),
-        nodeId: BigInt(random.below(7)),
-      }));
+      const change = { type: random.pick(types), nodeId: BigInt(random.below(7)) };
       const before = renderConfiguration(membership.configuration);
       const flags = membership.members.map(({ isLearner }) => isLearner);
       try {
-        // Leave joint configurations often enough to exercise other changes.
-        const isLeaving = isJoint(membership.configuration) && random.chance(1, 2);
-        const change = isLeaving
-          ? { transition: 0, changes: [], context: null }
-          : { transition: random.pick(transitions), changes, context: null };
         const next = applyChange(membership, change, fresh);
         // Applying a change must not mutate the old membership.
         assert.equal(renderConfiguration(membership.configuration), before);
@@ -62,13 +35,9 @@ test("random changes keep the invariants, and each result can be restored from i
         if (!(error instanceof ConfChangeError)) throw error;
         assert.equal(renderConfiguration(membership.configuration), before);
       }
-      checkMembership(membership);
       const state = toConfState(membership.configuration);
       const restored = restoreMembership(state, fresh);
-      assert.ok(
-        isEquivalentConfState(toConfState(restored.configuration), state),
-        `seed ${seed}: ${before}`,
-      );
+      assert.deepEqual(toConfState(restored.configuration), state, `seed ${seed}: ${before}`);
     }
   }
   assert.ok(appliedCount > 500, `only ${appliedCount} changes were possible`);
@@ -83,6 +52,8 @@ test("restoreMembership() rejects a ConfState that no sequence of changes can pr
     { ...state, voters: [1n], autoLeave: true },
     { ...state, voters: [], votersOutgoing: [1n] },
     { ...state, learners: [1n] },
+    { ...state, voters: [0n] },
+    { ...state, voters: [1n], votersOutgoing: [1n] },
   ]) {
     assert.throws(() => restoreMembership(wrong, fresh), AssertionError);
   }
@@ -95,33 +66,24 @@ test("restoreMembership() accepts lists in any order", () => {
 });
 
 test("a change of an unknown type is rejected", () => {
-  assert.throws(() => simpleChange(none, [{ type: 9, nodeId: 1n }], fresh), ConfChangeError);
+  assert.throws(() => applyChange(none, { type: 9, nodeId: 1n }, fresh), /unexpected conf type 9/);
 });
 
-test("changeKind() distinguishes simple, enter-joint and leave-joint, and rejects unknown transitions", () => {
-  const change = { type: ConfChangeType.ConfChangeAddNode, nodeId: 1n };
-  const kind = (transition: number, count: number) =>
-    changeKind({ transition, changes: Array(count).fill(change), context: null });
-  assert.deepEqual(kind(0, 0), { kind: "leave-joint" });
-  assert.deepEqual(kind(0, 1), { kind: "simple" });
-  assert.deepEqual(kind(0, 2), { kind: "enter-joint", autoLeave: true });
-  assert.deepEqual(kind(1, 0), { kind: "enter-joint", autoLeave: true });
-  assert.deepEqual(kind(2, 1), { kind: "enter-joint", autoLeave: false });
-  assert.throws(() => kind(3, 1), AssertionError);
-});
-
-test("ConfChange and ConfChangeV2 round-trip through an entry", () => {
+test("a ConfChange round-trips through an entry", () => {
   const context = new Uint8Array([1, 2]);
   const single = { type: 3, nodeId: 0xffff_ffff_ffff_fff0n, context, id: 7n };
   assert.deepEqual(decodeConfChange(encodeConfChange(single)), single);
-  const listed = toConfChangeV2(single);
-  assert.deepEqual(listed.changes, [{ type: 3, nodeId: 0xffff_ffff_ffff_fff0n }]);
-  assert.deepEqual(decodeConfChange(encodeConfChange(listed)), listed);
-  const empty = decodeConfChange(createEntry(EntryType.EntryConfChangeV2, null));
-  assert.deepEqual(changeKind(toConfChangeV2(empty)), { kind: "leave-joint" });
 });
 
 test("decoding an entry with corrupt data fails an assertion", () => {
   const entry = createEntry(EntryType.EntryConfChange, new Uint8Array([0xff]));
   assert.throws(() => decodeConfChange(entry), AssertionError);
+});
+
+test("a proposal that contains a ConfChangeV2 is malformed", () => {
+  const proposal = createMessage(MessageType.MsgProp, 1n);
+  proposal.entries = [createEntry(EntryType.EntryNormal, null)];
+  assert.equal(isWellFormed(proposal), true);
+  proposal.entries.push(createEntry(EntryType.EntryConfChangeV2, null));
+  assert.equal(isWellFormed(proposal), false);
 });

@@ -1,8 +1,7 @@
 /**
  * Majority quorum calculations for one set of voters. docs/spec/raft.md 11.8 and 11.9.
  *
- * An empty set is neutral: its committed index is infinite and it wins every vote. It can therefore
- * represent the absent half of a non-joint configuration.
+ * An empty set is neutral: its committed index is infinite and it wins every vote.
  */
 
 export type VoteResult = "pending" | "lost" | "won";

@@ -241,11 +241,11 @@ function idsWhere(
   return new Set(all.filter(test).map(({ core }) => core.id));
 }
 
-/** Returns true if `ids` form a quorum in both halves of a joint configuration. */
+/** Returns true if `ids` form a quorum. */
 export function isQuorum(configuration: Configuration, ids: ReadonlySet<bigint>): boolean {
-  return [configuration.voters, configuration.votersOutgoing].every(
-    (voters) =>
-      voters.length === 0 || voters.filter((id) => ids.has(id)).length >= majorityOf(voters.length),
+  const { voters } = configuration;
+  return (
+    voters.length === 0 || voters.filter((id) => ids.has(id)).length >= majorityOf(voters.length)
   );
 }
 
@@ -257,8 +257,6 @@ function everyQuorumHas(
 ): boolean {
   if (configuration.voters.length === 0) return true;
   const having = idsWhere(all, test);
-  const lacking = [...configuration.voters, ...configuration.votersOutgoing].filter(
-    (id) => !having.has(id),
-  );
+  const lacking = configuration.voters.filter((id) => !having.has(id));
   return !isQuorum(configuration, new Set(lacking));
 }

@@ -14,16 +14,12 @@
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
 import { applyChange, ConfChangeError } from "../confchange/changer.ts";
-import {
-  type AnyConfChange,
-  decodeConfChange,
-  isConfChangeEntry,
-  toConfChangeV2,
-} from "../confchange/conf-change.ts";
+import { decodeConfChange, isConfChangeEntry } from "../confchange/conf-change.ts";
 import type { RaftConfig } from "../config.ts";
 import type { Core } from "../core.ts";
 import { MemoryStorage } from "../memory-storage.ts";
 import {
+  type ConfChange,
   type ConfState,
   type Entry,
   isEmptyHardState,
@@ -346,15 +342,14 @@ export class Cluster {
    * Returns the change if it is valid. Otherwise returns a no-op change, which is identical on all
    * members.
    */
-  #permitted(member: SimulatedMember, change: AnyConfChange): AnyConfChange {
+  #permitted(member: SimulatedMember, change: ConfChange): ConfChange {
     const { configuration, members } = member.core.tracker;
-    const listed = toConfChangeV2(change);
     try {
-      applyChange({ configuration, members }, listed, member.core.newMember());
+      applyChange({ configuration, members }, change, member.core.newMember());
       return change;
     } catch (error) {
       if (!(error instanceof ConfChangeError)) throw error;
-      return { ...listed, changes: listed.changes.map(({ type }) => ({ type, nodeId: 0n })) };
+      return { ...change, nodeId: 0n };
     }
   }
 

@@ -1,17 +1,15 @@
 /** The interpreter for conf change scripts. docs/spec/raft-scripts.md 11. */
 
 import {
+  applyChange,
   ConfChangeError,
-  enterJoint,
-  leaveJoint,
   type Membership,
   type NewMember,
-  simpleChange,
 } from "../confchange/changer.ts";
 import { EMPTY_CONFIGURATION, renderConfiguration } from "../tracker/configuration.ts";
 import { parseOperations } from "./operations.ts";
 import { renderProgressMap } from "./render.ts";
-import { type Directive, parseBoolean, ScriptError } from "./script.ts";
+import { type Directive, ScriptError } from "./script.ts";
 
 /** The membership state of one script. Each script uses a separate instance. */
 export class ConfChangeScript {
@@ -38,19 +36,13 @@ export class ConfChangeScript {
       maxInflightBytes: 0,
     };
     const changes = parseOperations(directive.input);
-    switch (directive.command) {
-      case "simple":
-        return simpleChange(this.#membership, changes, fresh);
-      case "enter-joint": {
-        const argument = directive.arguments.find(({ key }) => key === "autoleave");
-        const autoLeave = parseBoolean(argument?.values[0] ?? "false");
-        return enterJoint(this.#membership, { autoLeave, changes }, fresh);
-      }
-      case "leave-joint":
-        if (changes.length > 0) throw new ScriptError("this command takes no input");
-        return leaveJoint(this.#membership);
-      default:
-        throw new ScriptError(`unknown command ${directive.command}`);
-    }
+    if (directive.command !== "simple")
+      throw new ScriptError(`unknown command ${directive.command}`);
+    return changes.reduce((from, change) => applyChange(from, change, fresh), this.#membership);
+  }
+
+  /** Accounts for a directive that is not run. Each directive occupies one log index. */
+  skip(): void {
+    this.#lastIndex++;
   }
 }

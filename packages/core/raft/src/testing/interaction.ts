@@ -9,11 +9,10 @@
 
 import { AssertionError, bytesToLatin1, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { decodeConfChange, isConfChangeEntry } from "../confchange/conf-change.ts";
-import type { RaftConfig, ReadOnlyOption } from "../config.ts";
-import { type EventLevel, type EventSink, eventLevels, renderEvent } from "../events.ts";
+import type { RaftConfig } from "../config.ts";
+import { createLogger } from "../logging.ts";
 import { MemoryStorage } from "../memory-storage.ts";
 import {
-  ConfChangeTransition,
   type ConfState,
   createEntry,
   createMessage,
@@ -60,13 +59,6 @@ const MAX_ROUNDS = 1000;
 
 const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
 type Level = (typeof levels)[number];
-
-const levelOfEvent: { readonly [Key in EventLevel]: Level } = {
-  debug: "DEBUG",
-  info: "INFO",
-  warn: "WARN",
-  error: "ERROR",
-};
 
 /**
  * A storage whose `snapshot()` returns the state as of the last applied entry, regardless of the
@@ -179,9 +171,7 @@ export class InteractionScript {
   #output = "";
   #level: Level = "DEBUG";
   #isForging = false;
-  readonly #events: EventSink = {
-    event: (event) => this.#log(levelOfEvent[eventLevels[event.kind]], () => renderEvent(event)),
-  };
+  readonly #logger = createLogger((level, line) => this.#log(parseLevel(level), line));
 
   run(directive: Directive): string {
     this.#output = "";
@@ -200,8 +190,8 @@ export class InteractionScript {
     return output === "" ? "ok" : output;
   }
 
-  #log(level: Level, render: () => string): void {
-    if (levels.indexOf(this.#level) <= levels.indexOf(level)) this.#write(`${level} ${render()}\n`);
+  #log(level: Level, line: string): void {
+    if (levels.indexOf(this.#level) <= levels.indexOf(level)) this.#write(`${level} ${line}\n`);
   }
 
   #write(text: string): void {
@@ -356,12 +346,8 @@ export class InteractionScript {
         preVote: given.boolean("prevote"),
         yieldPreVotes: given.boolean("yield-pre-votes"),
         quietCommits: given.boolean("quiet-commits"),
-        readOnly: (given.text("read-only") ?? "safe") as ReadOnlyOption,
-        disableProposalForwarding: given.boolean("disable-proposal-forwarding"),
-        disableConfChangeValidation: given.boolean("disable-conf-change-validation"),
-        stepDownOnRemoval: given.boolean("step-down-on-removal"),
         asyncStorageWrites: given.boolean("async-storage-writes"),
-        events: this.#events,
+        logger: this.#logger,
       };
       this.#nodes.push(new ScriptNode(config, snapshot));
     }
@@ -389,27 +375,11 @@ export class InteractionScript {
   }
 
   #proposeConfChange(node: ScriptNode, given: Arguments, input: string): string | null {
-    const changes = parseOperations(input);
-    const transition = given.text("transition") ?? "auto";
-    if (given.boolean("v1")) {
-      const change = changes[0];
-      if (change === undefined || changes.length > 1) {
-        return "v1 conf change can only have one operation and no transition";
-      }
-      return this.#input(node, (raw) =>
-        raw.proposeConfChange({ ...change, context: null, id: 0n }),
-      );
+    const [change, ...others] = parseOperations(input);
+    if (change === undefined || others.length > 0 || given.text("transition") !== null) {
+      return "a conf change has one operation and no transition";
     }
-    const transitions: { readonly [name: string]: number } = {
-      auto: ConfChangeTransition.ConfChangeTransitionAuto,
-      implicit: ConfChangeTransition.ConfChangeTransitionJointImplicit,
-      explicit: ConfChangeTransition.ConfChangeTransitionJointExplicit,
-    };
-    const number = transitions[transition];
-    if (number === undefined) throw new ScriptError(`unknown transition ${transition}`);
-    return this.#input(node, (raw) =>
-      raw.proposeConfChange({ transition: number, changes, context: null }),
-    );
+    return this.#input(node, (raw) => raw.proposeConfChange(change));
   }
 
   #raftLog(node: ScriptNode): string | null {
@@ -681,9 +651,9 @@ export class InteractionScript {
       const confState: ConfState = {
         voters: ids("voters"),
         learners: ids("learners"),
-        votersOutgoing: ids("outgoing"),
-        learnersNext: ids("learners-next"),
-        autoLeave: given.boolean("autoleave"),
+        votersOutgoing: [],
+        learnersNext: [],
+        autoLeave: false,
       };
       const metadata = { confState, index: message.index, term: message.logTerm };
       message.snapshot = { data: null, metadata };

@@ -6,12 +6,13 @@
  * the invariants that span restarts whenever a hard state is stored.
  */
 
-import { AssertionError } from "@kvorum/base";
-import { checkMembership } from "../confchange/changer.ts";
+import { AssertionError, assert } from "@kvorum/base";
+import { membershipOf } from "../confchange/changer.ts";
 import { isConfChangeEntry } from "../confchange/conf-change.ts";
 import type { Core } from "../core.ts";
 import { type HardState, isGatedType, NONE, snapshotIndex } from "../messages.ts";
 import type { Ready } from "../ready.ts";
+import { renderConfiguration } from "../tracker/configuration.ts";
 
 function must(condition: boolean, number: string, core: Core, what: () => string): void {
   if (!condition) throw new AssertionError(`${number} violated at member ${core.id}: ${what()}`);
@@ -195,7 +196,8 @@ export class LocalInvariants {
     const core = this.#core;
     const { configuration, members } = core.tracker;
     try {
-      checkMembership({ configuration, members });
+      const derived = renderConfiguration(membershipOf(members).configuration);
+      assert(derived === renderConfiguration(configuration), `the members have ${derived}`);
     } catch (error) {
       must(false, "L6", core, () => String(error));
     }
@@ -203,7 +205,7 @@ export class LocalInvariants {
 
   #checkOwnConfChanges(): void {
     const core = this.#core;
-    if (core.role !== "leader" || core.config.disableConfChangeValidation) return;
+    if (core.role !== "leader") return;
     const from = Math.max(core.log.applied + 1, core.log.firstIndex());
     const entries = core.log.entriesFrom(from, Number.POSITIVE_INFINITY);
     if (typeof entries === "string") {

@@ -5,12 +5,7 @@
  */
 
 import { AssertionError, SeededRandom } from "@kvorum/base";
-import {
-  type ConfChangeSingle,
-  ConfChangeTransition,
-  ConfChangeType,
-  type Message,
-} from "../messages.ts";
+import { type ConfChange, ConfChangeType, type Message } from "../messages.ts";
 import { Cluster, type CrashPoint, type MemberOptions, type SimulatedMember } from "./cluster.ts";
 import { isQuorum } from "./cluster-invariants.ts";
 
@@ -64,9 +59,7 @@ class RandomRun {
       checkQuorum: random.chance(1, 2),
       preVote: random.chance(1, 2),
       yieldPreVotes: random.chance(1, 2),
-      disableProposalForwarding: random.chance(1, 4),
       quietCommits: random.chance(1, 2),
-      stepDownOnRemoval: random.chance(1, 2),
     };
     const initialCount = 1 + random.below(5);
     const initialMembers = {
@@ -164,29 +157,10 @@ class RandomRun {
   }
 
   #proposeConfChange(member: SimulatedMember): void {
-    const random = this.#random;
-    const kind = random.below(10);
-    if (kind < 3) {
-      this.#cluster.input(member, (node) =>
-        node.proposeConfChange({ ...this.#change(), context: null, id: 0n }),
-      );
-      return;
-    }
-    const transition = random.pick([
-      ConfChangeTransition.ConfChangeTransitionAuto,
-      ConfChangeTransition.ConfChangeTransitionJointImplicit,
-      ConfChangeTransition.ConfChangeTransitionJointExplicit,
-    ]);
-    const changes: ConfChangeSingle[] = [];
-    // An empty change list leaves a joint configuration.
-    const count = kind < 6 ? 0 : 1 + random.below(3);
-    for (let i = 0; i < count; i++) changes.push(this.#change());
-    this.#cluster.input(member, (node) =>
-      node.proposeConfChange({ transition, changes, context: null }),
-    );
+    this.#cluster.input(member, (node) => node.proposeConfChange(this.#change()));
   }
 
-  #change(): ConfChangeSingle {
+  #change(): ConfChange {
     const random = this.#random;
     const type = random.pick([
       ConfChangeType.ConfChangeAddNode,
@@ -197,7 +171,7 @@ class RandomRun {
     const nodeId = BigInt(1 + random.below(MAX_MEMBERS));
     // Create the member first, because the change may add it to the cluster.
     if (this.#cluster.find(nodeId) === null) this.#cluster.add(nodeId, this.#options());
-    return { type, nodeId };
+    return { type, nodeId, context: null, id: 0n };
   }
 
   #partition(): void {
@@ -294,7 +268,6 @@ class RandomRun {
   #isInAgreement(leader: SimulatedMember): boolean {
     const { core } = leader;
     if (core.log.applied !== core.log.lastIndex() || !core.hasCommittedInTerm()) return false;
-    if (core.tracker.configuration.autoLeave) return false;
     return core.tracker.members.every((progress) => {
       const member = this.#cluster.find(progress.id)!;
       return (

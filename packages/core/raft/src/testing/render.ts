@@ -1,10 +1,10 @@
 /** Formats messages, entries and Readys as strings. docs/spec/raft-scripts.md 6 and 7. */
 
 import { quoteBytes } from "@kvorum/base";
-import { decodeConfChange, isConfChangeEntry, toConfChangeV2 } from "../confchange/conf-change.ts";
-import { messageTypeName } from "../events.ts";
+import { decodeConfChange, isConfChangeEntry } from "../confchange/conf-change.ts";
+import { messageTypeName } from "../logging.ts";
 import {
-  type ConfChangeSingle,
+  type ConfChange,
   ConfChangeType,
   type Entry,
   EntryType,
@@ -103,7 +103,7 @@ export function renderEntry(entry: Entry): string {
         ? "EntryConfChange"
         : "EntryConfChangeV2";
   const payload = isConfChangeEntry(entry)
-    ? renderOperations(toConfChangeV2(decodeConfChange(entry)).changes)
+    ? renderOperation(decodeConfChange(entry))
     : quoteBytes(entry.Data ?? new Uint8Array(0));
   return `${entry.Term}/${entry.Index} ${name}${payload === "" ? "" : ` ${payload}`}`;
 }
@@ -135,9 +135,7 @@ const operationLetters: { readonly [type: number]: string } = {
   [ConfChangeType.ConfChangeUpdateNode]: "u",
 };
 
-/** The short form of a list of changes, such as `v1 l4 r2`; ids are decimal. */
-function renderOperations(changes: readonly ConfChangeSingle[]): string {
-  return changes
-    .map((change) => `${operationLetters[change.type] ?? "unknown"}${change.nodeId}`)
-    .join(" ");
+/** The short form of a change, such as `v1`; the id is decimal. */
+function renderOperation({ type, nodeId }: ConfChange): string {
+  return `${operationLetters[type] ?? "unknown"}${nodeId}`;
 }

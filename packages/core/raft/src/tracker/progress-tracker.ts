@@ -2,11 +2,10 @@
  * Tracks the active configuration, each member's progress and election votes. Computes the commit
  * index, election results and quorum liveness. docs/spec/raft.md 11 and 13.1.
  *
- * `members` holds exactly the voters of both halves and the learners, sorted by id. Code that sends
+ * `members` holds exactly the voters and the learners, sorted by id. Code that sends
  * or logs per member iterates over that list, so that runs are deterministic.
  */
 
-import { jointCommitted, jointVote } from "../quorum/joint.ts";
 import { majorityCommitted, majorityVote, type VoteResult } from "../quorum/majority.ts";
 import { type Configuration, EMPTY_CONFIGURATION } from "./configuration.ts";
 import type { Progress } from "./progress.ts";
@@ -19,8 +18,7 @@ export class ProgressTracker {
   self: Progress | null = null;
   readonly #selfId: bigint;
   readonly #votes = new Map<bigint, boolean>();
-  #incoming: readonly Progress[] = [];
-  #outgoing: readonly Progress[] = [];
+  #voters: readonly Progress[] = [];
   readonly #scratch: number[] = [];
 
   constructor(selfId: bigint) {
@@ -31,8 +29,7 @@ export class ProgressTracker {
     this.configuration = configuration;
     this.members = members;
     this.self = this.find(this.#selfId);
-    this.#incoming = this.#progressOf(configuration.voters);
-    this.#outgoing = this.#progressOf(configuration.votersOutgoing);
+    this.#voters = members.filter(({ isLearner }) => !isLearner);
   }
 
   /**
@@ -49,17 +46,18 @@ export class ProgressTracker {
   }
 
   isVoter(id: bigint): boolean {
-    return this.configuration.voters.includes(id) || this.configuration.votersOutgoing.includes(id);
+    return this.configuration.voters.includes(id);
   }
 
   /**
    * Returns the highest index that is replicated on a quorum, or Infinity if there are no voters.
    */
   committed(): number {
-    return jointCommitted({
-      incoming: this.#committedBy(this.#incoming),
-      outgoing: this.#committedBy(this.#outgoing),
-    });
+    const voters = this.#voters;
+    const indexes = this.#scratch;
+    indexes.length = 0;
+    for (let i = 0; i < voters.length; i++) indexes.push(voters[i]!.match);
+    return majorityCommitted(indexes);
   }
 
   /**
@@ -67,15 +65,16 @@ export class ProgressTracker {
    * voters.
    */
   confirmedReadPosition(): number {
-    return jointCommitted({
-      incoming: this.#readPositionBy(this.#incoming),
-      outgoing: this.#readPositionBy(this.#outgoing),
-    });
+    const voters = this.#voters;
+    const positions = this.#scratch;
+    positions.length = 0;
+    for (let i = 0; i < voters.length; i++) positions.push(voters[i]!.readPosition);
+    return majorityCommitted(positions);
   }
 
   /** Whether a quorum has been active since the last check. */
   isQuorumActive(): boolean {
-    return this.#decide((progress) => progress.recentActive) === "won";
+    return countVotes(this.#voters, (progress) => progress.recentActive).result === "won";
   }
 
   clearVotes(): void {
@@ -94,47 +93,14 @@ export class ProgressTracker {
 
   /** Counts the votes of non-learners and returns the counts and the result. */
   tallyVotes(): { granted: number; rejected: number; result: VoteResult } {
-    let granted = 0;
-    let rejected = 0;
-    for (const progress of this.members) {
-      if (progress.isLearner) continue;
-      const vote = this.#votes.get(progress.id);
-      if (vote === true) granted++;
-      else if (vote === false) rejected++;
-    }
-    return { granted, rejected, result: this.#decide((progress) => this.#votes.get(progress.id)) };
-  }
-
-  #progressOf(ids: readonly bigint[]): readonly Progress[] {
-    return this.members.filter((progress) => ids.includes(progress.id));
-  }
-
-  #committedBy(voters: readonly Progress[]): number {
-    const indexes = this.#scratch;
-    indexes.length = 0;
-    for (let i = 0; i < voters.length; i++) indexes.push(voters[i]!.match);
-    return majorityCommitted(indexes);
-  }
-
-  #readPositionBy(voters: readonly Progress[]): number {
-    const positions = this.#scratch;
-    positions.length = 0;
-    for (let i = 0; i < voters.length; i++) positions.push(voters[i]!.readPosition);
-    return majorityCommitted(positions);
-  }
-
-  #decide(voteOf: (progress: Progress) => boolean | undefined): VoteResult {
-    return jointVote({
-      incoming: countVotes(this.#incoming, voteOf),
-      outgoing: countVotes(this.#outgoing, voteOf),
-    });
+    return countVotes(this.#voters, (progress) => this.#votes.get(progress.id));
   }
 }
 
 function countVotes(
   voters: readonly Progress[],
   voteOf: (progress: Progress) => boolean | undefined,
-): VoteResult {
+): { granted: number; rejected: number; result: VoteResult } {
   let granted = 0;
   let rejected = 0;
   for (const progress of voters) {
@@ -142,5 +108,6 @@ function countVotes(
     if (vote === true) granted++;
     else if (vote === false) rejected++;
   }
-  return majorityVote({ granted, rejected, missing: voters.length - granted - rejected });
+  const result = majorityVote({ granted, rejected, missing: voters.length - granted - rejected });
+  return { granted, rejected, result };
 }
