@@ -77,6 +77,23 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return joined;
 }
 
+/** Copies `source[start, end)` to `target` at `position` and returns the position after it. */
+export function copyBytes(
+  target: Uint8Array,
+  position: number,
+  source: Uint8Array,
+  start: number,
+  end: number,
+): number {
+  // Creating a view costs more than copying a few dozen bytes one by one.
+  if (end - start <= 40) {
+    for (let i = start; i < end; i++) target[position++] = source[i]!;
+    return position;
+  }
+  target.set(end - start === source.length ? source : source.subarray(start, end), position);
+  return position + end - start;
+}
+
 /**
  * Copies `source` to `target` at `offset`. Use it when either array is in shared memory. On shared
  * memory, `set` is ten times slower because it copies byte by byte unless both arrays have the same

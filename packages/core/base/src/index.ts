@@ -14,6 +14,7 @@ export {
   bytesToUtf8,
   compareBytes,
   concatBytes,
+  copyBytes,
   copySharedBytes,
   EMPTY_BYTES,
   equalBytes,

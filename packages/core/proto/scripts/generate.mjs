@@ -157,7 +157,7 @@ function sizeOf(f, value) {
     case "bool":
       return "1";
     case "uint32":
-      return `varintSize(${value})`;
+      return `int64Size(${value})`;
     default:
       return f.isBigint ? `bigintSize(${value})` : `int64Size(${value})`;
   }
@@ -371,7 +371,7 @@ function generatePackage(namespace, source) {
 
   const body = out.join("\n");
   const names = [
-    ...["bigintSize", "int64Size", "lengthDelimited", "utf8Length", "varintSize"],
+    ...["bigintSize", "int64Size", "lengthDelimited", "utf8Length"],
     ...["MessageDescriptor", "Reader", "Writer"],
   ].filter((name) => new RegExp(`\\b${name}\\b`).test(body));
   const types = ["Init", "MethodDescriptor"].filter((name) =>

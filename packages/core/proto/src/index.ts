@@ -25,12 +25,11 @@ export * as v3electionpb from "./gen/v3electionpb.ts";
 export * as v3lockpb from "./gen/v3lockpb.ts";
 export * as walpb from "./gen/walpb.ts";
 export { isStaleTokenReason, logsInPerStream } from "./stale-token.ts";
+export { bigintSize, int64Size, pairSize, writeBigInt, writeCounter, writePair } from "./varint.ts";
 export {
-  bigintSize,
   DecodeError,
   type FieldDescriptor,
   type Init,
-  int64Size,
   isLeftOut,
   lengthDelimited,
   MAX_MESSAGE_DEPTH,
@@ -38,6 +37,5 @@ export {
   type MethodDescriptor,
   Reader,
   utf8Length,
-  varintSize,
   Writer,
 } from "./wire.ts";

@@ -15,6 +15,9 @@
  */
 
 import { assert, EMPTY_BYTES } from "@kvorum/base";
+import { int64Size, writeBigInt, writeCounter, writePair } from "./varint.ts";
+
+export { bigintSize, int64Size } from "./varint.ts";
 
 /**
  * Thrown if the input is not a valid encoding of the message. Indicates a bad request, never a bug.
@@ -152,16 +155,24 @@ const utf8Encoder = new TextEncoder();
 
 export class Reader {
   position = 0;
-  readonly #bytes: Uint8Array;
+  #bytes: Uint8Array;
   #end: number;
   #depth = 0;
-  /** The low and high halves of the last 64-bit varint, each unsigned. */
-  #low = 0;
-  #high = 0;
+  /** The low and high halves of the value that `varint` last read, each unsigned. */
+  low = 0;
+  high = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#end = bytes.length;
+  }
+
+  /** Starts reading `bytes[start, end)`, so that a hot path can reuse one reader. */
+  reset(bytes: Uint8Array, start: number, end: number): void {
+    this.#bytes = bytes;
+    this.position = start;
+    this.#end = end;
+    this.#depth = 0;
   }
 
   tag(): number {
@@ -172,17 +183,10 @@ export class Reader {
 
   /** Reads a varint and returns its low 32 bits. */
   uint32(): number {
-    const bytes = this.#bytes;
-    const position = this.position;
-    if (position < this.#end) {
-      const first = bytes[position]!;
-      if (first < 0x80) {
-        this.position = position + 1;
-        return first;
-      }
-    }
-    this.#varint();
-    return this.#low;
+    const short = this.#short();
+    if (short >= 0) return short;
+    this.varint();
+    return this.low;
   }
 
   int32(): number {
@@ -190,38 +194,34 @@ export class Reader {
   }
 
   bool(): boolean {
-    this.#varint();
-    return this.#low !== 0 || this.#high !== 0;
+    this.varint();
+    return this.low !== 0 || this.high !== 0;
   }
 
   /** Reads a signed counter. Values beyond 2^53 are rounded. */
   int64(): number {
-    const bytes = this.#bytes;
-    const position = this.position;
-    if (position < this.#end && bytes[position]! < 0x80) {
-      this.position = position + 1;
-      return bytes[position]!;
-    }
-    this.#varint();
-    return (this.#high | 0) * TWO_32 + this.#low;
+    const short = this.#short();
+    if (short >= 0) return short;
+    this.varint();
+    return (this.high | 0) * TWO_32 + this.low;
   }
 
   /** Reads an unsigned counter. Values beyond 2^53 are rounded. */
   uint64(): number {
-    this.#varint();
-    return this.#high * TWO_32 + this.#low;
+    this.varint();
+    return this.high * TWO_32 + this.low;
   }
 
   bigInt64(): bigint {
-    this.#varint();
-    if (this.#high === 0) return this.#low === 0 ? 0n : BigInt(this.#low);
-    return (BigInt(this.#high | 0) << 32n) | BigInt(this.#low);
+    this.varint();
+    if (this.high === 0) return this.low === 0 ? 0n : BigInt(this.low);
+    return (BigInt(this.high | 0) << 32n) | BigInt(this.low);
   }
 
   bigUint64(): bigint {
-    this.#varint();
-    if (this.#high === 0) return this.#low === 0 ? 0n : BigInt(this.#low);
-    return (BigInt(this.#high) << 32n) | BigInt(this.#low);
+    this.varint();
+    if (this.high === 0) return this.low === 0 ? 0n : BigInt(this.low);
+    return (BigInt(this.high) << 32n) | BigInt(this.low);
   }
 
   bytes(): Uint8Array {
@@ -254,7 +254,7 @@ export class Reader {
     return result;
   }
 
-  /** Reads the length of a packed list and returns its end offset. */
+  /** Reads the length of a packed list or another delimited field, and returns its end offset. */
   packedEnd(): number {
     const length = this.#length();
     return this.position + length;
@@ -270,7 +270,7 @@ export class Reader {
   skip(tag: number): void {
     switch (tag & 7) {
       case 0:
-        this.#varint();
+        this.varint();
         break;
       case 1:
         this.#advance(8);
@@ -307,15 +307,36 @@ export class Reader {
     this.position += count;
   }
 
+  /** Reads a length prefix, and checks that as many bytes follow. */
   #length(): number {
-    this.#varint();
-    if (this.#high !== 0 || this.#low > this.#end - this.position) {
+    const length = this.int64();
+    if (length < 0 || length > this.#end - this.position) {
       throw new DecodeError("unexpected end of message");
     }
-    return this.#low;
+    return length;
   }
 
-  #varint(): void {
+  /**
+   * Reads a varint of up to four bytes, which needs only small-integer arithmetic. If the varint is
+   * longer or truncated, consumes nothing and returns -1.
+   */
+  #short(): number {
+    const bytes = this.#bytes;
+    let position = this.position;
+    let value = 0;
+    for (let shift = 0; shift < 28 && position < this.#end; shift += 7) {
+      const byte = bytes[position++]!;
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) {
+        this.position = position;
+        return value;
+      }
+    }
+    return -1;
+  }
+
+  /** Reads a 64-bit varint into `low` and `high`, without allocating a bigint. */
+  varint(): void {
     const bytes = this.#bytes;
     const end = this.#end;
     let position = this.position;
@@ -335,8 +356,8 @@ export class Reader {
       }
       if (byte < 0x80) {
         this.position = position;
-        this.#low = low >>> 0;
-        this.#high = high >>> 0;
+        this.low = low >>> 0;
+        this.high = high >>> 0;
         return;
       }
     }
@@ -363,11 +384,7 @@ export class Writer {
   }
 
   uint32(value: number): void {
-    while (value > 0x7f) {
-      this.buffer[this.position++] = (value & 0x7f) | 0x80;
-      value >>>= 7;
-    }
-    this.buffer[this.position++] = value;
+    this.position = writeCounter(this.buffer, this.position, value);
   }
 
   /** Writes a counter or an int32. Negative numbers take ten bytes. */
@@ -377,12 +394,11 @@ export class Writer {
       return;
     }
     assert(Number.isSafeInteger(value), `counter ${value} is not a safe integer`);
-    this.#pair(value >>> 0, Math.floor(value / TWO_32) >>> 0);
+    this.position = writePair(this.buffer, this.position, value, Math.floor(value / TWO_32));
   }
 
   bigInt(value: bigint): void {
-    const unsigned = BigInt.asUintN(64, value);
-    this.#pair(Number(unsigned & 0xffffffffn), Number(unsigned >> 32n));
+    this.position = writeBigInt(this.buffer, this.position, value);
   }
 
   bytes(value: Uint8Array): void {
@@ -398,59 +414,11 @@ export class Writer {
     const bytes = utf8Encoder.encode(value);
     this.bytes(bytes);
   }
-
-  #pair(low: number, high: number): void {
-    while (high !== 0) {
-      this.buffer[this.position++] = (low & 0x7f) | 0x80;
-      low = ((low >>> 7) | (high << 25)) >>> 0;
-      high >>>= 7;
-    }
-    this.uint32(low);
-  }
-}
-
-export function varintSize(value: number): number {
-  return value < 0x80
-    ? 1
-    : value < 0x4000
-      ? 2
-      : value < 0x20_0000
-        ? 3
-        : value < 0x1000_0000
-          ? 4
-          : 5;
-}
-
-/**
- * Returns the varint size of `value`. This function runs for every entry and record written, so it
- * uses thresholds instead of a loop.
- */
-export function int64Size(value: number): number {
-  if (value < 0x80) return value < 0 ? 10 : 1;
-  if (value < 0x4000) return 2;
-  if (value < 0x20_0000) return 3;
-  if (value < 0x1000_0000) return 4;
-  if (value < 0x8_0000_0000) return 5;
-  if (value < 0x400_0000_0000) return 6;
-  if (value < 0x2_0000_0000_0000) return 7;
-  if (value < 2 ** 56) return 8;
-  return value < 2 ** 63 ? 9 : 10;
-}
-
-export function bigintSize(value: bigint): number {
-  if (value >= 0n && value < 0x80n) return 1;
-  let unsigned = BigInt.asUintN(64, value);
-  let size = 1;
-  while (unsigned >= 0x80n) {
-    unsigned >>= 7n;
-    size++;
-  }
-  return size;
 }
 
 /** Returns the encoded size of a length prefix plus `length` bytes. */
 export function lengthDelimited(length: number): number {
-  return varintSize(length) + length;
+  return int64Size(length) + length;
 }
 
 export function utf8Length(text: string): number {

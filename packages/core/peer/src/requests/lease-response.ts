@@ -4,7 +4,7 @@
  */
 
 import { concatBytes } from "@kvorum/base";
-import { etcdserverpb, Reader, varintSize, Writer } from "@kvorum/proto";
+import { etcdserverpb, int64Size, Reader, Writer } from "@kvorum/proto";
 import { PeerLease } from "../requests-port.ts";
 
 /** Tag of `LeaseInternalResponse.LeaseTimeToLiveResponse`. */
@@ -21,7 +21,7 @@ export function encodeLeaseHead({ id, ttl, grantedTtl, packedKeys }: PeerLease):
     grantedTTL: grantedTtl,
   });
   const length = fields.length + packedKeys.length;
-  const prefix = new Writer(1 + varintSize(length));
+  const prefix = new Writer(1 + int64Size(length));
   prefix.uint32(RESPONSE);
   prefix.uint32(length);
   return concatBytes([prefix.finish(), fields]);

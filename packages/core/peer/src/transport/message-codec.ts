@@ -10,7 +10,7 @@
  * 2^53, which never occur in a valid message. Byte fields are views of the input.
  */
 
-import { DecodeError, int64Size, raftpb, varintSize } from "@kvorum/proto";
+import { DecodeError, int64Size, raftpb } from "@kvorum/proto";
 import type { OutputBuffer } from "./output-buffer.ts";
 
 const { MessageType } = raftpb;
@@ -24,7 +24,7 @@ const ENTRY_FIELDS_BYTES = 48;
 export function entrySize(entry: raftpb.Entry): number {
   const data = entry.Data;
   const size = 3 + int64Size(entry.Type) + int64Size(entry.Term) + int64Size(entry.Index);
-  return data === null ? size : size + 1 + varintSize(data.length) + data.length;
+  return data === null ? size : size + 1 + int64Size(data.length) + data.length;
 }
 
 export function writeEntry(entry: raftpb.Entry, output: OutputBuffer): void {

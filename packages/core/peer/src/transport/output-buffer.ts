@@ -11,7 +11,8 @@
  * one pass and one buffer.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, writeUint32 } from "@kvorum/base";
+import { writeBigInt, writeCounter } from "@kvorum/proto";
 import type { DirectWriter } from "./socket-io.ts";
 
 const CHUNK_HEAD_BYTES = 10;
@@ -121,55 +122,18 @@ export class OutputBuffer {
   }
 
   uint64At(offset: number, value: number): void {
-    const bytes = this.bytes;
-    const low = value >>> 0;
-    if (value < TWO_32) {
-      bytes[offset] = 0;
-      bytes[offset + 1] = 0;
-      bytes[offset + 2] = 0;
-      bytes[offset + 3] = 0;
-    } else {
-      const high = Math.floor(value / TWO_32);
-      bytes[offset] = high >>> 24;
-      bytes[offset + 1] = (high >>> 16) & 255;
-      bytes[offset + 2] = (high >>> 8) & 255;
-      bytes[offset + 3] = high & 255;
-    }
-    bytes[offset + 4] = low >>> 24;
-    bytes[offset + 5] = (low >>> 16) & 255;
-    bytes[offset + 6] = (low >>> 8) & 255;
-    bytes[offset + 7] = low & 255;
+    writeUint32(this.bytes, offset, Math.floor(value / TWO_32));
+    writeUint32(this.bytes, offset + 4, value >>> 0);
   }
 
   /** Writes a non-negative safe integer as a varint of at most eight bytes. */
   varint(value: number): void {
-    const bytes = this.bytes;
-    let offset = this.length;
-    while (value >= TWO_32) {
-      bytes[offset++] = (value % 128) | 0x80;
-      value = Math.floor(value / 128);
-    }
-    while (value > 0x7f) {
-      bytes[offset++] = (value & 0x7f) | 0x80;
-      value >>>= 7;
-    }
-    bytes[offset++] = value;
-    this.length = offset;
+    this.length = writeCounter(this.bytes, this.length, value);
   }
 
   /** Writes a 64-bit ID as a varint of at most ten bytes. */
   bigVarint(value: bigint): void {
-    let low = Number(value & 0xffffffffn);
-    let high = Number(value >> 32n);
-    const bytes = this.bytes;
-    let offset = this.length;
-    while (high !== 0) {
-      bytes[offset++] = (low & 0x7f) | 0x80;
-      low = ((low >>> 7) | (high << 25)) >>> 0;
-      high >>>= 7;
-    }
-    this.length = offset;
-    this.varint(low);
+    this.length = writeBigInt(this.bytes, this.length, value);
   }
 
   append(value: Uint8Array): void {

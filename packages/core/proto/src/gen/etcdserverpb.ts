@@ -1,7 +1,7 @@
 // Generated from proto/etcdserverpb.proto by scripts/generate.mjs. Do not edit.
 
 import { EMPTY_BYTES } from "@kvorum/base";
-import { type Init, type MethodDescriptor, bigintSize, int64Size, lengthDelimited, utf8Length, varintSize, MessageDescriptor, Reader, Writer } from "../wire.ts";
+import { type Init, type MethodDescriptor, bigintSize, int64Size, lengthDelimited, utf8Length, MessageDescriptor, Reader, Writer } from "../wire.ts";
 import * as authpb from "./authpb.ts";
 import * as membershippb from "./membershippb.ts";
 import * as mvccpb from "./mvccpb.ts";
@@ -1116,7 +1116,7 @@ export function decodeHashKVResponse(bytes: Uint8Array): HashKVResponse {
 export function sizeHashKVResponse(m: Init<HashKVResponse>): number {
   let size = 0;
   if (m.header !== undefined && m.header !== null) size += 1 + lengthDelimited(sizeResponseHeader(m.header));
-  if (m.hash !== undefined && m.hash !== 0) size += 1 + varintSize(m.hash);
+  if (m.hash !== undefined && m.hash !== 0) size += 1 + int64Size(m.hash);
   if (m.compactRevision !== undefined && m.compactRevision !== 0) size += 1 + int64Size(m.compactRevision);
   if (m.hashRevision !== undefined && m.hashRevision !== 0) size += 1 + int64Size(m.hashRevision);
   return size;
@@ -1169,7 +1169,7 @@ export function decodeHashResponse(bytes: Uint8Array): HashResponse {
 export function sizeHashResponse(m: Init<HashResponse>): number {
   let size = 0;
   if (m.header !== undefined && m.header !== null) size += 1 + lengthDelimited(sizeResponseHeader(m.header));
-  if (m.hash !== undefined && m.hash !== 0) size += 1 + varintSize(m.hash);
+  if (m.hash !== undefined && m.hash !== 0) size += 1 + int64Size(m.hash);
   return size;
 }
 

@@ -1,6 +1,6 @@
 // Generated from proto/snappb.proto by scripts/generate.mjs. Do not edit.
 
-import { type Init, lengthDelimited, varintSize, MessageDescriptor, Reader, Writer } from "../wire.ts";
+import { type Init, int64Size, lengthDelimited, MessageDescriptor, Reader, Writer } from "../wire.ts";
 
 export interface snapshot {
   crc: number;
@@ -35,7 +35,7 @@ export function decodesnapshot(bytes: Uint8Array): snapshot {
 
 export function sizesnapshot(m: Init<snapshot>): number {
   let size = 0;
-  size += 1 + varintSize((m.crc ?? 0));
+  size += 1 + int64Size((m.crc ?? 0));
   if (m.data !== undefined && m.data !== null) size += 1 + lengthDelimited(m.data.length);
   return size;
 }

@@ -1,6 +1,6 @@
 // Generated from proto/walpb.proto by scripts/generate.mjs. Do not edit.
 
-import { type Init, int64Size, lengthDelimited, varintSize, MessageDescriptor, Reader, Writer } from "../wire.ts";
+import { type Init, int64Size, lengthDelimited, MessageDescriptor, Reader, Writer } from "../wire.ts";
 import * as raftpb from "./raftpb.ts";
 
 export interface Record {
@@ -41,7 +41,7 @@ export function decodeRecord(bytes: Uint8Array): Record {
 export function sizeRecord(m: Init<Record>): number {
   let size = 0;
   size += 1 + int64Size((m.type ?? 0));
-  size += 1 + varintSize((m.crc ?? 0));
+  size += 1 + int64Size((m.crc ?? 0));
   if (m.data !== undefined && m.data !== null) size += 1 + lengthDelimited(m.data.length);
   return size;
 }

@@ -3,6 +3,8 @@
  * after the content has been written. Intended for messages whose fields can arrive in any order.
  */
 
+import { int64Size, writeBigInt, writeCounter } from "@kvorum/proto";
+
 const INITIAL_BYTES = 256;
 
 export class ProtoBuilder {
@@ -25,22 +27,13 @@ export class ProtoBuilder {
   /** Writes an unsigned integer below 2^32 as a varint. */
   varint(value: number): void {
     this.#reserve(5);
-    while (value > 0x7f) {
-      this.#bytes[this.#length++] = (value & 0x7f) | 0x80;
-      value >>>= 7;
-    }
-    this.#bytes[this.#length++] = value;
+    this.#length = writeCounter(this.#bytes, this.#length, value);
   }
 
   /** Writes a 64-bit integer as a varint. Negative values use two's complement. */
   bigint(value: bigint): void {
-    let rest = BigInt.asUintN(64, value);
     this.#reserve(10);
-    while (rest > 0x7fn) {
-      this.#bytes[this.#length++] = Number(rest & 0x7fn) | 0x80;
-      rest >>= 7n;
-    }
-    this.#bytes[this.#length++] = Number(rest);
+    this.#length = writeBigInt(this.#bytes, this.#length, value);
   }
 
   /** Writes a length prefix followed by `bytes`. */
@@ -64,15 +57,12 @@ export class ProtoBuilder {
   closeLength(mark: number): void {
     const start = mark + 1;
     const size = this.#length - start;
-    let lengthBytes = 1;
-    for (let rest = size; rest > 0x7f; rest = Math.floor(rest / 0x80)) lengthBytes++;
+    const lengthBytes = int64Size(size);
     if (lengthBytes > 1) {
       this.#reserve(lengthBytes - 1);
       this.#bytes.copyWithin(mark + lengthBytes, start, this.#length);
     }
-    this.#length = mark;
-    this.varint(size);
-    this.#length = mark + lengthBytes + size;
+    this.#length = writeCounter(this.#bytes, mark, size) + size;
   }
 
   #reserve(count: number): void {

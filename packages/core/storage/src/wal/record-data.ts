@@ -7,127 +7,67 @@
  * omitted when zero (3.7). Anything else yields null, which the caller treats as corruption.
  */
 
-import { DecodeError, raftpb, walpb } from "@kvorum/proto";
+import { EMPTY_BYTES } from "@kvorum/base";
+import { DecodeError, Reader, raftpb, walpb } from "@kvorum/proto";
 
-const TWO_32 = 0x1_0000_0000;
+/** A single instance suffices because parsing is synchronous. */
+const reader = new Reader(EMPTY_BYTES);
 
-/** A cursor over one record's data. A single instance suffices because parsing is synchronous. */
-class Fields {
-  #bytes: Uint8Array = new Uint8Array(0);
-  #position = 0;
-  /** Low and high 32 bits of the last varint, unsigned. */
-  low = 0;
-  high = 0;
-
-  begin(bytes: Uint8Array): void {
-    this.#bytes = bytes;
-    this.#position = 0;
-  }
-
-  get isAtEnd(): boolean {
-    return this.#position === this.#bytes.length;
-  }
-
-  /** Consumes the next byte if it equals `tag`, and returns whether it did. */
-  has(tag: number): boolean {
-    if (this.#bytes[this.#position] !== tag) return false;
-    this.#position++;
-    return true;
-  }
-
-  varint(): boolean {
-    const bytes = this.#bytes;
-    let low = 0;
-    let high = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      const byte = bytes[this.#position++];
-      if (byte === undefined) return false;
-      const bits = byte & 0x7f;
-      if (shift < 28) low |= bits << shift;
-      else if (shift === 28) {
-        low |= bits << 28;
-        high = bits >>> 4;
-      } else if (shift === 63 && byte > 1) return false;
-      else high |= bits << (shift - 32);
-      if (byte < 0x80) {
-        this.low = low >>> 0;
-        this.high = high >>> 0;
-        return true;
-      }
-    }
-    return false;
-  }
-
-  /**
-   * Reads the counter after `tag`. Returns 0 if the tag is absent, and -1 if the value is not a
-   * safe integer.
-   */
-  counter(tag: number): number {
-    if (!this.has(tag)) return 0;
-    if (!this.varint() || this.high >= 0x20_0000) return -1;
-    return this.high * TWO_32 + this.low;
-  }
-
-  /**
-   * Reads the remaining data as one bytes field. Returns a view of the field, or null if the field
-   * is malformed.
-   */
-  lastBytes(): Uint8Array | null {
-    const bytes = this.#bytes;
-    if (!this.varint() || this.high !== 0) return null;
-    const start = this.#position;
-    if (start + this.low !== bytes.length) return null;
-    this.#position = bytes.length;
-    return new Uint8Array(bytes.buffer, bytes.byteOffset + start, this.low);
-  }
-
-  /** Whether the remainder is exactly one bytes field. */
-  skipsLastBytes(): boolean {
-    if (!this.varint() || this.high !== 0) return false;
-    return this.#position + this.low === this.#bytes.length;
+/** Runs `read`, which must consume all of `data`. */
+function strictly<T>(data: Uint8Array, read: (data: Uint8Array) => T | null): T | null {
+  reader.reset(data, 0, data.length);
+  try {
+    return reader.finished(data.length, read(data));
+  } catch (error) {
+    if (error instanceof DecodeError) return null;
+    throw error;
   }
 }
 
-const fields = new Fields();
+/** Consumes the next byte if it equals `tag`, and returns whether it did. */
+function has(data: Uint8Array, tag: number): boolean {
+  if (data[reader.position] !== tag) return false;
+  reader.position++;
+  return true;
+}
+
+/** Reads the counter after `tag`. Returns 0 if the tag is absent. */
+function counter(data: Uint8Array, tag: number): number {
+  const value = has(data, tag) ? reader.int64() : 0;
+  if (value < 0 || !Number.isSafeInteger(value)) throw new DecodeError("counter exceeds 2^53");
+  return value;
+}
 
 /** Parses an entry. Its data is a view of the input. */
 export function parseEntry(data: Uint8Array): raftpb.Entry | null {
-  fields.begin(data);
-  const type = fields.counter(0x08);
-  const term = fields.counter(0x10);
-  const index = fields.counter(0x18);
-  if (type < 0 || type > 2 || term < 1 || index < 1) return null;
-  let content: Uint8Array | null = null;
-  if (fields.has(0x22)) {
-    content = fields.lastBytes();
-    if (content === null) return null;
-  }
-  if (!fields.isAtEnd) return null;
+  return strictly(data, readEntry);
+}
+
+function readEntry(data: Uint8Array): raftpb.Entry | null {
+  const type = counter(data, 0x08);
+  const term = counter(data, 0x10);
+  const index = counter(data, 0x18);
+  if (type > 2 || term < 1 || index < 1) return null;
+  const content = has(data, 0x22) ? reader.bytes() : null;
   // The only conf change without data is the auto-leave of a joint configuration, which has type 2.
   if (type === raftpb.EntryType.EntryConfChange && content === null) return null;
   return { Type: type, Term: term, Index: index, Data: content };
 }
 
 export function parseHardState(data: Uint8Array): raftpb.HardState | null {
-  fields.begin(data);
-  const term = fields.counter(0x08);
-  let vote = 0n;
-  if (fields.has(0x10)) {
-    if (!fields.varint()) return null;
-    vote = (BigInt(fields.high) << 32n) | BigInt(fields.low);
-  }
-  const commit = fields.counter(0x18);
-  return term < 1 || commit < 0 || !fields.isAtEnd ? null : { term, vote, commit };
+  return strictly(data, () => {
+    const term = counter(data, 0x08);
+    const vote = has(data, 0x10) ? reader.bigUint64() : 0n;
+    const commit = counter(data, 0x18);
+    return term < 1 ? null : { term, vote, commit };
+  });
 }
 
 export function parseSnapshotRecord(data: Uint8Array): walpb.Snapshot | null {
-  fields.begin(data);
-  if (fields.counter(0x08) < 0 || fields.counter(0x10) < 0) return null;
-  if (fields.has(0x1a) ? !fields.skipsLastBytes() : !fields.isAtEnd) return null;
-  try {
+  return strictly(data, () => {
+    counter(data, 0x08);
+    counter(data, 0x10);
+    if (has(data, 0x1a)) reader.bytes();
     return walpb.decodeSnapshot(data);
-  } catch (error) {
-    if (error instanceof DecodeError) return null;
-    throw error;
-  }
+  });
 }

@@ -11,8 +11,9 @@
  * RecordWriter appends frames to one growable buffer, without per-record allocations.
  */
 
-import { assert, crc32cRange } from "@kvorum/base";
-import { int64Size, type raftpb, varintSize, walpb } from "@kvorum/proto";
+import { assert, copyBytes, crc32cRange } from "@kvorum/base";
+import { int64Size, type raftpb, walpb, writeBigInt, writeCounter } from "@kvorum/proto";
+import { putUint32 } from "../bbolt/page.ts";
 import { fastCrc32c } from "../checksum.ts";
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
@@ -22,7 +23,6 @@ export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5
  * takes at most ten bytes.
  */
 const ENTRY_HEAD_BYTES = 48;
-const SMALL_COPY_BYTES = 48;
 const TWO_32 = 0x1_0000_0000;
 
 export class RecordWriter {
@@ -83,7 +83,7 @@ export class RecordWriter {
     const at = this.#frame(RecordType.entry, crc, dataLength);
     const bytes = this.#bytes;
     for (let i = 0; i < headLength; i++) bytes[at + i] = head[i]!;
-    if (data !== null) copyInto(bytes, at + headLength, data);
+    if (data !== null) copyBytes(bytes, at + headLength, data, 0, data.length);
   }
 
   state(state: raftpb.HardState): void {
@@ -91,7 +91,7 @@ export class RecordWriter {
     head[0] = 0x08;
     let length = putVarint(head, 1, state.term);
     head[length] = 0x10;
-    length = putBigVarint(head, length + 1, state.vote);
+    length = writeBigInt(head, length + 1, state.vote);
     head[length] = 0x18;
     length = putVarint(head, length + 1, state.commit);
     const crc = crc32cRange(head, 0, length, this.crc);
@@ -115,7 +115,7 @@ export class RecordWriter {
 
   #data(type: number, data: Uint8Array): void {
     const at = this.#frame(type, fastCrc32c(data, this.crc), data.length);
-    copyInto(this.#bytes, at, data);
+    copyBytes(this.#bytes, at, data, 0, data.length);
   }
 
   /**
@@ -123,8 +123,8 @@ export class RecordWriter {
    * the data field.
    */
   #frame(type: number, crc: number, dataLength: number): number {
-    const fieldLength = dataLength < 0 ? 0 : 1 + varintSize(dataLength) + dataLength;
-    const size = 3 + varintSize(crc) + fieldLength;
+    const fieldLength = dataLength < 0 ? 0 : 1 + int64Size(dataLength) + dataLength;
+    const size = 3 + int64Size(crc) + fieldLength;
     const padding = (8 - (size & 7)) & 7;
     const start = this.#length;
     const end = start + 8 + size + padding;
@@ -157,50 +157,8 @@ export class RecordWriter {
   }
 }
 
-function copyInto(target: Uint8Array, at: number, source: Uint8Array): void {
-  const length = source.length;
-  if (length > SMALL_COPY_BYTES) target.set(source, at);
-  else for (let i = 0; i < length; i++) target[at + i] = source[i]!;
-}
-
-function putUint32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
-
 /** Writes a counter as a varint and returns the offset after it. */
 function putVarint(bytes: Uint8Array, at: number, value: number): number {
-  if (value < 0x80) {
-    assert(value >= 0, "a log record contains a negative number");
-    bytes[at] = value;
-    return at + 1;
-  }
-  if (value >= TWO_32) {
-    assert(Number.isSafeInteger(value), `counter ${value} is not a safe integer`);
-    let size = int64Size(value);
-    while (--size > 0) {
-      bytes[at++] = (value % 0x80) | 0x80;
-      value = Math.floor(value / 0x80);
-    }
-    bytes[at] = value;
-    return at + 1;
-  }
-  while (value > 0x7f) {
-    bytes[at++] = (value & 0x7f) | 0x80;
-    value >>>= 7;
-  }
-  bytes[at] = value;
-  return at + 1;
-}
-
-function putBigVarint(bytes: Uint8Array, at: number, value: bigint): number {
-  let rest = BigInt.asUintN(64, value);
-  while (rest > 0x7fn) {
-    bytes[at++] = Number(rest & 0x7fn) | 0x80;
-    rest >>= 7n;
-  }
-  bytes[at] = Number(rest);
-  return at + 1;
+  assert(value >= 0 && Number.isSafeInteger(value), "a log record contains an invalid counter");
+  return writeCounter(bytes, at, value);
 }

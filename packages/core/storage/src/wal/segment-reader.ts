@@ -17,6 +17,7 @@
  */
 
 import { CorruptionError } from "@kvorum/base";
+import { readUint32 } from "../bbolt/page.ts";
 import { fastCrc32c } from "../checksum.ts";
 import type { OpenFile } from "../file-system.ts";
 import { SECTOR_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
@@ -74,8 +75,8 @@ export class SegmentReader {
       throw this.#torn("unexpected EOF in the length of a record", "the file is longer");
     }
     let at = this.#load(8);
-    const low = uint32(this.#window, at);
-    const high = uint32(this.#window, at + 4);
+    const low = readUint32(this.#window, at);
+    const high = readUint32(this.#window, at + 4);
     if (low === 0 && high === 0) {
       this.#checkEnd(left);
       return false;
@@ -272,12 +273,6 @@ export class SegmentReader {
     }
     return position - at + length === size;
   }
-}
-
-function uint32(bytes: Uint8Array, at: number): number {
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  );
 }
 
 function isZero(bytes: Uint8Array, from: number, to: number): boolean {

@@ -1,9 +1,8 @@
 /** Executes a DeleteRange in the open write (docs/spec/api.md 3.5). */
 
-import { type etcdserverpb, int64Size } from "@kvorum/proto";
+import { type etcdserverpb, int64Size, writeCounter } from "@kvorum/proto";
 import { requestedRange } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import { writeCounter } from "../mvcc/varint.ts";
 import { collectOutput, scanKeys } from "./key-scan.ts";
 import type { SliceBudget } from "./slice-budget.ts";
 

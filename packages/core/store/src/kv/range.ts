@@ -3,12 +3,11 @@
  * `write` splices their stored records into the response. Both are time-sliced.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
-import { type etcdserverpb, int64Size } from "@kvorum/proto";
+import { copyBytes, EMPTY_BYTES } from "@kvorum/base";
+import { type etcdserverpb, int64Size, writeCounter } from "@kvorum/proto";
 import { keyAfter } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import type { ResponseWriter } from "../mvcc/response-writer.ts";
-import { copyBytes, writeCounter } from "../mvcc/varint.ts";
 import { FoundRevision, KVS } from "./found-revision.ts";
 import { joinChunks } from "./join-chunks.ts";
 import { countKeys, scanKeys } from "./key-scan.ts";

@@ -4,9 +4,8 @@
  * from the backend, which reports any corruption.
  */
 
-import { int64Size } from "@kvorum/proto";
+import { int64Size, writeCounter } from "@kvorum/proto";
 import type { RecordCopies } from "../backend-port.ts";
-import { writeCounter } from "../mvcc/varint.ts";
 import { KVS } from "./found-revision.ts";
 
 /** Consecutive records of a response, as plain data. */

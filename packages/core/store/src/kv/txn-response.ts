@@ -3,8 +3,7 @@
  * carries only a revision; the header of a nested transaction is present and empty.
  */
 
-import { int64Size } from "@kvorum/proto";
-import { writeCounter } from "../mvcc/varint.ts";
+import { int64Size, writeCounter } from "@kvorum/proto";
 
 /** Tags of ResponseOp. */
 export const OP_RANGE = 0x0a;

@@ -7,7 +7,7 @@
  * which no InternalRaftRequest has.
  */
 
-import { bytesToLatin1 } from "@kvorum/base";
+import { bytesToLatin1, EMPTY_BYTES } from "@kvorum/base";
 import { DecodeError, etcdserverpb, Reader } from "@kvorum/proto";
 import type { PutFields } from "../mvcc/mvcc-store.ts";
 import { HEADER_FIELD } from "./request-fields.ts";
@@ -27,6 +27,9 @@ export interface Caller {
 
 const NO_CALLER: Caller = { username: "", authRevision: 0 };
 
+/** A single instance suffices because parsing is synchronous. */
+const reader = new Reader(EMPTY_BYTES);
+
 /** A reusable entry parser. Its fields are valid until the next `parse`. */
 export class EntryParser {
   bytes: Uint8Array = new Uint8Array(0);
@@ -45,9 +48,6 @@ export class EntryParser {
    */
   #callerBytes: Uint8Array = new Uint8Array(0);
   #lastCaller: Caller = NO_CALLER;
-  #position = 0;
-  #low = 0;
-  #high = 0;
 
   /** The request id: field 1 if present, otherwise the header's id. */
   get requestId(): bigint {
@@ -66,31 +66,26 @@ export class EntryParser {
     this.field = 0;
     this.caller = NO_CALLER;
     this.#idWords[0] = this.#idWords[1] = 0;
-    this.#position = 0;
+    reader.reset(bytes, 0, bytes.length);
     let ownIdLow = 0;
     let ownIdHigh = 0;
-    while (this.#position < bytes.length) {
-      this.#varint(bytes.length);
-      const tag = this.#low;
+    while (reader.position < bytes.length) {
+      const tag = reader.uint32();
       const wireType = tag & 7;
       if (tag === ID_TAG) {
-        this.#varint(bytes.length);
-        ownIdLow = this.#low;
-        ownIdHigh = this.#high;
+        reader.varint();
+        ownIdLow = reader.low;
+        ownIdHigh = reader.high;
         continue;
       }
       if (wireType === 0) {
-        this.#varint(bytes.length);
+        reader.varint();
         continue;
       }
       if (wireType !== 2 || tag < 8) throw new DecodeError(`log entry with tag ${tag}`);
-      this.#varint(bytes.length);
-      const start = this.#position;
-      const end = start + this.#low;
-      if (this.#high !== 0 || end > bytes.length) {
-        throw new DecodeError("unexpected end of log entry");
-      }
-      this.#position = end;
+      const end = reader.packedEnd();
+      const start = reader.position;
+      reader.position = end;
       const field = tag >>> 3;
       if (field === HEADER_FIELD) this.#header(start, end);
       else if (tag === V2_METHOD_TAG) {
@@ -115,22 +110,19 @@ export class EntryParser {
   #header(start: number, end: number): void {
     const bytes = this.bytes;
     if (bytes[start] === ID_TAG) {
-      const after = this.#position;
-      this.#position = start + 1;
-      this.#varint(end);
-      const callerStart = this.#position;
-      this.#position = after;
+      reader.reset(bytes, start + 1, end);
+      reader.varint();
+      const { low, high, position: callerStart } = reader;
+      reader.reset(bytes, end, bytes.length);
       // Fast path. Without auth, the header holds only the id. With auth, the caller is often the
       // same as in the previous entry.
       const isKnown = callerStart === end || this.#isLastCaller(callerStart, end);
       if (isKnown) {
-        this.#idWords[0] = this.#low;
-        this.#idWords[1] = this.#high;
+        this.#idWords[0] = low;
+        this.#idWords[1] = high;
         if (callerStart < end) this.caller = this.#lastCaller;
         return;
       }
-      const low = this.#low;
-      const high = this.#high;
       const caller = this.#decodeHeader(start, end);
       // A second id field would override the first, so such a header is never cached.
       if (caller === NO_CALLER || this.#idWords[0] !== low || this.#idWords[1] !== high) return;
@@ -158,30 +150,6 @@ export class EntryParser {
     for (let i = 0; i < last.length; i++) if (bytes[start + i] !== last[i]) return false;
     return true;
   }
-
-  #varint(end: number): void {
-    const bytes = this.bytes;
-    let low = 0;
-    let high = 0;
-    let position = this.#position;
-    for (let shift = 0; shift < 70; shift += 7) {
-      if (position >= end) throw new DecodeError("unexpected end of log entry");
-      const byte = bytes[position++]!;
-      const bits = byte & 0x7f;
-      if (shift < 28) low |= bits << shift;
-      else if (shift === 28) {
-        low |= bits << 28;
-        high = bits >>> 4;
-      } else high |= bits << (shift - 32);
-      if (byte < 0x80) {
-        this.#position = position;
-        this.#low = low >>> 0;
-        this.#high = high >>> 0;
-        return;
-      }
-    }
-    throw new DecodeError("varint of a log entry overflows 64 bits");
-  }
 }
 
 /** Tags of PutRequest. */
@@ -202,63 +170,25 @@ export function parsePut(bytes: Uint8Array, start: number, end: number, put: Put
   put.keyStart = put.keyEnd = put.valueStart = put.valueEnd = start;
   put.leaseLow = put.leaseHigh = 0;
   put.wantsPrevious = put.ignoresValue = put.ignoresLease = false;
-  let position = start;
-  while (position < end) {
-    const tag = bytes[position]!;
-    if (tag !== KEY && tag !== VALUE) {
-      // Most puts have only a key and a value. Other fields are rare, so they are parsed by the
-      // slower generic reader.
-      parsePutRest(bytes, position, end, put);
-      return;
-    }
-    // Lengths up to 2^28 fit in four bytes. Longer messages are rejected elsewhere.
-    let length = 0;
-    let shift = 0;
-    for (;;) {
-      position++;
-      if (position >= end || shift > 21) throw new DecodeError("unexpected end of message");
-      const byte = bytes[position]!;
-      length |= (byte & 0x7f) << shift;
-      if (byte < 0x80) break;
-      shift += 7;
-    }
-    position++;
-    if (length > end - position) throw new DecodeError("unexpected end of message");
-    if (tag === KEY) {
-      put.keyStart = position;
-      put.keyEnd = position + length;
-    } else {
-      put.valueStart = position;
-      put.valueEnd = position + length;
-    }
-    position += length;
-  }
-}
-
-function parsePutRest(bytes: Uint8Array, start: number, end: number, put: PutFields): void {
-  const reader = new Reader(end === bytes.length ? bytes : bytes.subarray(0, end));
-  reader.position = start;
+  reader.reset(bytes, start, end);
   while (reader.position < end) {
     const tag = reader.tag();
     switch (tag) {
-      case KEY: {
-        const key = reader.bytes();
-        put.keyEnd = reader.position;
-        put.keyStart = reader.position - key.length;
+      case KEY:
+        put.keyEnd = reader.packedEnd();
+        put.keyStart = reader.position;
+        reader.position = put.keyEnd;
         break;
-      }
-      case VALUE: {
-        const value = reader.bytes();
-        put.valueEnd = reader.position;
-        put.valueStart = reader.position - value.length;
+      case VALUE:
+        put.valueEnd = reader.packedEnd();
+        put.valueStart = reader.position;
+        reader.position = put.valueEnd;
         break;
-      }
-      case LEASE: {
-        const lease = reader.bigInt64();
-        put.leaseLow = Number(BigInt.asIntN(32, lease));
-        put.leaseHigh = Number(BigInt.asIntN(32, lease >> 32n));
+      case LEASE:
+        reader.varint();
+        put.leaseLow = reader.low | 0;
+        put.leaseHigh = reader.high | 0;
         break;
-      }
       case PREV_KV:
         put.wantsPrevious = reader.bool();
         break;

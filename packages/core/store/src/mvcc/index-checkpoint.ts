@@ -33,16 +33,17 @@ import {
   type Crc32c,
   compareBytes,
   concatBytes,
+  copyBytes,
   EMPTY_BYTES,
   readUint32,
   utf8ToBytes,
   writeUint32,
 } from "@kvorum/base";
+import { DecodeError, Reader, writeCounter, writePair } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CHECKPOINT_PAGE_BYTES } from "./limits.ts";
 import { decodeUint64, encodeUint64 } from "./revision-key.ts";
-import { copyBytes, writeCounter, writePair } from "./varint.ts";
 
 const HEADER_KEY = utf8ToBytes("index");
 const MAGIC = 0x4b564958;
@@ -309,8 +310,7 @@ class PageReader {
   keysCount = 0;
   readonly #index: KeyIndex;
   readonly #compactRevision: number;
-  #bytes: Uint8Array = EMPTY_BYTES;
-  #position = 0;
+  readonly #reader = new Reader(EMPTY_BYTES);
   #end = 0;
   /** The last key added. The buffer is reused for the next key. */
   #key: Uint8Array = new Uint8Array(1024);
@@ -332,18 +332,26 @@ class PageReader {
     this.#end = page.length - 4;
     if (this.#end < 0) return false;
     if (crc32c(page.subarray(0, this.#end)) !== readUint32(page, this.#end)) return false;
-    this.#bytes = page;
-    this.#position = 0;
+    this.#reader.reset(page, 0, this.#end);
+    try {
+      return this.#readKeys(page);
+    } catch (error) {
+      if (error instanceof DecodeError) return false;
+      throw error;
+    }
+  }
+
+  #readKeys(page: Uint8Array): boolean {
     let isFirst = true;
-    while (this.#position < this.#end) {
-      const shared = this.#counter();
-      const length = this.#counter();
-      if (shared > this.#keyLength || length > this.#end - this.#position) return false;
-      const restStart = this.#position;
-      this.#position += length;
+    while (this.#reader.position < this.#end) {
+      const shared = this.#reader.int64();
+      const restEnd = this.#reader.packedEnd();
+      if (shared < 0 || shared > this.#keyLength) return false;
+      const restStart = this.#reader.position;
+      this.#reader.position = restEnd;
       // Detect pages from different writers: each page must continue where the previous one ended.
       if (isFirst && this.keysCount > 0) {
-        const first = page.subarray(restStart, this.#position);
+        const first = page.subarray(restStart, restEnd);
         const order = compareBytes(first, this.#key.subarray(0, this.#keyLength));
         if (this.#openId < 0 ? order <= 0 : order !== 0) return false;
         if (this.#openId >= 0) {
@@ -352,44 +360,37 @@ class PageReader {
         }
       } else if (this.#openId >= 0) return false;
       isFirst = false;
-      this.#keyLength = shared + length;
+      this.#keyLength = shared + restEnd - restStart;
       this.#reserveKey(this.#keyLength);
-      copyBytes(this.#key, shared, page, restStart, this.#position);
+      copyBytes(this.#key, shared, page, restStart, restEnd);
       this.#addKey(this.#keyLength);
     }
-    return this.#position === this.#end;
+    return true;
   }
 
   #addKey(keyLength: number): void {
     const index = this.#index;
     const id = index.append(this.#key, 0, keyLength);
     this.keysCount++;
-    const flags = this.#bytes[this.#position++]!;
+    const flags = this.#reader.uint32();
     if ((flags & HAS_HISTORY) !== 0) {
-      for (let left = this.#counter(); left > 0 && this.#position < this.#end; left--) {
-        const main = this.#counter();
-        const sub = this.#counter();
+      for (let left = this.#reader.int64(); left > 0; left--) {
+        const main = this.#reader.int64();
+        const sub = this.#reader.int64();
         // For older revisions, the index records only whether they are tombstones.
         index.set(id, main, sub >>> 1, 0, (sub & 1) === 0 ? 1 : 0, 0, 0);
       }
     }
-    const main = this.#counter();
-    const sub = (flags & HAS_SUB) === 0 ? 0 : this.#counter();
-    const version = this.#counter();
-    const createRevision = version === 0 ? 0 : main - this.#counter();
+    const main = this.#reader.int64();
+    const sub = (flags & HAS_SUB) === 0 ? 0 : this.#reader.int64();
+    const version = this.#reader.int64();
+    const createRevision = version === 0 ? 0 : main - this.#reader.int64();
     let low = 0;
     let high = 0;
     if ((flags & HAS_LEASE) !== 0) {
-      for (let shift = 0; shift < 70; shift += 7) {
-        const byte = this.#bytes[this.#position++]!;
-        const bits = byte & 0x7f;
-        if (shift < 28) low |= bits << shift;
-        else if (shift === 28) {
-          low |= bits << 28;
-          high = bits >>> 4;
-        } else high |= bits << (shift - 32);
-        if (byte < 0x80) break;
-      }
+      this.#reader.varint();
+      low = this.#reader.low | 0;
+      high = this.#reader.high | 0;
     }
     index.set(id, main, sub, createRevision, version, low, high);
     if ((flags & IS_CONTINUED) !== 0) {
@@ -401,34 +402,15 @@ class PageReader {
   /** Adds more of the last key's older revisions. */
   #resume(): void {
     const id = this.#openId;
-    const flags = this.#bytes[this.#position++]!;
-    for (let left = this.#counter(); left > 0 && this.#position < this.#end; left--) {
-      const main = this.#counter();
-      const sub = this.#counter();
+    const flags = this.#reader.uint32();
+    for (let left = this.#reader.int64(); left > 0; left--) {
+      const main = this.#reader.int64();
+      const sub = this.#reader.int64();
       this.#oldest = this.#index.addOlder(id, this.#oldest, main, sub >>> 1, (sub & 1) !== 0);
     }
     if ((flags & IS_CONTINUED) !== 0) return;
     this.#openId = -1;
     this.#index.prune(id, this.#compactRevision);
-  }
-
-  /**
-   * Reads a varint. If a corrupt page causes a read past the page's end, this method returns
-   * garbage but still terminates.
-   */
-  #counter(): number {
-    const bytes = this.#bytes;
-    let byte = bytes[this.#position++]!;
-    if (byte < 0x80) return byte;
-    let value = byte & 0x7f;
-    let scale = 0x80;
-    while (scale < 2 ** 53) {
-      byte = bytes[this.#position++]!;
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) break;
-      scale *= 0x80;
-    }
-    return value;
   }
 
   #reserveKey(length: number): void {

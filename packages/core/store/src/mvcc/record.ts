@@ -8,10 +8,9 @@
  * without allocating an object per record.
  */
 
-import { CorruptionError } from "@kvorum/base";
-import { int64Size } from "@kvorum/proto";
+import { CorruptionError, copyBytes } from "@kvorum/base";
+import { DecodeError, int64Size, pairSize, Reader, writeCounter, writePair } from "@kvorum/proto";
 import type { ByteSlab } from "./byte-slab.ts";
-import { copyBytes, pairSize, writeCounter, writePair } from "./varint.ts";
 
 /** Parses a record in place. Reusable: its fields are valid until the next `read`. */
 export class RecordReader {
@@ -25,7 +24,7 @@ export class RecordReader {
   valueEnd = 0;
   leaseLow = 0;
   leaseHigh = 0;
-  #position = 0;
+  readonly #reader = new Reader(this.bytes);
 
   /** @throws CorruptionError if the bytes are not a valid record. */
   read(bytes: Uint8Array): void {
@@ -34,30 +33,41 @@ export class RecordReader {
     this.valueStart = this.valueEnd = 0;
     this.createRevision = this.modRevision = this.version = 0;
     this.leaseLow = this.leaseHigh = 0;
-    this.#position = 0;
-    while (this.#position < bytes.length) {
-      switch (bytes[this.#position++]) {
+    try {
+      this.#readFields(bytes);
+    } catch (error) {
+      throw error instanceof DecodeError ? malformed() : error;
+    }
+  }
+
+  #readFields(bytes: Uint8Array): void {
+    const reader = this.#reader;
+    reader.reset(bytes, 0, bytes.length);
+    while (reader.position < bytes.length) {
+      switch (bytes[reader.position++]) {
         case 0x0a:
-          this.keyEnd = this.#length();
-          this.keyStart = this.#position;
-          this.#position = this.keyEnd;
+          this.keyEnd = reader.packedEnd();
+          this.keyStart = reader.position;
+          reader.position = this.keyEnd;
           break;
         case 0x10:
-          this.createRevision = this.#counter();
+          this.createRevision = readCounter(reader);
           break;
         case 0x18:
-          this.modRevision = this.#counter();
+          this.modRevision = readCounter(reader);
           break;
         case 0x20:
-          this.version = this.#counter();
+          this.version = readCounter(reader);
           break;
         case 0x2a:
-          this.valueEnd = this.#length();
-          this.valueStart = this.#position;
-          this.#position = this.valueEnd;
+          this.valueEnd = reader.packedEnd();
+          this.valueStart = reader.position;
+          reader.position = this.valueEnd;
           break;
         case 0x30:
-          this.#pair();
+          reader.varint();
+          this.leaseLow = reader.low | 0;
+          this.leaseHigh = reader.high | 0;
           break;
         default:
           throw malformed();
@@ -69,53 +79,12 @@ export class RecordReader {
     if ((this.leaseLow | this.leaseHigh) === 0) return 0n;
     return (BigInt(this.leaseHigh) << 32n) | BigInt(this.leaseLow >>> 0);
   }
+}
 
-  /**
-   * Reads a length prefix and returns the field's end offset. Leaves the position at the field's
-   * start.
-   */
-  #length(): number {
-    const length = this.#counter();
-    const end = this.#position + length;
-    if (end > this.bytes.length) throw malformed();
-    return end;
-  }
-
-  #counter(): number {
-    const bytes = this.bytes;
-    let value = 0;
-    let scale = 1;
-    for (let i = 0; i < 8; i++) {
-      const byte = bytes[this.#position++];
-      if (byte === undefined) throw malformed();
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) return value;
-      scale *= 0x80;
-    }
-    throw malformed();
-  }
-
-  #pair(): void {
-    const bytes = this.bytes;
-    let low = 0;
-    let high = 0;
-    for (let shift = 0; shift < 70; shift += 7) {
-      const byte = bytes[this.#position++];
-      if (byte === undefined) throw malformed();
-      const bits = byte & 0x7f;
-      if (shift < 28) low |= bits << shift;
-      else if (shift === 28) {
-        low |= bits << 28;
-        high = bits >>> 4;
-      } else high |= bits << (shift - 32);
-      if (byte < 0x80) {
-        this.leaseLow = low;
-        this.leaseHigh = high;
-        return;
-      }
-    }
-    throw malformed();
-  }
+function readCounter(reader: Reader): number {
+  const value = reader.int64();
+  if (value < 0 || value >= 2 ** 56) throw malformed();
+  return value;
 }
 
 function malformed(): CorruptionError {

@@ -3,13 +3,12 @@
  * records costs one copy of its bytes and no list of chunks.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
-import { int64Size } from "@kvorum/proto";
+import { copyBytes, EMPTY_BYTES } from "@kvorum/base";
+import { int64Size, writeCounter } from "@kvorum/proto";
 import type { RecordCopies } from "../backend-port.ts";
 import type { ByteSlab } from "./byte-slab.ts";
 import { RESPONSE_COPY_BYTES } from "./limits.ts";
 import { type RecordFields, recordSize, writeRecordAt } from "./record.ts";
-import { copyBytes, writeCounter } from "./varint.ts";
 
 const FIRST_BYTES = 4096;
 

@@ -9,10 +9,9 @@
  * copied.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, copyBytes } from "@kvorum/base";
 import type { HistoryEvent, HistoryReader } from "../interfaces.ts";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
-import { copyBytes } from "../mvcc/varint.ts";
 import {
   type EventParts,
   EventScratch,

@@ -4,9 +4,8 @@
  * is appended to it.
  */
 
-import { assert, EMPTY_BYTES } from "@kvorum/base";
-import { int64Size, lengthDelimited, Reader } from "@kvorum/proto";
-import { copyBytes, writeCounter } from "../mvcc/varint.ts";
+import { assert, copyBytes, EMPTY_BYTES } from "@kvorum/base";
+import { int64Size, lengthDelimited, Reader, writeCounter } from "@kvorum/proto";
 
 const EVENTS_FIELD = (11 << 3) | 2;
 const TYPE_FIELD = 1 << 3;
