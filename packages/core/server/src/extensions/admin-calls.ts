@@ -7,7 +7,7 @@
 import { bytesToUtf8, GrpcStatus, messageOf, utf8ToBytes } from "@kvorum/base";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { ServedMember } from "../services/served-member.ts";
-import { learnerGate, unary } from "../services/unary.ts";
+import { GatedRoutes, learnerGate } from "../services/unary.ts";
 
 /**
  * Handles an admin call. The handler must validate `request`, because it comes from a client. If
@@ -23,9 +23,7 @@ export function registerAdminCall(
 ): void {
   const respond = async (json: string) =>
     utf8ToBytes(JSON.stringify(await handler(JSON.parse(json))));
-  unary(
-    routes,
-    member,
+  new GatedRoutes(routes, member).unary(
     path,
     bytesToUtf8,
     (json, call) => {

@@ -13,7 +13,7 @@ import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, unary } from "./unary.ts";
+import { failCall, GatedRoutes, orFail } from "./unary.ts";
 
 const service = "/etcdserverpb.Auth";
 
@@ -33,6 +33,7 @@ export function registerAuth(
   member: ServedMember,
   options: AuthServiceOptions,
 ): void {
+  const gated = new GatedRoutes(routes, member, service);
   const { passwords } = options;
 
   /** Users, roles and permissions are cached on the heap. */
@@ -48,7 +49,7 @@ export function registerAuth(
     decode: (bytes: Uint8Array) => Request,
     check: (request: Request, bytes: Uint8Array, call: UnaryCall) => void = () => {},
   ): void =>
-    unary(routes, member, `${service}/${method}`, decode, (request, call, bytes) => {
+    gated.unary(method, decode, (request, call, bytes) => {
       check(request, bytes, call);
       member.proposeCall(field, bytes, call, member.callers.of(call));
     });
@@ -94,20 +95,14 @@ export function registerAuth(
     etcdserverpb.decodeAuthRoleRevokePermissionRequest,
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/AuthStatus`,
-    etcdserverpb.decodeAuthStatusRequest,
-    (_request, call, bytes) => {
-      const caller = member.callers.of(call);
-      // An etcd 3.4 member panics on this entry. Until the cluster version is decided, any member
-      // may run that release.
-      const { cluster } = member.versions;
-      if (cluster === null || speaks34(cluster)) readAuthStatus(member, call);
-      else member.proposeCall(AuthField.STATUS, bytes, call, caller);
-    },
-  );
+  gated.unary("AuthStatus", etcdserverpb.decodeAuthStatusRequest, (_request, call, bytes) => {
+    const caller = member.callers.of(call);
+    // An etcd 3.4 member panics on this entry. Until the cluster version is decided, any member
+    // may run that release.
+    const { cluster } = member.versions;
+    if (cluster === null || speaks34(cluster)) readAuthStatus(member, call);
+    else member.proposeCall(AuthField.STATUS, bytes, call, caller);
+  });
 
   /**
    * Hashes a new password and proposes the change. The entry normally contains only the hash. If
@@ -130,10 +125,8 @@ export function registerAuth(
     );
   };
 
-  unary(
-    routes,
-    member,
-    `${service}/UserAdd`,
+  gated.unary(
+    "UserAdd",
     etcdserverpb.decodeAuthUserAddRequest,
     ({ name, password, options: userOptions }, call, bytes) => {
       checkName({ name });
@@ -151,10 +144,8 @@ export function registerAuth(
     },
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/UserChangePassword`,
+  gated.unary(
+    "UserChangePassword",
     etcdserverpb.decodeAuthUserChangePasswordRequest,
     ({ name, password, hashedPassword }, call) => {
       const propose = (fields: { password?: string; hashedPassword?: string }): void => {
@@ -166,27 +157,17 @@ export function registerAuth(
     },
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/Authenticate`,
-    etcdserverpb.decodeAuthenticateRequest,
-    (request, call) => {
-      if (member.canReadNow) {
-        authenticate(member, request, call, options);
-        return;
-      }
-      // The stored password must reflect all changes made before the call.
-      member.afterReadIndex((error) => {
-        try {
-          if (error !== null) throw error;
-          authenticate(member, request, call, options);
-        } catch (cause) {
-          failCall(member, call, cause);
-        }
-      }, call);
-    },
-  );
+  gated.unary("Authenticate", etcdserverpb.decodeAuthenticateRequest, (request, call) => {
+    if (member.canReadNow) {
+      authenticate(member, request, call, options);
+      return;
+    }
+    // The stored password must reflect all changes made before the call.
+    member.afterReadIndex(
+      orFail(member, call, () => authenticate(member, request, call, options)),
+      call,
+    );
+  });
 }
 
 /** Serves AuthStatus as a linearizable read, without a log entry. */

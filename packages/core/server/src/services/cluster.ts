@@ -19,7 +19,7 @@ import {
 import { promotionCredentials } from "../auth/promotion-credentials.ts";
 import type { AuthServiceOptions } from "./auth.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, unary } from "./unary.ts";
+import { failCall, GatedRoutes, orFail } from "./unary.ts";
 
 const service = "/etcdserverpb.Cluster";
 
@@ -33,6 +33,7 @@ export function registerCluster(
   member: ServedMember,
   { tokenPrefix }: Pick<AuthServiceOptions, "tokenPrefix">,
 ): void {
+  const gated = new GatedRoutes(routes, member, service);
   /** Cluster responses carry no revision. */
   const header = (): Uint8Array => member.headers.field(0, member.appliedTerm);
   const list = (): etcdserverpb.Member[] => [...member.members()];
@@ -49,114 +50,81 @@ export function registerCluster(
     call.onCancel(abort);
   };
 
-  unary(
-    routes,
-    member,
-    `${service}/MemberAdd`,
-    etcdserverpb.decodeMemberAddRequest,
-    (request, call) => {
-      const { isLearner } = request;
-      const peerUrls = checkedUrls(request.peerURLs);
-      member.callers.admin(call);
-      if (member.isReconfigurationStrict) {
-        reject(checkAddMember(member.reconfigurationView(), { isLearner }));
-      }
-      const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
-        createHash("sha1").update(bytes).digest(),
-      );
-      const added = { id, name: "", peerUrls, clientUrls: [], isLearner };
-      const change = {
-        type: isLearner ? ConfChangeAddLearnerNode : ConfChangeAddNode,
-        nodeId: id,
-        context: encodeConfChangeContext({ member: added, isPromote: false }),
-      };
-      propose(change, call, () =>
-        etcdserverpb.encodeMemberAddResponse({
-          member: { ID: id, peerURLs: peerUrls, isLearner },
-          members: list(),
-        }),
-      );
-    },
-  );
+  gated.unary("MemberAdd", etcdserverpb.decodeMemberAddRequest, (request, call) => {
+    const { isLearner } = request;
+    const peerUrls = checkedUrls(request.peerURLs);
+    member.callers.admin(call);
+    if (member.isReconfigurationStrict) {
+      reject(checkAddMember(member.reconfigurationView(), { isLearner }));
+    }
+    const id = deriveMemberId({ peerUrls, addedUnixSeconds: member.wallMs / 1000 }, (bytes) =>
+      createHash("sha1").update(bytes).digest(),
+    );
+    const added = { id, name: "", peerUrls, clientUrls: [], isLearner };
+    const change = {
+      type: isLearner ? ConfChangeAddLearnerNode : ConfChangeAddNode,
+      nodeId: id,
+      context: encodeConfChangeContext({ member: added, isPromote: false }),
+    };
+    propose(change, call, () =>
+      etcdserverpb.encodeMemberAddResponse({
+        member: { ID: id, peerURLs: peerUrls, isLearner },
+        members: list(),
+      }),
+    );
+  });
 
-  unary(
-    routes,
-    member,
-    `${service}/MemberRemove`,
-    etcdserverpb.decodeMemberRemoveRequest,
-    (request, call) => {
-      member.callers.admin(call);
-      reject(
-        member.isReconfigurationStrict
-          ? checkRemoveMember(member.reconfigurationView(), request.ID)
-          : checkLastVoter(member.store.members.list, request.ID),
-      );
-      const change = { type: ConfChangeRemoveNode, nodeId: request.ID, context: null };
-      propose(change, call, () => etcdserverpb.encodeMemberRemoveResponse({ members: list() }));
-    },
-  );
+  gated.unary("MemberRemove", etcdserverpb.decodeMemberRemoveRequest, (request, call) => {
+    member.callers.admin(call);
+    reject(
+      member.isReconfigurationStrict
+        ? checkRemoveMember(member.reconfigurationView(), request.ID)
+        : checkLastVoter(member.store.members.list, request.ID),
+    );
+    const change = { type: ConfChangeRemoveNode, nodeId: request.ID, context: null };
+    propose(change, call, () => etcdserverpb.encodeMemberRemoveResponse({ members: list() }));
+  });
 
-  unary(
-    routes,
-    member,
-    `${service}/MemberUpdate`,
-    etcdserverpb.decodeMemberUpdateRequest,
-    (request, call) => {
-      member.callers.admin(call);
-      const updated = {
-        id: request.ID,
-        name: "",
-        peerUrls: request.peerURLs,
-        clientUrls: [],
-        isLearner: member.store.members.get(request.ID)?.isLearner ?? false,
-      };
-      const change = {
-        type: ConfChangeUpdateNode,
-        nodeId: request.ID,
-        context: encodeConfChangeContext({ member: updated, isPromote: false }),
-      };
-      propose(change, call, () => etcdserverpb.encodeMemberUpdateResponse({ members: list() }));
-    },
-  );
+  gated.unary("MemberUpdate", etcdserverpb.decodeMemberUpdateRequest, (request, call) => {
+    member.callers.admin(call);
+    const updated = {
+      id: request.ID,
+      name: "",
+      peerUrls: request.peerURLs,
+      clientUrls: [],
+      isLearner: member.store.members.get(request.ID)?.isLearner ?? false,
+    };
+    const change = {
+      type: ConfChangeUpdateNode,
+      nodeId: request.ID,
+      context: encodeConfChangeContext({ member: updated, isPromote: false }),
+    };
+    propose(change, call, () => etcdserverpb.encodeMemberUpdateResponse({ members: list() }));
+  });
 
-  unary(
-    routes,
-    member,
-    `${service}/MemberPromote`,
-    etcdserverpb.decodeMemberPromoteRequest,
-    (request, call) => {
-      member.callers.admin(call);
-      member
-        .promote(request.ID, promotionCredentials(member, call, tokenPrefix))
-        .then((members) =>
-          call.respondJoined(
-            header(),
-            etcdserverpb.encodeMemberPromoteResponse({ members: [...members] }),
-          ),
-        )
-        .catch((error: unknown) => failCall(member, call, error));
-    },
-  );
+  gated.unary("MemberPromote", etcdserverpb.decodeMemberPromoteRequest, (request, call) => {
+    member.callers.admin(call);
+    member
+      .promote(request.ID, promotionCredentials(member, call, tokenPrefix))
+      .then((members) =>
+        call.respondJoined(
+          header(),
+          etcdserverpb.encodeMemberPromoteResponse({ members: [...members] }),
+        ),
+      )
+      .catch((error: unknown) => failCall(member, call, error));
+  });
 
-  unary(
-    routes,
-    member,
-    `${service}/MemberList`,
-    etcdserverpb.decodeMemberListRequest,
-    (request, call) => {
-      member.callers.known(call);
-      const respond = (): void =>
-        call.respondJoined(header(), etcdserverpb.encodeMemberListResponse({ members: list() }));
-      if (!request.linearizable || member.canReadNow) {
-        respond();
-        return;
-      }
-      member.afterReadIndex((error) => {
-        if (error === null) respond();
-        else failCall(member, call, error);
-      }, call);
-    },
-  );
+  gated.unary("MemberList", etcdserverpb.decodeMemberListRequest, (request, call) => {
+    member.callers.known(call);
+    const respond = (): void =>
+      call.respondJoined(header(), etcdserverpb.encodeMemberListResponse({ members: list() }));
+    if (!request.linearizable || member.canReadNow) {
+      respond();
+      return;
+    }
+    member.afterReadIndex(orFail(member, call, respond), call);
+  });
 }
 
 function reject(error: RequestError | null): void {

@@ -11,7 +11,7 @@ import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, unary } from "./unary.ts";
+import { failCall, GatedRoutes } from "./unary.ts";
 
 export class ComposedCalls {
   readonly #routes: GrpcRoutes;
@@ -32,7 +32,7 @@ export class ComposedCalls {
     { waitsForLeader = false } = {},
   ): void {
     const parse = (bytes: Uint8Array): Request => decode(bytes.slice());
-    unary(this.#routes, this.#member, path, parse, (request, call, bytes) => {
+    new GatedRoutes(this.#routes, this.#member).unary(path, parse, (request, call, bytes) => {
       const { redirects } = this.#member;
       // Inner calls are never redirected, because an earlier one may have had an effect.
       if (redirects.takes(call, bytes)) return;

@@ -9,9 +9,10 @@ import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, membershippb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, unary } from "./unary.ts";
+import { failCall, GatedRoutes } from "./unary.ts";
 
 export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): void {
+  const gated = new GatedRoutes(routes, member, "/etcdserverpb.Maintenance");
   const { VALIDATE, ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
   const respond = (call: UnaryCall): void => {
@@ -46,47 +47,41 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
     });
   };
 
-  unary(
-    routes,
-    member,
-    "/etcdserverpb.Maintenance/Downgrade",
-    etcdserverpb.decodeDowngradeRequest,
-    ({ action, version }, call) => {
-      member.callers.admin(call);
-      switch (action) {
-        case VALIDATE:
-          validate(version, call, () => respond(call));
-          break;
-        case ENABLE:
-          validate(version, call, (ver) => {
-            propose({ enabled: true, ver }, call, (error) => {
-              if (error === null) respond(call);
-              else failCall(member, call, error);
-            });
+  gated.unary("Downgrade", etcdserverpb.decodeDowngradeRequest, ({ action, version }, call) => {
+    member.callers.admin(call);
+    switch (action) {
+      case VALIDATE:
+        validate(version, call, () => respond(call));
+        break;
+      case ENABLE:
+        validate(version, call, (ver) => {
+          propose({ enabled: true, ver }, call, (error) => {
+            if (error === null) respond(call);
+            else failCall(member, call, error);
           });
-          break;
-        case CANCEL: {
-          // As in etcd 3.6 and later, a request to cancel the downgrade reports success even if it
-          // fails.
-          const settled = (error: RequestError | null): void => {
-            if (error !== null) {
-              member.logger.error("failed to cancel downgrade", { error: error.message });
-            }
-            respond(call);
-          };
-          member.afterReadIndex((error) => {
-            if (error !== null) settled(error);
-            else if (member.store.members.downgradeTarget === null) {
-              settled(new RequestError("NoInflightDowngrade"));
-            } else propose({ enabled: false, ver: "" }, call, settled);
-          });
-          break;
-        }
-        default:
-          throw new RequestError("UnknownMethod");
+        });
+        break;
+      case CANCEL: {
+        // As in etcd 3.6 and later, a request to cancel the downgrade reports success even if it
+        // fails.
+        const settled = (error: RequestError | null): void => {
+          if (error !== null) {
+            member.logger.error("failed to cancel downgrade", { error: error.message });
+          }
+          respond(call);
+        };
+        member.afterReadIndex((error) => {
+          if (error !== null) settled(error);
+          else if (member.store.members.downgradeTarget === null) {
+            settled(new RequestError("NoInflightDowngrade"));
+          } else propose({ enabled: false, ver: "" }, call, settled);
+        });
+        break;
       }
-    },
-  );
+      default:
+        throw new RequestError("UnknownMethod");
+    }
+  });
 }
 
 /**

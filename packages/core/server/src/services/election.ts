@@ -8,7 +8,7 @@ import type { LeaderMonitor } from "./leader-monitor.ts";
 import type { LocalCalls } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
-import { afterTokenAppliedStream, failStream, gateError, streamGate } from "./unary.ts";
+import { afterTokenAppliedStream, GatedRoutes, streamGate } from "./unary.ts";
 
 const service = "/v3electionpb.Election";
 
@@ -21,6 +21,7 @@ export function registerElection(
     longLived,
   }: { composed: ComposedCalls; leaderMonitor: LeaderMonitor; longLived: LongLivedStreams },
 ): void {
+  const gated = new GatedRoutes(routes, member, service);
   composed.unary(
     `${service}/Campaign`,
     pb.decodeCampaignRequest,
@@ -44,23 +45,17 @@ export function registerElection(
     pb.encodeResignResponse({ header: await resign(calls, given(request.leader)) }),
   );
 
-  routes.serverStream(`${service}/Observe`, (bytes, call) => {
-    try {
-      const rejection = gateError(member, call, streamGate);
-      if (rejection !== null) throw rejection;
-      afterTokenAppliedStream(member, call, bytes, (known) => {
-        const { name } = pb.decodeLeaderRequest(known.slice());
-        const calls = composed.callsOf(call, { waitsForLeader: true });
-        leaderMonitor.guard(call, () => calls.end("canceled"));
-        longLived.add(call, () => calls.end("canceled"));
-        composed.settle(
-          call,
-          sendLeaders(call, calls, name).finally(composed.failWhenLost(call, calls, "NoLeader")),
-        );
-      });
-    } catch (error) {
-      failStream(member, call, error);
-    }
+  gated.serverStream("Observe", streamGate, (bytes, call) => {
+    afterTokenAppliedStream(member, call, bytes, (known) => {
+      const { name } = pb.decodeLeaderRequest(known.slice());
+      const calls = composed.callsOf(call, { waitsForLeader: true });
+      leaderMonitor.guard(call, () => calls.end("canceled"));
+      longLived.add(call, () => calls.end("canceled"));
+      composed.settle(
+        call,
+        sendLeaders(call, calls, name).finally(composed.failWhenLost(call, calls, "NoLeader")),
+      );
+    });
   });
 }
 

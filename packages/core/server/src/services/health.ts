@@ -15,7 +15,7 @@ import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { Reader, RequestError } from "@kvorum/proto";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failStream, gateError, streamGate, unary } from "./unary.ts";
+import { GatedRoutes, streamGate } from "./unary.ts";
 
 const service = "/grpc.health.v1.Health";
 const SERVING = new Uint8Array([0x08, 1]);
@@ -65,27 +65,22 @@ export function registerHealth(
   member: ServedMember,
   { health, longLived }: { readonly health: HealthState; readonly longLived: LongLivedStreams },
 ): void {
-  unary(routes, member, `${service}/Check`, decodeService, (name, call) => {
+  const gated = new GatedRoutes(routes, member, service);
+  gated.unary("Check", decodeService, (name, call) => {
     if (name !== "") throw new RequestError("UnknownService");
     call.respond(health.status);
   });
 
   // The response is one map entry. Its key is the empty string and is omitted, and its value is the
   // status.
-  unary(routes, member, `${service}/List`, decodeService, (_name, call) =>
+  gated.unary("List", decodeService, (_name, call) =>
     call.respond(Uint8Array.of(0x0a, 0x04, 0x12, 0x02, ...health.status)),
   );
 
-  routes.serverStream(`${service}/Watch`, (bytes, call) => {
-    try {
-      const rejection = gateError(member, call, streamGate);
-      if (rejection !== null) throw rejection;
-      if (decodeService(bytes) === "") health.watch(call);
-      else call.send(SERVICE_UNKNOWN);
-      longLived.add(call, () => health.unwatch(call));
-    } catch (error) {
-      failStream(member, call, error);
-    }
+  gated.serverStream("Watch", streamGate, (bytes, call) => {
+    if (decodeService(bytes) === "") health.watch(call);
+    else call.send(SERVICE_UNKNOWN);
+    longLived.add(call, () => health.unwatch(call));
   });
 }
 

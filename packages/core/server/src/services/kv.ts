@@ -25,18 +25,19 @@ import type { ServedMember } from "./served-member.ts";
 import {
   afterTokenApplied,
   failCall,
-  failStream,
+  GatedRoutes,
   gateError,
   learnerGate,
   maintenanceGate,
+  orFail,
   streamGate,
-  unary,
   unaryGate,
 } from "./unary.ts";
 
 const service = "/etcdserverpb.KV";
 
 export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
+  const gated = new GatedRoutes(routes, member, service);
   const { store, headers } = member;
 
   /**
@@ -126,16 +127,10 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     }
   });
 
-  unary(
-    routes,
-    member,
-    `${service}/DeleteRange`,
-    etcdserverpb.decodeDeleteRangeRequest,
-    (request, call, bytes) => {
-      checkDeleteRange(request);
-      member.proposeCall(RequestField.DELETE_RANGE, bytes, call, member.callers.of(call));
-    },
-  );
+  gated.unary("DeleteRange", etcdserverpb.decodeDeleteRangeRequest, (request, call, bytes) => {
+    checkDeleteRange(request);
+    member.proposeCall(RequestField.DELETE_RANGE, bytes, call, member.callers.of(call));
+  });
 
   /**
    * @param bytes - the encoded request. `bytes` and `request` are valid only until this function
@@ -157,7 +152,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     member.reads.serve(kept, largeReadCaller(member, call, call));
   };
 
-  unary(routes, member, `${service}/Txn`, etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
+  gated.unary("Txn", etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
     if (!member.admitWrite(txnCost(request))) throw new RequestError("NoSpace");
     checkTxn(request, { maxTxnOps: member.maxTxnOps });
     if (!isReadOnlyTxn(request)) {
@@ -172,48 +167,26 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     }
     const kept = bytes.slice();
     member.afterReadIndex(
-      (error) => {
-        try {
-          if (error !== null) throw error;
-          respondToTxn(etcdserverpb.decodeTxnRequest(kept), call, kept);
-        } catch (cause) {
-          failCall(member, call, cause);
-        }
-      },
+      orFail(member, call, () => respondToTxn(etcdserverpb.decodeTxnRequest(kept), call, kept)),
       call,
       kept,
     );
   });
 
-  unary(
-    routes,
-    member,
-    `${service}/Compact`,
+  gated.unary(
+    "Compact",
     etcdserverpb.decodeCompactionRequest,
     (_request, call, bytes) =>
       member.proposeCall(RequestField.COMPACTION, bytes, call, member.callers.admin(call)),
     maintenanceGate,
   );
 
-  routes.serverStream(`${service}/RangeStream`, (bytes, call) => {
-    try {
-      const rejection = gateError(member, call, streamGate);
-      if (rejection !== null) throw rejection;
-      const request = etcdserverpb.decodeRangeRequest(bytes.slice());
-      checkRange(request);
-      const start = (error: RequestError | null): void => {
-        try {
-          if (error !== null) throw error;
-          streamRange(member, request, call, runSliced);
-        } catch (cause) {
-          failStream(member, call, cause);
-        }
-      };
-      if (member.canReadNow || (request.serializable && !member.callers.isTokenPending(call)))
-        start(null);
-      else member.afterReadIndex(start);
-    } catch (error) {
-      failStream(member, call, error);
-    }
+  gated.serverStream("RangeStream", streamGate, (bytes, call) => {
+    const request = etcdserverpb.decodeRangeRequest(bytes.slice());
+    checkRange(request);
+    const start = orFail(member, call, () => streamRange(member, request, call, runSliced));
+    if (member.canReadNow || (request.serializable && !member.callers.isTokenPending(call)))
+      start(null);
+    else member.afterReadIndex(start);
   });
 }

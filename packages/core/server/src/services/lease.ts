@@ -18,7 +18,7 @@ import { respondInChunks } from "./long-response.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 import type { ServedMember } from "./served-member.ts";
-import { failCall, gateError, resumableStreamGate, unary } from "./unary.ts";
+import { failCall, GatedRoutes, gateError, resumableStreamGate } from "./unary.ts";
 
 const service = "/etcdserverpb.Lease";
 
@@ -33,6 +33,7 @@ export function registerLease(
   member: ServedMember,
   options: LeaseServiceOptions,
 ): void {
+  const gated = new GatedRoutes(routes, member, service);
   const { store, headers } = member;
   function* checkKeys(caller: Caller, keys: Uint8Array): Generator<void, void> {
     const { revision } = store.auth;
@@ -44,27 +45,16 @@ export function registerLease(
     if (store.auth.revision !== revision) throw new RequestError("AuthOldRevision");
   }
 
-  unary(
-    routes,
-    member,
-    `${service}/LeaseGrant`,
-    etcdserverpb.decodeLeaseGrantRequest,
-    (request, call, bytes) => {
-      if (!member.admitWrite(leaseGrantCost)) throw new RequestError("NoSpace");
-      if (!member.heap.admits("data", HEAP_COSTS.lease)) throw new RequestError("MemoryExhausted");
-      // Choose the ID before proposing, so that all members grant the same one.
-      const entry = request.ID === 0n ? withLeaseId(bytes, member.nextLeaseId()) : bytes;
-      member.proposeCall(RequestField.LEASE_GRANT, entry, call, member.callers.known(call));
-    },
-  );
+  gated.unary("LeaseGrant", etcdserverpb.decodeLeaseGrantRequest, (request, call, bytes) => {
+    if (!member.admitWrite(leaseGrantCost)) throw new RequestError("NoSpace");
+    if (!member.heap.admits("data", HEAP_COSTS.lease)) throw new RequestError("MemoryExhausted");
+    // Choose the ID before proposing, so that all members grant the same one.
+    const entry = request.ID === 0n ? withLeaseId(bytes, member.nextLeaseId()) : bytes;
+    member.proposeCall(RequestField.LEASE_GRANT, entry, call, member.callers.known(call));
+  });
 
-  unary(
-    routes,
-    member,
-    `${service}/LeaseRevoke`,
-    etcdserverpb.decodeLeaseRevokeRequest,
-    (_request, call, bytes) =>
-      member.proposeCall(RequestField.LEASE_REVOKE, bytes, call, member.callers.known(call)),
+  gated.unary("LeaseRevoke", etcdserverpb.decodeLeaseRevokeRequest, (_request, call, bytes) =>
+    member.proposeCall(RequestField.LEASE_REVOKE, bytes, call, member.callers.known(call)),
   );
 
   const renewals = { count: 0 };
@@ -81,10 +71,8 @@ export function registerLease(
     options.longLived.add(call, () => {});
   });
 
-  unary(
-    routes,
-    member,
-    `${service}/LeaseTimeToLive`,
+  gated.unary(
+    "LeaseTimeToLive",
     etcdserverpb.decodeLeaseTimeToLiveRequest,
     (request, call, bytes) => {
       if (member.redirects.takes(call, bytes)) return;
@@ -132,23 +120,17 @@ export function registerLease(
     },
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/LeaseLeases`,
-    etcdserverpb.decodeLeaseLeasesRequest,
-    (_request, call) => {
-      const caller = member.callers.known(call);
-      const list = (): Generator<void, LongMessage> => listLeases(member, caller);
-      const fail = (error: unknown): void => failCall(member, call, error);
-      const respond = (message: LongMessage): void =>
-        respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
-      // If there are few leases, list them synchronously instead of waiting behind other jobs.
-      if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
-        respond(finishSteps(list()));
-      } else call.onCancel(runRepeatable(options.runSliced, list, respond, fail));
-    },
-  );
+  gated.unary("LeaseLeases", etcdserverpb.decodeLeaseLeasesRequest, (_request, call) => {
+    const caller = member.callers.known(call);
+    const list = (): Generator<void, LongMessage> => listLeases(member, caller);
+    const fail = (error: unknown): void => failCall(member, call, error);
+    const respond = (message: LongMessage): void =>
+      respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
+    // If there are few leases, list them synchronously instead of waiting behind other jobs.
+    if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
+      respond(finishSteps(list()));
+    } else call.onCancel(runRepeatable(options.runSliced, list, respond, fail));
+  });
 }
 
 type LongMessage = Parameters<typeof respondInChunks>[1];

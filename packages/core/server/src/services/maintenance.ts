@@ -1,6 +1,6 @@
 /** The Maintenance service of one member. docs/spec/api.md 7. */
 
-import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
+import type { GrpcRoutes } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import type { HealthState } from "./health.ts";
@@ -9,12 +9,10 @@ import { snapshotSender } from "./snapshot-stream.ts";
 import {
   afterTokenAppliedStream,
   failCall,
-  failStream,
-  gateError,
+  GatedRoutes,
   learnerGate,
   learnerStreamGate,
   maintenanceGate,
-  unary,
 } from "./unary.ts";
 
 const service = "/etcdserverpb.Maintenance";
@@ -44,13 +42,12 @@ export function registerMaintenance(
     readonly health: HealthState | null;
   },
 ): void {
+  const gated = new GatedRoutes(routes, member, service);
   const { store, headers } = member;
   const header = (): Uint8Array => headers.field(store.revision, member.appliedTerm);
 
-  unary(
-    routes,
-    member,
-    `${service}/Status`,
+  gated.unary(
+    "Status",
     etcdserverpb.decodeStatusRequest,
     (_request, call) => {
       member.callers.known(call);
@@ -82,10 +79,8 @@ export function registerMaintenance(
     learnerGate,
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/Alarm`,
+  gated.unary(
+    "Alarm",
     etcdserverpb.decodeAlarmRequest,
     (request, call, bytes) => {
       const { callers } = member;
@@ -102,82 +97,56 @@ export function registerMaintenance(
     maintenanceGate,
   );
 
-  unary(
-    routes,
-    member,
-    `${service}/Hash`,
-    etcdserverpb.decodeHashRequest,
-    (_request, call: UnaryCall) => {
-      member.callers.admin(call);
-      const cancel = runSliced(
-        store.hash(),
-        (hash) => call.respondJoined(header(), etcdserverpb.encodeHashResponse({ hash })),
-        (error) => failCall(member, call, error),
-      );
-      call.onCancel(cancel);
-    },
-  );
-
-  unary(
-    routes,
-    member,
-    `${service}/HashKV`,
-    etcdserverpb.decodeHashKVRequest,
-    (request, call: UnaryCall) => {
-      member.callers.admin(call);
-      const cancel = runSliced(
-        store.hashKv(request.revision),
-        ({ hash, compactRevision, hashRevision }) =>
-          call.respondJoined(
-            header(),
-            etcdserverpb.encodeHashKVResponse({
-              hash,
-              compactRevision,
-              hashRevision,
-            }),
-          ),
-        (error) => failCall(member, call, error),
-      );
-      call.onCancel(cancel);
-    },
-  );
-
-  unary(
-    routes,
-    member,
-    `${service}/MoveLeader`,
-    etcdserverpb.decodeMoveLeaderRequest,
-    (request, call: UnaryCall) => {
-      member.callers.admin(call);
-      const { leaderId } = member.status();
-      if (leaderId !== member.id) throw new RequestError("NotLeader");
-      const target = store.members.get(request.targetID);
-      if (target === undefined || target.isLearner) throw new RequestError("BadLeaderTransferee");
-      const respond = (): void => call.respond(etcdserverpb.encodeMoveLeaderResponse({}));
-      if (target.id === member.id) respond();
-      else call.onCancel(member.transferLeadership(target.id, respond));
-    },
-  );
-
-  const sendSnapshot = snapshotSender(member);
-  routes.serverStream(`${service}/Snapshot`, (bytes, call) => {
-    try {
-      const rejection = gateError(member, call, learnerStreamGate);
-      if (rejection !== null) throw rejection;
-      etcdserverpb.decodeSnapshotRequest(bytes);
-      afterTokenAppliedStream(member, call, bytes, () => {
-        member.callers.admin(call);
-        sendSnapshot(call);
-      });
-    } catch (error) {
-      failStream(member, call, error);
-    }
+  gated.unary("Hash", etcdserverpb.decodeHashRequest, (_request, call) => {
+    member.callers.admin(call);
+    const cancel = runSliced(
+      store.hash(),
+      (hash) => call.respondJoined(header(), etcdserverpb.encodeHashResponse({ hash })),
+      (error) => failCall(member, call, error),
+    );
+    call.onCancel(cancel);
   });
 
-  unary(
-    routes,
-    member,
-    `${service}/Defragment`,
+  gated.unary("HashKV", etcdserverpb.decodeHashKVRequest, (request, call) => {
+    member.callers.admin(call);
+    const cancel = runSliced(
+      store.hashKv(request.revision),
+      ({ hash, compactRevision, hashRevision }) =>
+        call.respondJoined(
+          header(),
+          etcdserverpb.encodeHashKVResponse({
+            hash,
+            compactRevision,
+            hashRevision,
+          }),
+        ),
+      (error) => failCall(member, call, error),
+    );
+    call.onCancel(cancel);
+  });
+
+  gated.unary("MoveLeader", etcdserverpb.decodeMoveLeaderRequest, (request, call) => {
+    member.callers.admin(call);
+    const { leaderId } = member.status();
+    if (leaderId !== member.id) throw new RequestError("NotLeader");
+    const target = store.members.get(request.targetID);
+    if (target === undefined || target.isLearner) throw new RequestError("BadLeaderTransferee");
+    const respond = (): void => call.respond(etcdserverpb.encodeMoveLeaderResponse({}));
+    if (target.id === member.id) respond();
+    else call.onCancel(member.transferLeadership(target.id, respond));
+  });
+
+  const sendSnapshot = snapshotSender(member);
+  gated.serverStream("Snapshot", learnerStreamGate, (bytes, call) => {
+    etcdserverpb.decodeSnapshotRequest(bytes);
+    afterTokenAppliedStream(member, call, bytes, () => {
+      member.callers.admin(call);
+      sendSnapshot(call);
+    });
+  });
+
+  gated.unary(
+    "Defragment",
     etcdserverpb.decodeDefragmentRequest,
     (_request, call) => {
       member.callers.admin(call);

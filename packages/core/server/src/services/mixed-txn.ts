@@ -11,7 +11,7 @@ import type { UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { isReadOnlyTxn, RequestField } from "@kvorum/store";
 import type { ServedMember } from "./served-member.ts";
-import { failCall } from "./unary.ts";
+import { orFail } from "./unary.ts";
 
 /** `request` and `bytes` need to be valid only until this function returns. */
 export function proposeMixedTxn(
@@ -29,9 +29,8 @@ export function proposeMixedTxn(
     return;
   }
   const kept = bytes.slice();
-  member.afterReadIndex((error) => {
-    try {
-      if (error !== null) throw error;
+  member.afterReadIndex(
+    orFail(member, call, () => {
       const caller = member.callers.of(call);
       if (caller !== null) store.auth.checkTxn(caller, etcdserverpb.decodeTxnRequest(kept));
       for (const revision of revisions) {
@@ -39,10 +38,8 @@ export function proposeMixedTxn(
         if (revision < store.compactRevision) throw new RequestError("Compacted");
       }
       member.proposeCall(RequestField.TXN, kept, call, caller);
-    } catch (cause) {
-      failCall(member, call, cause);
-    }
-  });
+    }),
+  );
 }
 
 /** Returns the explicit revisions of a branch's reads, unless the branch changes nothing. */

@@ -1,5 +1,5 @@
 /**
- * The steps around every unary handler: admission checks (gates) in etcd's order, decoding, and
+ * The steps around every handler: admission checks (gates) in etcd's order, decoding, and
  * mapping errors to statuses. docs/spec/api.md 1 notes and 10.
  */
 
@@ -58,6 +58,22 @@ export function gateError(
   return null;
 }
 
+/** Returns a callback that fails the call if it receives an error or if `run` throws. */
+export function orFail(
+  member: ServedMember,
+  call: UnaryCall | StreamCall,
+  run: () => void,
+): (error: RequestError | null) => void {
+  return (error) => {
+    try {
+      if (error !== null) throw error;
+      run();
+    } catch (cause) {
+      failCall(member, call, cause);
+    }
+  };
+}
+
 /**
  * Runs the handler of a unary call. If the caller's token is not yet known locally, first waits
  * until this member has applied the entry that the token depends on. The bytes passed to `run` are
@@ -75,14 +91,7 @@ export function afterTokenApplied(
   }
   const kept = bytes.slice();
   member.afterReadIndex(
-    (error) => {
-      try {
-        if (error !== null) throw error;
-        run(kept, call);
-      } catch (cause) {
-        failCall(member, call, cause);
-      }
-    },
+    orFail(member, call, () => run(kept, call)),
     call,
     kept,
   );
@@ -149,25 +158,52 @@ export function failStream(
   }
 }
 
-/**
- * Registers a handler that receives the decoded request. An exception becomes the call's status.
- */
-export function unary<Request>(
-  routes: GrpcRoutes,
-  member: ServedMember,
-  path: string,
-  decode: (bytes: Uint8Array) => Request,
-  handle: (request: Request, call: UnaryCall, bytes: Uint8Array) => void,
-  gate: Gate = unaryGate,
-): void {
-  const run = (bytes: Uint8Array, call: UnaryCall): void => handle(decode(bytes), call, bytes);
-  routes.unary(path, (bytes, call) => {
-    try {
-      const rejection = gateError(member, call, gate);
-      if (rejection !== null) throw rejection;
-      afterTokenApplied(member, call, bytes, run);
-    } catch (error) {
-      failCall(member, call, error);
-    }
-  });
+/** Registers methods behind their gates. An exception in a handler becomes the call's status. */
+export class GatedRoutes {
+  readonly #routes: GrpcRoutes;
+  readonly #member: ServedMember;
+  readonly #prefix: string;
+
+  /** @param service - the service's path. If it is omitted, method names are full paths. */
+  constructor(routes: GrpcRoutes, member: ServedMember, service?: string) {
+    this.#routes = routes;
+    this.#member = member;
+    this.#prefix = service === undefined ? "" : `${service}/`;
+  }
+
+  /** Registers a handler that receives the decoded request. */
+  unary<Request>(
+    method: string,
+    decode: (bytes: Uint8Array) => Request,
+    handle: (request: Request, call: UnaryCall, bytes: Uint8Array) => void,
+    gate: Gate = unaryGate,
+  ): void {
+    const member = this.#member;
+    const run = (bytes: Uint8Array, call: UnaryCall): void => handle(decode(bytes), call, bytes);
+    this.#routes.unary(this.#prefix + method, (bytes, call) => {
+      try {
+        const rejection = gateError(member, call, gate);
+        if (rejection !== null) throw rejection;
+        afterTokenApplied(member, call, bytes, run);
+      } catch (error) {
+        failCall(member, call, error);
+      }
+    });
+  }
+
+  serverStream(
+    method: string,
+    gate: Gate,
+    handle: (bytes: Uint8Array, call: StreamCall) => void,
+  ): void {
+    this.#routes.serverStream(this.#prefix + method, (bytes, call) => {
+      try {
+        const rejection = gateError(this.#member, call, gate);
+        if (rejection !== null) throw rejection;
+        handle(bytes, call);
+      } catch (error) {
+        failStream(this.#member, call, error);
+      }
+    });
+  }
 }
