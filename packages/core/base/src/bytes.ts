@@ -6,7 +6,7 @@
  * The `Buffer` global is used internally for speed and appears in no signature.
  */
 
-import { latin1Slice, latin1Write } from "./node-internals.ts";
+import { latin1Slice } from "./node-internals.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -24,7 +24,7 @@ export function bytesToLatin1(bytes: Uint8Array, start = 0, end: number = bytes.
 /** The inverse of bytesToLatin1; every char must be below 0x100. The result is not pooled. */
 export function latin1ToBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
-  if (text.length > SHORT_TEXT_CHARS) latin1Write.call(bytes, text, 0, text.length);
+  if (text.length > SHORT_TEXT_CHARS) Buffer.from(bytes.buffer).write(text, "latin1");
   else for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }

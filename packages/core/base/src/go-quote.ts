@@ -122,3 +122,16 @@ export function unquote(quoted: string): string | null {
   }
   return result;
 }
+
+/** Quotes and escapes a string as Go's json.Marshal does. */
+export function jsonString(text: string): string {
+  // JSON.stringify escapes quotes, backslashes and control characters like Go 1.22 and later.
+  // Go also escapes HTML characters.
+  return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => {
+    return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
+}
+
+export function jsonStrings(texts: readonly string[]): string {
+  return `[${texts.map(jsonString).join(",")}]`;
+}

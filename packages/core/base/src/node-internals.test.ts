@@ -13,7 +13,6 @@ import {
   allowHttpHalfOpen,
   descriptorOf,
   latin1Slice,
-  latin1Write,
   overrideHttpClose,
   rawSocketOf,
   readIntoBuffer,
@@ -33,9 +32,9 @@ async function connection(t: TestContext, server: Server = createServer()) {
   return { client, socket };
 }
 
-test("latin1Slice and latin1Write work on a plain Uint8Array", () => {
+test("latin1Slice works on a plain Uint8Array", () => {
   const bytes = new Uint8Array(6).subarray(1);
-  assert.equal(latin1Write.call(bytes, "a\xff\0b", 1, 4), 4);
+  bytes.set([0x61, 0xff, 0, 0x62], 1);
   assert.deepEqual([...bytes], [0, 97, 255, 0, 98]);
   assert.equal(latin1Slice.call(bytes, 1, 4), "a\xff\0");
 });

@@ -27,12 +27,11 @@ function handleOf(socket: Socket | Server): StreamHandle | null {
 // Optimizations --------------------------------------------------------------------------------
 
 /**
- * Buffer's native latin1 conversions, which accept any Uint8Array as `this`. They take 75 ns per key;
- * wrapping the array in a Buffer to use the public methods takes 200 to 300 ns.
+ * Buffer's native latin1 decoder, which accepts any Uint8Array as `this`. It takes 75 ns per key;
+ * wrapping the array in a Buffer to use the public method takes 200 to 300 ns.
  */
-export const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
+export const { latin1Slice } = Buffer.prototype as unknown as {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
-  latin1Write(this: Uint8Array, text: string, offset: number, length: number): number;
 };
 
 /**

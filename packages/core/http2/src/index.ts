@@ -21,3 +21,4 @@ export { GrpcStatus, parseGrpcTimeout } from "./grpc/status.ts";
 export { ClientStream, GrpcChannel } from "./shell/channel.ts";
 export { Http2Server } from "./shell/server.ts";
 export { sniffProtocol } from "./shell/sniff.ts";
+export { UnfinishedHandshakes } from "./shell/unfinished-handshakes.ts";

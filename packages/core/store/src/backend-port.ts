@@ -11,22 +11,25 @@
  * 17-byte key on the hot path.
  */
 
+/** In byte order of their names, which is the order in which they are hashed. */
+export const ETCD_BUCKETS = [
+  "alarm",
+  "auth",
+  "authRoles",
+  "authUsers",
+  "cluster",
+  "key",
+  "lease",
+  "members",
+  "members_removed",
+  "meta",
+] as const;
+
 /**
  * The buckets of etcd's schema, plus `kvorum` for Kvorum-only data (excluded from Hash and
  * exports).
  */
-export type BucketName =
-  | "key"
-  | "meta"
-  | "lease"
-  | "alarm"
-  | "cluster"
-  | "members"
-  | "members_removed"
-  | "auth"
-  | "authUsers"
-  | "authRoles"
-  | "kvorum";
+export type BucketName = (typeof ETCD_BUCKETS)[number] | "kvorum";
 
 /** Identifies the last log entry whose changes are included in the batch. */
 export interface AppliedMarker {

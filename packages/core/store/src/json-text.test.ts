@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { JsonError, type JsonValue, jsonString, parseJson } from "./json-text.ts";
+import { jsonString } from "@kvorum/base";
+import { JsonError, type JsonValue, parseJson } from "./json-text.ts";
 
 test("jsonString() escapes as Go's encoder does", () => {
   assert.equal(

@@ -41,19 +41,6 @@ export function parseJson(text: string): JsonValue {
   }
 }
 
-/** Quotes and escapes a string as Go's json.Marshal does. */
-export function jsonString(text: string): string {
-  // JSON.stringify escapes quotes, backslashes and control characters like Go 1.22 and later.
-  // Go also escapes HTML characters.
-  return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => {
-    return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  });
-}
-
-export function jsonStrings(texts: readonly string[]): string {
-  return `[${texts.map(jsonString).join(",")}]`;
-}
-
 function parseNumber(literal: string): bigint | number {
   const isInteger = literal.length <= MAX_INTEGER_LENGTH && !/[.eE]/.test(literal);
   return isInteger ? BigInt(literal) : Number(literal);

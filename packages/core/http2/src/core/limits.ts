@@ -202,8 +202,6 @@ export interface Http2Limits {
   /** Time from the GOAWAY for a connection error until the socket is closed. */
   readonly closeTimeoutMs: number;
 
-  /** Client only: maximum messages per stream that are received but not yet read. */
-  readonly maxStreamBacklogMessages: number;
   /**
    * Client only: maximum calls queued behind the peer's concurrent stream limit. Further calls fail
    * with Unavailable.
@@ -273,7 +271,6 @@ export const DEFAULT_LIMITS: Http2Limits = {
   bytesPerTurn: 256 * 1024,
   closeTimeoutMs: 1_000,
 
-  maxStreamBacklogMessages: 256,
   maxWaitingCalls: 10_000,
 };
 

@@ -22,6 +22,7 @@ import type { GrpcRoutes, Peer } from "../grpc/routes.ts";
 import { ServerConnection } from "../grpc/server-connection.ts";
 import { FlushQueue } from "./flush-queue.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
+import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
 export interface Http2ServerOptions {
@@ -51,7 +52,7 @@ export class Http2Server {
   readonly #owner: LinkOwner;
   readonly #links = new Map<SocketLink, ServerConnection>();
   /** Connections that did not complete their preface, oldest first. */
-  readonly #unfinished = new UnfinishedHandshakes();
+  readonly #unfinished: UnfinishedHandshakes<SocketLink>;
   #isMemoryCheckScheduled = false;
   #isShutdown = false;
   #onEmpty: (() => void) | null = null;
@@ -60,6 +61,11 @@ export class Http2Server {
     this.#options = options;
     const quarterHeap = Math.floor(getHeapStatistics().heap_size_limit / 4);
     this.limits = completeLimits({ maxTotalMemoryBytes: quarterHeap, ...options.limits });
+    this.#unfinished = new UnfinishedHandshakes({
+      maxTotal: this.limits.maxUnfinishedHandshakes,
+      maxPerAddress: this.limits.maxUnfinishedHandshakesPerAddress,
+      graceMs: HANDSHAKE_GRACE_MS,
+    });
     this.#clock = options.clock ?? systemClock;
     this.#timers = options.timers ?? systemTimers;
     this.#wheel = new TimerWheel({ clock: this.#clock, timers: this.#timers });
@@ -115,7 +121,7 @@ export class Http2Server {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    const slowest = this.#unfinished.slowestOver(address, limits, nowMs);
+    const slowest = this.#unfinished.slowestOver(address, nowMs);
     if (slowest !== null) {
       this.#onLimit(slowest.address, "unfinished_handshakes");
       this.counters.limitsReached++;
@@ -138,7 +144,7 @@ export class Http2Server {
       onHttpRequest: this.#httpHandlerOf(socket),
     });
     this.#links.set(link, connection);
-    this.#unfinished.add(link, nowMs);
+    this.#unfinished.add(link, address, nowMs);
     this.counters.connectionsOpened++;
     this.#options.observer?.connectionOpened?.({ address });
     link.start(connection.http, firstBytes);
@@ -227,54 +233,6 @@ export class Http2Server {
 
 /** A handshake younger than this is never considered slow, however many are in progress. */
 const HANDSHAKE_GRACE_MS = 1_000;
-
-/**
- * Tracks connections between accept and the client's first SETTINGS. A burst of legitimate clients
- * may open thousands of connections concurrently, so the limits apply only to handshakes that are
- * past a grace period. At the limit, a new connection evicts the slowest handshake.
- */
-class UnfinishedHandshakes {
-  readonly #sinceMs = new Map<SocketLink, number>();
-  readonly #byAddress = new Map<string, Set<SocketLink>>();
-
-  get size(): number {
-    return this.#sinceMs.size;
-  }
-
-  add(link: SocketLink, nowMs: number): void {
-    this.#sinceMs.set(link, nowMs);
-    const same = this.#byAddress.get(link.address);
-    if (same === undefined) this.#byAddress.set(link.address, new Set([link]));
-    else same.add(link);
-  }
-
-  delete(link: SocketLink): void {
-    if (!this.#sinceMs.delete(link)) return;
-    const same = this.#byAddress.get(link.address)!;
-    same.delete(link);
-    if (same.size === 0) this.#byAddress.delete(link.address);
-  }
-
-  /**
-   * Returns the oldest handshake if a limit is reached and that handshake is past the grace period.
-   */
-  slowestOver(address: string, limits: Http2Limits, nowMs: number): SocketLink | null {
-    const same = this.#byAddress.get(address);
-    let oldest: SocketLink | undefined;
-    if (same !== undefined && same.size >= limits.maxUnfinishedHandshakesPerAddress) {
-      oldest = first(same);
-    } else if (this.#sinceMs.size >= limits.maxUnfinishedHandshakes) {
-      oldest = first(this.#sinceMs.keys());
-    }
-    if (oldest === undefined) return null;
-    return nowMs - this.#sinceMs.get(oldest)! >= HANDSHAKE_GRACE_MS ? oldest : null;
-  }
-}
-
-function first<T>(items: Iterable<T>): T | undefined {
-  for (const item of items) return item;
-  return undefined;
-}
 
 function peerOf(socket: Duplex, address: string): Peer {
   const { remotePort } = socket as Socket;

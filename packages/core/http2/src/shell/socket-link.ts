@@ -79,11 +79,6 @@ export class SocketLink implements ConnectionHost {
     return this.#connection;
   }
 
-  /** True while a read is being processed. Output is flushed afterwards. */
-  get isReading(): boolean {
-    return this.#isReading;
-  }
-
   /** Starts reading, beginning with the already received `firstBytes`. */
   start(connection: Http2Connection, firstBytes: Uint8Array | null): void {
     this.#connection = connection;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { goJsonString, parseExactJson, parseUint64 } from "./exact-json.ts";
+import { jsonString } from "@kvorum/base";
+import { parseExactJson, parseUint64 } from "./exact-json.ts";
 
 test("parseExactJson() keeps every digit of an integer", () => {
   assert.deepEqual(parseExactJson('[{"id":18446744073709551615,"n":[-9007199254740993,0]}]'), [
@@ -36,6 +37,6 @@ test("parseUint64() accepts only unsigned 64-bit integers", () => {
   }
 });
 
-test("goJsonString() escapes what Go's encoder escapes", () => {
-  assert.equal(goJsonString('<a>&"\u2028\n'), '"\\u003ca\\u003e\\u0026\\"\\u2028\\n"');
+test("jsonString() escapes what Go's encoder escapes", () => {
+  assert.equal(jsonString('<a>&"\u2028\n'), '"\\u003ca\\u003e\\u0026\\"\\u2028\\n"');
 });

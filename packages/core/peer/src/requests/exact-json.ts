@@ -25,11 +25,3 @@ export function parseUint64(digits: string): bigint | null {
   const value = BigInt(digits);
   return value < 1n << 64n ? value : null;
 }
-
-/** Quotes a string as Go's JSON encoder does, including its HTML escaping. */
-export function goJsonString(text: string): string {
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-}

@@ -7,8 +7,9 @@
  * Fields appear in this order. The last three are omitted if false or empty.
  */
 
+import { jsonString, jsonStrings } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
-import { goJsonString, parseExactJson } from "./exact-json.ts";
+import { parseExactJson } from "./exact-json.ts";
 
 /** Encodes the list byte for byte as a Go member would. */
 export function encodeMemberList(members: readonly etcdserverpb.Member[]): string {
@@ -35,16 +36,12 @@ export function decodeMemberList(text: string): readonly etcdserverpb.Member[] |
 }
 
 function encodeListed(member: etcdserverpb.Member): string {
-  const peerUrls = member.peerURLs.length === 0 ? "null" : encodeTexts(member.peerURLs);
+  const peerUrls = member.peerURLs.length === 0 ? "null" : jsonStrings(member.peerURLs);
   let text = `{"id":${BigInt.asUintN(64, member.ID)},"peerURLs":${peerUrls}`;
   if (member.isLearner) text += ',"isLearner":true';
-  if (member.name !== "") text += `,"name":${goJsonString(member.name)}`;
-  if (member.clientURLs.length > 0) text += `,"clientURLs":${encodeTexts(member.clientURLs)}`;
+  if (member.name !== "") text += `,"name":${jsonString(member.name)}`;
+  if (member.clientURLs.length > 0) text += `,"clientURLs":${jsonStrings(member.clientURLs)}`;
   return `${text}}`;
-}
-
-function encodeTexts(texts: readonly string[]): string {
-  return `[${texts.map(goJsonString).join(",")}]`;
 }
 
 function decodeListed(item: unknown): etcdserverpb.Member | null {

@@ -13,11 +13,11 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { bytesToUtf8 } from "@kvorum/base";
+import { bytesToUtf8, jsonString } from "@kvorum/base";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import type { PeerServices } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
-import { goJsonString, parseUint64 } from "./exact-json.ts";
+import { parseUint64 } from "./exact-json.ts";
 import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
 import { MAX_HASH_REQUEST_BYTES, MAX_LEASE_REQUEST_BYTES } from "./limits.ts";
@@ -108,8 +108,8 @@ export class PeerRequestHandler {
   #version({ response }: Exchange): void {
     const { server, cluster, storage } = this.#options.services.versions();
     const body =
-      `{"etcdserver":${goJsonString(server)},"etcdcluster":${goJsonString(cluster ?? "not_decided")},` +
-      `"storage":${goJsonString(storage ?? "unknown")}}`;
+      `{"etcdserver":${jsonString(server)},"etcdcluster":${jsonString(cluster ?? "not_decided")},` +
+      `"storage":${jsonString(storage ?? "unknown")}}`;
     response.setHeader(KVORUM_HEADER, String(APPLIES_V2));
     respond(response, 200, "application/json", body);
   }

@@ -8,6 +8,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
+import { readBoundedBody } from "../requests/bounded-body.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   ACCEPTED_SNAPSHOT_HEADER,
@@ -194,33 +195,19 @@ export class RaftHandler {
     if (!this.#admits(request, response, "POST")) return;
     this.#learn(request, parseId(headerOf(request, "x-server-from") ?? ""));
     const { limits, timers } = this.#context;
-    const parts: Buffer[] = [];
-    let bytes = 0;
-    let isDone = false;
     const timer = timers.after(limits.postTimeoutMs, () => request.socket.destroy());
     request.on("close", () => timer.cancel());
-    request.on("error", () => {
-      if (!isDone) this.#failed(request);
-      isDone = true;
-    });
-    request.on("data", (chunk: Buffer) => {
-      if (isDone) return;
-      bytes += chunk.length;
-      parts.push(chunk);
-      if (bytes <= limits.messageBytes) return;
-      isDone = true;
-      parts.length = 0;
-      this.#failed(request);
-      rejectBody(request, response, { status: 400, text: "error reading raft message", timers });
-    });
-    request.on("end", () => {
-      if (isDone) return;
-      isDone = true;
-      this.#receive(parts.length === 1 ? parts[0]! : Buffer.concat(parts), request, response);
+    readBoundedBody(request, limits.messageBytes, {
+      complete: (body) => this.#receive(body, request, response),
+      tooLong: () => {
+        this.#failed(request);
+        rejectBody(request, response, { status: 400, text: "error reading raft message", timers });
+      },
+      broken: () => this.#failed(request),
     });
   }
 
-  #receive(bytes: Buffer, request: IncomingMessage, response: ServerResponse): void {
+  #receive(bytes: Uint8Array, request: IncomingMessage, response: ServerResponse): void {
     const { identity, receiver, observer, logger, isStopped } = this.#context;
     if (isStopped) {
       plainText(response, 503, "the member is stopping");

@@ -1,5 +1,7 @@
 /** The path and query of a request target, decoded and cleaned as Go's router does it. */
 
+import { cleanPath as cleanKey } from "@kvorum/store";
+
 export interface RequestPath {
   /** The decoded path. Starts with a slash or is `*`. */
   readonly path: string;
@@ -56,12 +58,6 @@ function unescapePath(text: string): string {
 
 /** Resolves empty, `.` and `..` segments. A trailing slash is preserved. */
 export function cleanPath(path: string): string {
-  const segments: string[] = [];
-  for (const segment of path.split("/")) {
-    if (segment === "" || segment === ".") continue;
-    if (segment === "..") segments.pop();
-    else segments.push(segment);
-  }
-  const cleaned = `/${segments.join("/")}`;
+  const cleaned = cleanKey(path);
   return path.endsWith("/") && cleaned !== "/" ? `${cleaned}/` : cleaned;
 }

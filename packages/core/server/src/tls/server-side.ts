@@ -7,8 +7,10 @@
  */
 
 import { constants } from "node:crypto";
+import type { Socket } from "node:net";
 import { createSecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
+import { UnfinishedHandshakes } from "@kvorum/http2";
 import {
   type Chain,
   memoizeLast,
@@ -28,10 +30,14 @@ import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
 import { IdentityRejected, type IdentityRules, type NameResolver } from "./client-identity.ts";
 import { ConnectionStarts } from "./connection-starts.ts";
-import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
+import {
+  HANDSHAKE_GRACE_MS,
+  MAX_UNFINISHED_HANDSHAKES,
+  MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS,
+  MIN_HANDSHAKE_COST_MS,
+} from "./limits.ts";
 import { NO_CERTIFICATE } from "./rejection.ts";
 import { RevocationList } from "./revocation-list.ts";
-import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 
 export interface ServerSideOptions {
   /** The name used in log messages such as `rejected connection on client endpoint`. */
@@ -56,7 +62,7 @@ export class ServerSide {
   readonly requiresCertificate: boolean;
   readonly identity: IdentityRules;
   /** Shared by all listeners of this side. */
-  readonly handshakes: UnfinishedHandshakes;
+  readonly handshakes: UnfinishedHandshakes<Socket>;
   readonly starts: ConnectionStarts;
   readonly #load: () => Loaded;
 
@@ -66,7 +72,12 @@ export class ServerSide {
     this.logger = options.logger;
     this.clock = options.clock;
     this.timers = options.timers;
-    this.handshakes = new UnfinishedHandshakes(options.handshakeLimits);
+    this.handshakes = new UnfinishedHandshakes({
+      maxTotal: MAX_UNFINISHED_HANDSHAKES,
+      maxPerAddress: MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS,
+      graceMs: HANDSHAKE_GRACE_MS,
+      ...options.handshakeLimits,
+    });
     this.starts = new ConnectionStarts(options, MIN_HANDSHAKE_COST_MS);
     this.resolver = options.resolver;
     this.requiresCertificate = files.trustedCaFile !== "" || files.clientCertAuth;

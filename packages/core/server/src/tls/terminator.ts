@@ -76,7 +76,7 @@ export class TlsTerminator {
     if (raw.destroyed) return;
     const remoteAddress = raw.remoteAddress ?? "";
     const { remotePort } = raw;
-    const slowest = side.handshakes.slowestOver(remoteAddress, side.clock.monotonicMs());
+    const slowest = side.handshakes.slowestOver(remoteAddress || null, side.clock.monotonicMs());
     if (slowest !== null) slowest.destroy(new TooManyHandshakes());
     const handshake: Handshake = {
       raw,
@@ -90,7 +90,7 @@ export class TlsTerminator {
       if (error instanceof TooManyHandshakes) handshake.reason = error.message;
     });
     this.#pending.set(raw, handshake);
-    side.handshakes.add(raw, side.clock.monotonicMs());
+    side.handshakes.add(raw, raw.remoteAddress ?? null, side.clock.monotonicMs());
     // Node usually reports the cause after the close event, so wait one event-loop iteration. If no
     // cause has been reported by then, log EOF.
     raw.once("close", () => {
@@ -117,7 +117,7 @@ export class TlsTerminator {
     handshake.timer.cancel();
     side.starts.run(() => {
       if (!this.#pending.has(raw)) return;
-      side.handshakes.add(raw, side.clock.monotonicMs());
+      side.handshakes.add(raw, raw.remoteAddress ?? null, side.clock.monotonicMs());
       handshake.timer = this.#limitTime(() => handshake);
       this.#begin(handshake);
     });

@@ -5,7 +5,7 @@
  * integers.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, readUint32, writeUint32 } from "@kvorum/base";
 
 /**
  * The bucket names. etcd's buckets are in alphabetical order, which is the order that the snapshot
@@ -37,14 +37,6 @@ const TWO_32 = 0x1_0000_0000;
  * Writes a revision key into `target` and returns the key's length. `target` must be at least 18
  * bytes long.
  */
-export function writeRevisionKey(
-  target: Uint8Array,
-  revision: { main: number; sub: number; tombstone: boolean },
-): number {
-  return putRevisionKey(target, revision.main, revision.sub, revision.tombstone);
-}
-
-/** Like `writeRevisionKey`, but without an options object, for the hot path. */
 export function putRevisionKey(
   target: Uint8Array,
   main: number,
@@ -74,7 +66,7 @@ export function revisionKey(revision: {
   tombstone: boolean;
 }): Uint8Array {
   const key = new Uint8Array(revision.tombstone ? TOMBSTONE_KEY_BYTES : REVISION_KEY_BYTES);
-  writeRevisionKey(key, revision);
+  putRevisionKey(key, revision.main, revision.sub, revision.tombstone);
   return key;
 }
 
@@ -95,16 +87,8 @@ export function isRevisionKey(key: Uint8Array): boolean {
 /** Writes an 8-byte big-endian integer. The value must be a non-negative safe integer. */
 export function putUint64(target: Uint8Array, at: number, value: number): void {
   if (value < 0 || !Number.isSafeInteger(value)) assert(false, `counter ${value} is out of range`);
-  const high = Math.floor(value / TWO_32);
-  const low = value >>> 0;
-  target[at] = high >>> 24;
-  target[at + 1] = high >>> 16;
-  target[at + 2] = high >>> 8;
-  target[at + 3] = high;
-  target[at + 4] = low >>> 24;
-  target[at + 5] = low >>> 16;
-  target[at + 6] = low >>> 8;
-  target[at + 7] = low;
+  writeUint32(target, at, Math.floor(value / TWO_32));
+  writeUint32(target, at + 4, value >>> 0);
 }
 
 export function uint64Bytes(value: number): Uint8Array {
@@ -115,12 +99,7 @@ export function uint64Bytes(value: number): Uint8Array {
 
 /** Reads an 8-byte big-endian integer. Values above 2^53 are rounded. */
 export function readUint64(bytes: Uint8Array, at: number): number {
-  const high =
-    ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-  const low =
-    ((bytes[at + 4]! << 24) | (bytes[at + 5]! << 16) | (bytes[at + 6]! << 8) | bytes[at + 7]!) >>>
-    0;
-  return high * TWO_32 + low;
+  return readUint32(bytes, at) * TWO_32 + readUint32(bytes, at + 4);
 }
 
 function isSafeHigh(bytes: Uint8Array, at: number): boolean {

@@ -349,19 +349,5 @@ const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$
 
 /** Returns null if `text` is not valid padded standard base64. */
 function decodeBase64(text: string): Uint8Array | null {
-  if (!BASE64.test(text)) return null;
-  const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const digits = text.replace(/=+$/, "");
-  const bytes = new Uint8Array(Math.floor((digits.length * 3) / 4));
-  let bits = 0;
-  let bitsCount = 0;
-  let length = 0;
-  for (const digit of digits) {
-    bits = ((bits << 6) | alphabet.indexOf(digit)) & 0xffff;
-    bitsCount += 6;
-    if (bitsCount < 8) continue;
-    bitsCount -= 8;
-    bytes[length++] = (bits >>> bitsCount) & 0xff;
-  }
-  return bytes;
+  return BASE64.test(text) ? new Uint8Array(Buffer.from(text, "base64")) : null;
 }

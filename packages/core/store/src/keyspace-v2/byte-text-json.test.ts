@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bytesToText, latin1ToBytes, SeededRandom } from "@kvorum/base";
-import { jsonString } from "../json-text.ts";
+import { bytesToText, jsonString, latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
 import { eventJson, longEventJson } from "./keyspace-json.ts";
 

@@ -7,15 +7,8 @@
  * Fields appear in this order. The last four are omitted if false or empty.
  */
 
-import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import {
-  JsonError,
-  type JsonObject,
-  type JsonValue,
-  jsonString,
-  jsonStrings,
-  parseJson,
-} from "../json-text.ts";
+import { bytesToUtf8, jsonString, jsonStrings, utf8ToBytes } from "@kvorum/base";
+import { JsonError, type JsonObject, type JsonValue, parseJson } from "../json-text.ts";
 
 /** A cluster member. Immutable: each change creates a new object. */
 export interface Member {

@@ -18,12 +18,13 @@ import {
   bytesToUtf8,
   CorruptionError,
   EMPTY_BYTES,
+  jsonString,
   utf8ToBytes,
 } from "@kvorum/base";
 import { RequestError, raftpb } from "@kvorum/proto";
 import type { Backend, BucketName } from "../backend-port.ts";
 import type { MembershipCommands } from "../interfaces.ts";
-import { JsonError, jsonString, parseJson } from "../json-text.ts";
+import { JsonError, parseJson } from "../json-text.ts";
 import { clusterVersionOf } from "./cluster-version-text.ts";
 import {
   type ConfChangeContext,

@@ -8,8 +8,8 @@
  *   /1 v2 keys, /2 v2 auth
  */
 
-import { bytesToUtf8, CorruptionError, utf8ToBytes } from "@kvorum/base";
-import { JsonError, jsonString } from "../json-text.ts";
+import { bytesToUtf8, CorruptionError, jsonString, utf8ToBytes } from "@kvorum/base";
+import { JsonError } from "../json-text.ts";
 import {
   encodeKeyspaceHistory,
   encodeKeyspaceTree,

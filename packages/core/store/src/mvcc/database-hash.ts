@@ -5,22 +5,8 @@
  */
 
 import { bytesToUtf8, type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import type { Backend, BucketName } from "../backend-port.ts";
+import { type Backend, ETCD_BUCKETS } from "../backend-port.ts";
 import { scanInSlices } from "./sliced-scan.ts";
-
-/** The hashed buckets, in byte order of their names. */
-const BUCKETS: readonly BucketName[] = [
-  "alarm",
-  "auth",
-  "authRoles",
-  "authUsers",
-  "cluster",
-  "key",
-  "lease",
-  "members",
-  "members_removed",
-  "meta",
-];
 
 const EVERYTHING = { start: EMPTY_BYTES, end: null };
 
@@ -32,7 +18,7 @@ const LOCAL_META: ReadonlySet<string> = new Set(["consistent_index", "term", "st
  */
 export function* hashDatabase(backend: Backend, crc32c: Crc32c): Generator<void, number> {
   let hash = 0;
-  for (const bucket of BUCKETS) {
+  for (const bucket of ETCD_BUCKETS) {
     hash = crc32c(utf8ToBytes(bucket), hash);
     yield* scanInSlices(backend, bucket, EVERYTHING, (key, value) => {
       if (bucket === "meta" && LOCAL_META.has(bytesToUtf8(key))) return;
