@@ -29,3 +29,26 @@ test("a member that rejects the checks keeps its connections, and is checked wit
   assert.equal(checks, 6);
   assert.deepEqual(warnings, ["cannot check the health of a member"]);
 });
+
+test("a member whose port serves only gRPC is left when its gRPC check fails", async () => {
+  const timers = new FakeTime();
+  const healthy = new Set(["a", "b"]);
+  const monitor = healthMonitor({
+    members: () => ["a", "b"],
+    urlOf: String,
+    timers,
+    log: { warn() {} },
+    client: { send: () => Promise.reject(Object.assign(new Error(), { code: "ECONNRESET" })) },
+    checkGrpc: async (member) => healthy.has(member),
+  });
+  let isLeft = false;
+  monitor.guard("a", () => {
+    isLeft = true;
+  });
+  for (const expected of [false, true]) {
+    timers.advance(1000);
+    await nextIteration();
+    assert.equal(isLeft, expected);
+    healthy.delete("a");
+  }
+});

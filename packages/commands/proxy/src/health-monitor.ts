@@ -13,16 +13,20 @@ export function healthMonitor<Member>(options: {
   readonly members: () => readonly Member[];
   readonly urlOf: (member: Member) => string;
   readonly client: Pick<HttpClient, "send">;
+  /** An alternative check for a member that rejects HTTP/1.1. */
+  readonly checkGrpc?: (member: Member, timeoutMs: number) => Promise<boolean>;
   readonly timers: Timers;
   readonly log: Pick<Logger, "warn">;
 }): MemberMonitor<Member> {
-  const { members, urlOf, client, timers, log } = options;
+  const { members, urlOf, client, checkGrpc, timers, log } = options;
   const backoffs = new Map<string, { readonly rejections: number; skips: number }>();
+  const grpcOnly = new Set<string>();
   return new MemberMonitor({
     members,
     timers,
     async isHealthy(member, timeoutMs) {
       const endpoint = urlOf(member);
+      if (grpcOnly.has(endpoint)) return checkGrpc!(member, timeoutMs);
       const backoff = backoffs.get(endpoint);
       if (backoff !== undefined && backoff.skips-- > 0) return null;
       try {
@@ -35,6 +39,10 @@ export function healthMonitor<Member>(options: {
         return response.status === 200;
       } catch (error) {
         if (!isRejection(error as Error)) return false;
+        if (await checkGrpc?.(member, timeoutMs)) {
+          grpcOnly.add(endpoint);
+          return true;
+        }
         const rejections = (backoff?.rejections ?? 0) + 1;
         backoffs.set(endpoint, {
           rejections,

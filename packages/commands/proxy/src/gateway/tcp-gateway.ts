@@ -16,6 +16,7 @@ import type { Logger } from "@kvorum/telemetry";
 import { healthMonitor } from "../health-monitor.ts";
 import { GATEWAY_DIAL_TIMEOUT_MS, GATEWAY_KEEP_ALIVE_MS } from "../limits.ts";
 import { splice } from "../splice.ts";
+import { hasLeader } from "./grpc-health.ts";
 import type { Remote, Remotes } from "./remotes.ts";
 
 /** The first byte of a TLS connection. */
@@ -51,6 +52,10 @@ export class TcpGateway {
         client: this.#client,
         members: () => options.remotes.all,
         urlOf: ({ address }) => `${scheme}://${address}`,
+        checkGrpc: ({ host, port }, timeoutMs) => {
+          const security = scheme === "https" ? { tls: options.tls?.() ?? {} } : {};
+          return hasLeader({ host, port, ...security }, timeoutMs);
+        },
       });
     this.#monitors = { http: monitor("http"), https: monitor("https") };
   }
