@@ -12,6 +12,7 @@ export const ALL_SCENARIOS = "scenarios";
  */
 export const DEFAULT_CASES: readonly string[] = [
   "mutual TLS put 256 B",
+  "mutual TLS put 256 B, shared port",
   "mutual TLS put 8 KB",
   "mutual TLS range",
   "Go client range 1000x1",
@@ -38,6 +39,7 @@ export const DEFAULT_CASES: readonly string[] = [
   "kubernetes mix",
   "start",
   "memory",
+  "large store",
 ];
 
 /** Returns the case names in the order in which they run. */

@@ -13,6 +13,7 @@ const PUTS = { title: "Puts of 256 B", case: "mutual TLS put 256 B" };
 const LARGE_PUTS = { title: "Puts of 8 KB", case: "mutual TLS put 8 KB" };
 const READS = { title: "Reads", case: "mutual TLS range" };
 const CPU = { detail: "CPU per request", figure: "CPU" };
+const README = { isInReadme: true };
 const P99 = { detail: "p99", figure: "p99" };
 
 function rate(detail: string) {
@@ -33,12 +34,13 @@ function one(
 export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   deployed: [
     { ...PUTS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
-    { ...PUTS, ...P99 },
-    { ...PUTS, ...CPU, isInReadme: true },
+    { ...PUTS, ...P99, isInReadme: true },
+    { ...PUTS, ...CPU },
+    one(PUTS.title, "gRPC and HTTP on one port", `${PUTS.case}, shared port`, "throughput", README),
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients"), isInReadme: true },
     { ...LARGE_PUTS, ...CPU },
     { ...READS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
-    { ...READS, ...P99 },
+    { ...READS, ...P99, isInReadme: true },
     { ...READS, ...CPU },
   ],
   plain: [
@@ -54,6 +56,14 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       chart: "costs",
       isInReadme: true,
     }),
+    one("Isolated member", "p99 of all calls", "isolated member", "calls, p99", README),
+    one(
+      "Distance",
+      "puts, 70 ms between members",
+      "distance 70 ms between members",
+      "puts",
+      README,
+    ),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
     one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
     one("Flood", "puts", "flood", "puts, p99"),
@@ -64,11 +74,12 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       chart: "costs",
       isInReadme: true,
     }),
-    one("Idle CPU", "11 to 16 s later", "idle", "CPU from 11 to 16 s"),
+    one("Idle CPU", "11 to 16 s later", "idle", "CPU from 11 to 16 s", README),
     one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
       chart: "costs",
       isInReadme: true,
     }),
+    one("Large store", "adding a member", "large store", "new member", README),
     one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
     one("Startup", "CPU", "start", "CPU until healthy"),
