@@ -57,7 +57,7 @@ export function readIntoBuffer(
 
 /**
  * Writes without the stream's queue, and calls `done` synchronously if the kernel accepts everything.
- * Saves 1.5 us. Only one write may be in progress, and the caller must not also use `socket.write`.
+ * Saves 0.4 us. Only one write may be in progress, and the caller must not also use `socket.write`.
  */
 export function writeUnqueued(
   socket: Socket,
@@ -69,7 +69,7 @@ export function writeUnqueued(
 
 /**
  * Returns a getter for the socket's file descriptor. Writing to the descriptor with `fs.writeSync`
- * saves 1.5 us. The getter returns -1 for TLS sockets, on Windows, and once the descriptor may have
+ * saves 0.5 us. The getter returns -1 for TLS sockets, on Windows, and once the descriptor may have
  * been closed and reused.
  */
 export function descriptorOf(socket: Socket): () => number {
