@@ -59,7 +59,7 @@ test("a truncated store is rejected with advice and left unchanged", { skip }, (
   }),
 );
 
-test("a leader with a corrupt record stops instead of sending it to a new member", { skip }, () =>
+test("a leader with a corrupt record stops before a new member has its snapshot", { skip }, () =>
   withMember(["--snapshot-count", "5", "--snapshot-catchup-entries", "1"], async (cluster) => {
     const leader = cluster.members[0]!;
     for (let i = 0; i < 10; i++) await put(leader, `key${i}`, i === 0 ? VALUE : "");
@@ -72,7 +72,8 @@ test("a leader with a corrupt record stops instead of sending it to a new member
     await leader.serving();
     const learner = await cluster.addMember(leader.command, { isLearner: true });
     await assertStopsWithAdvice(leader, /does not match its checksum/);
-    assert.doesNotMatch(learner.output, /receiving database snapshot/);
+    await logged(learner, "warn", "failed to save incoming database snapshot");
+    assert.doesNotMatch(learner.output, /saved database snapshot/);
   }),
 );
 
