@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import { finishSteps, type Store } from "@kvorum/store";
@@ -92,6 +93,34 @@ test("refresh() writes and awaits a checkpoint only if the last one is stale", a
   assert.equal(old.ends.length, 1);
   old.ends[0]!.done();
   await refreshed;
+});
+
+test("refresh() waits for a valid checkpoint if a compaction has invalidated the last one", async () => {
+  for (const [runningRevision, checkpointsCount] of [
+    [9, 1],
+    [7, 2],
+  ] as const) {
+    const { part, ends, store } = checkpoints({
+      isLarge: true,
+      checkpointRevision: 6,
+      revision: 9,
+    });
+    store.compactRevision = 8;
+    part.check();
+    let isDone = false;
+    void part.refresh().then(() => {
+      isDone = true;
+    });
+    for (let i = 0; i < checkpointsCount; i++) {
+      await setImmediate();
+      assert.equal(isDone, false);
+      store.checkpointRevision = i === 0 ? runningRevision : 9;
+      ends[i]!.done();
+    }
+    await setImmediate();
+    assert.ok(isDone);
+    assert.equal(ends.length, checkpointsCount);
+  }
 });
 
 test("a checkpoint interrupted by shutdown is not a failure, but any other error is", async () => {

@@ -29,6 +29,7 @@ export class IndexCheckpoints {
   readonly #failed: (error: unknown) => void;
   readonly #clock: Clock;
   #isRunning = false;
+  readonly #waiters: (() => void)[] = [];
   /** The compact revision when the last checkpoint was started. */
   #compactRevision: number;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
@@ -47,17 +48,20 @@ export class IndexCheckpoints {
   }
 
   /**
-   * Writes a checkpoint and resolves when it is finished. Resolves immediately if the last
-   * checkpoint is recent enough or a checkpoint is already in progress.
+   * Writes a checkpoint and resolves when it is finished, unless the last one is recent enough. If a
+   * checkpoint is already in progress, any valid one is good enough.
    */
-  refresh(): Promise<void> {
+  async refresh(): Promise<void> {
     const store = this.#store;
-    const isValid = store.checkpointRevision >= Math.max(1, store.compactRevision);
+    // A compaction may have invalidated the running checkpoint too, so check again afterwards.
+    if (this.#isRunning && !this.#isValid) await this.#ended();
     const isRecent =
       store.checkpointRevision === store.revision ||
-      (isValid && store.uncheckpointedBytes < (NEW_BYTES_PER_KEY / 4) * store.keysCount);
-    if (this.#isRunning || isRecent) return Promise.resolve();
-    return new Promise((resolve) => this.#run(resolve));
+      (this.#isValid && store.uncheckpointedBytes < (NEW_BYTES_PER_KEY / 4) * store.keysCount);
+    if (isRecent || (this.#isRunning && this.#isValid)) return;
+    const ended = this.#ended();
+    if (!this.#isRunning) this.#run();
+    await ended;
   }
 
   /** Whether a checkpoint is being written, or is due but has to wait. */
@@ -68,7 +72,11 @@ export class IndexCheckpoints {
   /** Starts a checkpoint if one is due. Cheap; called after each backend batch. */
   check(): void {
     if (this.#isRunning || !this.#isDue || this.#clock.monotonicMs() < this.#notBeforeMs) return;
-    this.#run(() => {});
+    this.#run();
+  }
+
+  get #isValid(): boolean {
+    return this.#store.checkpointRevision >= Math.max(1, this.#store.compactRevision);
   }
 
   get #isDue(): boolean {
@@ -92,22 +100,23 @@ export class IndexCheckpoints {
     }
   }
 
-  #run(ended: () => void): void {
+  /** Resolves when the running checkpoint, or else the next one, has finished or failed. */
+  #ended(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve));
+  }
+
+  #run(): void {
     this.#isRunning = true;
     this.#compactRevision = this.#store.compactRevision;
-    this.#jobs.run(
-      this.#write(),
-      () => {
-        this.#isRunning = false;
-        ended();
-      },
-      (error) => {
-        this.#isRunning = false;
-        // A RequestError means that the job was aborted, not that it failed. This happens when a
-        // snapshot replaces the store, and at shutdown, which writes its own checkpoint.
-        if (!(error instanceof RequestError)) this.#failed(error);
-        ended();
-      },
-    );
+    const end = (): void => {
+      this.#isRunning = false;
+      for (const resolve of this.#waiters.splice(0)) resolve();
+    };
+    this.#jobs.run(this.#write(), end, (error) => {
+      end();
+      // A RequestError means that the job was aborted, not that it failed. This happens when a
+      // snapshot replaces the store, and at shutdown, which writes its own checkpoint.
+      if (!(error instanceof RequestError)) this.#failed(error);
+    });
   }
 }
