@@ -6,26 +6,15 @@
  */
 
 import { assert, readUint32, writeUint32 } from "@kvorum/base";
+import { type BucketName, ETCD_BUCKETS } from "@kvorum/store";
+
+export type { BucketName };
 
 /**
  * The bucket names. etcd's buckets are in alphabetical order, which is the order that the snapshot
  * status hash uses. The `kvorum` bucket comes last.
  */
-export const bucketNames = [
-  "alarm",
-  "auth",
-  "authRoles",
-  "authUsers",
-  "cluster",
-  "key",
-  "lease",
-  "members",
-  "members_removed",
-  "meta",
-  "kvorum",
-] as const;
-
-export type BucketName = (typeof bucketNames)[number];
+export const bucketNames: readonly BucketName[] = [...ETCD_BUCKETS, "kvorum"];
 
 export const REVISION_KEY_BYTES = 17;
 export const TOMBSTONE_KEY_BYTES = 18;
