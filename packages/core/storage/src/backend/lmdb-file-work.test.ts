@@ -201,3 +201,25 @@ test("commits continue during a compact copy, whose view shows the commit that w
   );
   await backend.close();
 });
+
+test("a partly free store is copied compactly if its live file could grow past the quota", async () => {
+  const ports = { fileSystem: new NodeFileSystem(), timers: new FakeTime({ isSoonReal: true }) };
+  for (const [expectedBytes, isCompact] of [
+    [1 << 30, false],
+    [8 << 20, true],
+  ] as const) {
+    const limited = lmdbEngine({ ...ports, expectedBytes });
+    const directory = fs.mkdtempSync(join(root, "quota-"));
+    const backend = limited.open({ directory, onFailure: (error) => assert.fail(String(error)) });
+    await fill(backend, "text");
+    for (let main = 2; main < RECORDS / 3; main++) {
+      backend.delete("key", revisionKey({ main, sub: 0, tombstone: false }));
+    }
+    await flushed(backend);
+    const copy = await limited.copies!.open(backend, join(directory, "copy"));
+    assert.equal(copy.sizeBytes < backend.sizeBytes, isCompact);
+    copy.view.close();
+    copy.close();
+    await backend.close();
+  }
+});

@@ -229,9 +229,12 @@ export class LmdbFileWork {
    * LMDB cannot compact the store.
    */
   async #tryCompactCopy(path: string): Promise<StoreCopy | null> {
-    const { files, lifetime, records, sizeBytes, sizeInUseBytes } = this.#store;
+    const { files, lifetime, records, sizeBytes, sizeInUseBytes, expectedBytes } = this.#store;
     const { fileSystem } = files;
-    const share = this.#hasPinExpired ? MIN_SHARE_IN_USE : SPARSE_SHARE_IN_USE;
+    // A pinned file grows, which must not cause a NOSPACE alarm.
+    const isNearQuota =
+      expectedBytes !== undefined && sizeBytes + pinnedGrowthLimit(sizeBytes) >= expectedBytes;
+    const share = this.#hasPinExpired || isNearQuota ? MIN_SHARE_IN_USE : SPARSE_SHARE_IN_USE;
     if (sizeInUseBytes >= sizeBytes * share) return null;
     if (!hasCapacity(fileSystem, { path, sizeBytes: sizeInUseBytes })) return null;
     this.#commits.isPaused = false;

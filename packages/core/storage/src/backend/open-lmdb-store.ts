@@ -19,7 +19,7 @@ export class OpenLmdbStore {
   readonly isSynced: boolean;
   /** The records of the file currently at the store's path. */
   records: LmdbRecords;
-  readonly #expectedBytes: number | undefined;
+  readonly expectedBytes: number | undefined;
   #sizeBytes: number | null = null;
   #sizeInUseBytes: number | null = null;
   /** Called after each commit. */
@@ -42,7 +42,7 @@ export class OpenLmdbStore {
     this.files = options.files;
     this.lifetime = options.lifetime;
     this.isSynced = options.isSynced;
-    this.#expectedBytes = options.expectedBytes;
+    this.expectedBytes = options.expectedBytes;
     this.records = new LmdbRecords(engine, options.files.path);
   }
 
@@ -111,7 +111,7 @@ export class OpenLmdbStore {
 
   /** Opens another file as a possible replacement for this one. */
   openOther(path: string): LmdbEngine {
-    const expectedBytes = this.#expectedBytes;
+    const { expectedBytes } = this;
     try {
       return new LmdbEngine({ path, isSynced: this.isSynced, expectedBytes });
     } catch (error) {
