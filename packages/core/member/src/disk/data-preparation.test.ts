@@ -174,7 +174,7 @@ const twoMembers = encodeSnapshotTree({
   clusterVersion: "3.4.0",
 });
 
-const environment = { fileSystem, timers, engine, logger };
+const environment = { fileSystem, clock: timers, timers, engine, logger };
 
 async function withStore<T>(dataDir: string, read: (backend: Backend) => T): Promise<T> {
   const backend = engine.open({
@@ -638,7 +638,7 @@ test("prepareData() restarts or completes after a crash at any disk mutation", a
     fs.cpSync(template, dataDir, { recursive: true });
     const places = { dataDir, walDir: null };
     const dying = failingAt(change);
-    const ports = { fileSystem: dying.fileSystem, timers };
+    const ports = { fileSystem: dying.fileSystem, clock: timers, timers };
     const attempt = prepareData(settings, places, { ...ports, logger, engine: lmdbEngine(ports) });
     const isDone = await attempt.then(
       () => true,

@@ -17,9 +17,7 @@ import {
   type FileSystem,
   fastCrc32c,
   LMDB_FILE,
-  LockedLog,
   openDataDirectory,
-  type Repair,
   SnapshotFiles,
   type StartSnapshot,
   StorageError,
@@ -34,7 +32,7 @@ import type {
   MemberSettings,
 } from "../common/member-options.ts";
 import { forceNewCluster, writeForcedLog } from "./force-new-cluster.ts";
-import { loadIndex, runLongStep } from "./long-steps.ts";
+import { loadIndex, openVerifiedBackend, repairReport, verifyLog } from "./long-steps.ts";
 import { bridgeLostTail } from "./lost-tail.ts";
 
 export interface Disk {
@@ -98,13 +96,7 @@ export async function openDisk(
     // A new log must exist before its store does.
     const created = start === null ? createLog(at) : null;
     if (created !== null) open.push(created.wal);
-    const verification = environment.engine.verify?.(directory.snapDirectory);
-    if (verification) await runLongStep("verifying the store's pages", verification, environment);
-    const backend = environment.engine.open({
-      isVerified: verification !== undefined,
-      directory: directory.snapDirectory,
-      onFailure: failed,
-    });
+    const backend = await openVerifiedBackend(directory, environment, failed);
     open.push({
       close: () => {
         if (!isOpen) backend.discardBatch();
@@ -250,32 +242,6 @@ function initialPeersOf(bootstrap: Bootstrap): readonly Peer[] | null {
     id,
     context: encodeMember({ id, name, peerUrls, clientUrls: [], isLearner: false }),
   }));
-}
-
-function repairReport(logger: Logger): (repair: Repair) => void {
-  return ({ file, backup, offset, removedBytes }) =>
-    logger.warn("repaired the torn tail of the log", {
-      path: file,
-      "broken-path": backup,
-      offset,
-      "removed-bytes": removedBytes,
-    });
-}
-
-/** Verifies the whole log, repairs a torn tail, and returns the snapshot records. */
-async function verifyLog(
-  { walDirectory: directory }: DataDirectory,
-  environment: MemberEnvironment,
-): Promise<LockedLog["records"]["snapshots"]> {
-  const { fileSystem, logger } = environment;
-  const work = LockedLog.openIncrementally({
-    directory,
-    fileSystem,
-    onRepair: repairReport(logger),
-  });
-  const log = await runLongStep("verifying the WAL", work, environment);
-  log.close();
-  return log.records.snapshots;
 }
 
 function reopenLog(options: {

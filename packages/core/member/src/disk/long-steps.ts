@@ -3,9 +3,19 @@
  * event loop, so that probes and peers are served, and are logged while they last.
  */
 
-import { type BackendView, fastCrc32c } from "@kvorum/storage";
+import {
+  type Backend,
+  type BackendView,
+  type DataDirectory,
+  fastCrc32c,
+  LockedLog,
+  type Repair,
+} from "@kvorum/storage";
 import { loadKeyIndex, type StoredIndex } from "@kvorum/store";
+import type { Logger } from "@kvorum/telemetry";
 import type { MemberEnvironment } from "../common/member-options.ts";
+
+type StepEnvironment = Pick<MemberEnvironment, "clock" | "timers" | "logger">;
 
 const SLICE_MS = 20;
 const FIRST_REPORT_MS = 1000;
@@ -18,7 +28,7 @@ const REPORT_INTERVAL_MS = 5000;
 export async function runLongStep<Result>(
   step: string,
   work: Generator<void, Result>,
-  { clock, timers, logger }: Pick<MemberEnvironment, "clock" | "timers" | "logger">,
+  { clock, timers, logger }: StepEnvironment,
   signal?: AbortSignal,
 ): Promise<Result> {
   const startMs = clock.monotonicMs();
@@ -45,11 +55,49 @@ export async function runLongStep<Result>(
   }
 }
 
+export function repairReport(logger: Logger): (repair: Repair) => void {
+  return ({ file, backup, offset, removedBytes }) =>
+    logger.warn("repaired the torn tail of the log", {
+      path: file,
+      "broken-path": backup,
+      offset,
+      "removed-bytes": removedBytes,
+    });
+}
+
+/** Verifies the whole log, repairs a torn tail, and returns the snapshot records. */
+export async function verifyLog(
+  { walDirectory: directory }: DataDirectory,
+  environment: StepEnvironment & Pick<MemberEnvironment, "fileSystem">,
+): Promise<LockedLog["records"]["snapshots"]> {
+  const { fileSystem, logger } = environment;
+  const work = LockedLog.openIncrementally({
+    directory,
+    fileSystem,
+    onRepair: repairReport(logger),
+  });
+  const log = await runLongStep("verifying the WAL", work, environment);
+  log.close();
+  return log.records.snapshots;
+}
+
+/** Verifies the store as far as its last shutdown requires, and opens it. */
+export async function openVerifiedBackend(
+  { snapDirectory: directory }: DataDirectory,
+  environment: StepEnvironment & Pick<MemberEnvironment, "engine">,
+  onFailure: (error: unknown) => void,
+): Promise<Backend> {
+  const { engine } = environment;
+  const verification = engine.verify?.(directory);
+  if (verification) await runLongStep("verifying the store's pages", verification, environment);
+  return engine.open({ isVerified: verification !== undefined, directory, onFailure });
+}
+
 /** Loads the key index of the store at path `file` from `view`, and closes the view. */
 export async function loadIndex(
   view: BackendView,
   file: string,
-  environment: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "hashSeed">,
+  environment: StepEnvironment & Pick<MemberEnvironment, "hashSeed">,
   signal?: AbortSignal,
 ): Promise<StoredIndex> {
   try {

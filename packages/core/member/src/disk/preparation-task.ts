@@ -12,7 +12,7 @@ export type PreparationSettings = Pick<
 >;
 export type PreparationEnvironment = Pick<
   MemberEnvironment,
-  "fileSystem" | "engine" | "timers" | "logger" | "passwordHasher"
+  "fileSystem" | "engine" | "clock" | "timers" | "logger" | "passwordHasher"
 >;
 
 export interface PreparationTask {

@@ -11,10 +11,10 @@ import {
   type BuiltStore,
   metaKeys,
   readUint64,
-  readWalSnapshots,
   type StartSnapshot,
 } from "@kvorum/storage";
 import { encodeConfState, Members, writeKeyspaceImage } from "@kvorum/store";
+import { openVerifiedBackend, verifyLog } from "./long-steps.ts";
 import { type PreparationTask, storedConfState, treeOf } from "./preparation-task.ts";
 
 /** Installs a pending received database. Returns null if there was none. */
@@ -22,17 +22,11 @@ export async function installReceived(
   task: PreparationTask,
 ): Promise<{ readonly snapshotIndex: number } | null> {
   const { directory, snapshotFiles, environment } = task;
-  const { fileSystem, engine, logger } = environment;
-  const { snapDirectory, walDirectory } = directory;
   if (!directory.hasWal || snapshotFiles.databases().length === 0) return null;
-  const { snapshots } = readWalSnapshots({ fileSystem, directory: walDirectory });
-  const start = snapshotFiles.choose(snapshots);
+  const start = snapshotFiles.choose(await verifyLog(directory, environment));
   let failure: unknown = null;
-  const backend = engine.open({
-    directory: snapDirectory,
-    onFailure: (error) => {
-      failure ??= error;
-    },
+  const backend = await openVerifiedBackend(directory, environment, (error) => {
+    failure ??= error;
   });
   let path: string | null;
   try {
@@ -44,7 +38,7 @@ export async function installReceived(
   snapshotFiles.removeDatabasesBelow(Number.POSITIVE_INFINITY);
   if (path === null) return null;
   const { index } = start.marker;
-  logger.info("completed a snapshot installation that a crash interrupted", {
+  environment.logger.info("completed a snapshot installation that a crash interrupted", {
     path,
     "snapshot-index": index,
   });
