@@ -39,7 +39,7 @@ import { hashKv, type StoredHash } from "./mvcc/kv-hash.ts";
 import { COMPACTION_SLICE_REVISIONS, LARGE_STORE_BYTES } from "./mvcc/limits.ts";
 import { MvccCounters, MvccStore, type SizeObserver } from "./mvcc/mvcc-store.ts";
 import { loadKeyIndex, restoreMvcc, type StoredIndex } from "./mvcc/restore.ts";
-import { checkRevisionKey, decodeUint64 } from "./mvcc/revision-key.ts";
+import { checkRevisionKey, decodeUint64, encodeRevisionKey } from "./mvcc/revision-key.ts";
 import { scanSlice } from "./mvcc/sliced-scan.ts";
 import type { ReadSizes } from "./read-limits.ts";
 import type { ApplyOutcome, StoreResponse } from "./response.ts";
@@ -393,11 +393,12 @@ export class Store {
 
   /**
    * Reads a slice of the revision records, so that the backend verifies them. Returns the start of
-   * the next slice, or null after the last record.
+   * the next slice, or null after the records of `lastRevision`.
    * @throws CorruptionError
    */
-  verifyRecords(start: Uint8Array): Uint8Array | null {
-    return scanSlice(this.#backend, "key", { start, end: null }, checkRevisionKey);
+  verifyRecords(start: Uint8Array, lastRevision: number): Uint8Array | null {
+    const end = encodeRevisionKey(lastRevision + 1, 0);
+    return scanSlice(this.#backend, "key", { start, end }, checkRevisionKey);
   }
 
   /** Whether a compaction still has revisions to delete. */

@@ -21,3 +21,19 @@ test("a large store is read in slices once an hour, and corruption is reported",
   assert.deepEqual(starts, [0, 1, 2]);
   assert.throws(() => time.advance(61_000), /corrupt/);
 });
+
+test("a pass stops at the revision at which it started", () => {
+  const time = new FakeTime();
+  const limits: number[] = [];
+  const store = {
+    isLarge: true,
+    revision: 5,
+    verifyRecords: (start: Uint8Array, lastRevision: number) => {
+      store.revision++;
+      return limits.push(lastRevision) < 3 ? start : null;
+    },
+  };
+  new RecordScrub({ store, timers: time, guarded: (action) => action() }).start();
+  time.advance(61_000);
+  assert.deepEqual(limits, [5, 5, 5]);
+});

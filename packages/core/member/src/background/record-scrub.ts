@@ -13,7 +13,7 @@ const PASS_DELAY_MS = 3_600_000;
 const SLICE_DELAY_MS = 10;
 
 export interface RecordScrubOptions {
-  readonly store: Pick<Store, "isLarge" | "verifyRecords">;
+  readonly store: Pick<Store, "isLarge" | "revision" | "verifyRecords">;
   readonly timers: Timers;
   readonly guarded: (action: () => void) => void;
 }
@@ -28,7 +28,8 @@ export class RecordScrub {
 
   start(delayMs: number = START_DELAY_MS): void {
     this.#after(delayMs, () => {
-      if (this.#options.store.isLarge) this.#verify(EMPTY_BYTES);
+      const { isLarge, revision } = this.#options.store;
+      if (isLarge) this.#verify(EMPTY_BYTES, revision);
       else this.start();
     });
   }
@@ -37,10 +38,11 @@ export class RecordScrub {
     this.#timer?.cancel();
   }
 
-  #verify(start: Uint8Array): void {
-    const next = this.#options.store.verifyRecords(start);
+  /** A pass omits later revisions, because writes could outpace it indefinitely. */
+  #verify(start: Uint8Array, lastRevision: number): void {
+    const next = this.#options.store.verifyRecords(start, lastRevision);
     if (next === null) this.start(PASS_DELAY_MS);
-    else this.#after(SLICE_DELAY_MS, () => this.#verify(next));
+    else this.#after(SLICE_DELAY_MS, () => this.#verify(next, lastRevision));
   }
 
   #after(delayMs: number, action: () => void): void {
