@@ -422,7 +422,7 @@ interface Duties {
 
 function createDuties(
   { disk, failure, settings, environment, published }: MemberDependencies,
-  { checkpoints, files, jobs, leadership, links, loop, node, releases, walCatchUp }: Replication,
+  { checkpoints, files, jobs, leadership, links, loop, releases, walCatchUp }: Replication,
   { appliedLog, leaseCheckpoints, proposer, reads }: Requests,
   requestTimeoutMs: number,
 ): Duties {
@@ -485,10 +485,7 @@ function createDuties(
       timers,
       hasPeer: () => links.longestActiveVoter !== null,
       redirect: () => leadership.isolation.markBusy(),
-      resign: () => {
-        const target = leadership.isLeader ? links.longestActiveVoter : null;
-        if (target !== null) loop.run(() => node.transferLeader(target));
-      },
+      resign: () => leadership.resign(),
     },
   });
   const applyTiming = new ApplyTiming(metrics, {

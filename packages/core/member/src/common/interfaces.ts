@@ -23,7 +23,8 @@ export interface RequestOrigin {
 export type RedirectFilter = (origin: RequestOrigin) => boolean;
 
 /**
- * - `busy`: the member is installing a snapshot, or falls behind because it is defragmenting.
+ * - `busy`: the member is installing a snapshot, is far behind the leader's log, or falls behind
+ *   because it is defragmenting.
  * - `isolated`: it has been out of contact with a leader for longer than a normal election.
  * - `lost`: it has been isolated for three election timeouts.
  */

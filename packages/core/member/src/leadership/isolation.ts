@@ -21,6 +21,8 @@ export interface ContactSample {
   readonly isInContact: boolean;
   /** The ticks for which read index requests have had no response. */
   readonly unconfirmedTicks: number;
+  /** The ticks for which the local log has lacked a committed entry. */
+  readonly laggingTicks: number;
   readonly isRestoring: boolean;
 }
 
@@ -64,11 +66,13 @@ export class Isolation implements IsolationView {
     if (this.state !== "busy") this.#enter("connected", "");
   }
 
-  tick({ isInContact, unconfirmedTicks, isRestoring }: ContactSample): void {
+  tick({ isInContact, unconfirmedTicks, laggingTicks, isRestoring }: ContactSample): void {
     this.#silentTicks = isInContact ? 0 : this.#silentTicks + 1;
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
+      const isLagging = laggingTicks >= ISOLATED_ELECTIONS * this.#electionTicks;
       if (isRestoring) this.#enter("busy", "installing a snapshot");
+      else if (isLagging) this.#enter("busy", "catching up with the leader's log");
       else this.#enter(this.#defragmentations > 0 ? "busy" : "connected", "defragmenting");
       return;
     }

@@ -41,6 +41,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const { log, lines } = recordLog();
   const isActiveSince = (id: bigint, sinceMs: number): boolean =>
     id === 1n || (site.connected.get(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
+  const readIndexes = { unconfirmedTicks: 0, laggingTicks: 0, probe() {}, tick() {} };
   const part = new Leadership({
     id: 1n,
     node: node as unknown as RawNode,
@@ -57,7 +58,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
         site.voters.filter((id) => isActiveSince(id, sinceMs)).length > site.voters.length / 2,
     },
     isRestoring: () => false,
-    readIndexes: { unconfirmedTicks: 0, probe() {}, tick: () => {} },
+    readIndexes,
     clock: { monotonicMs: () => time.monotonicMs() + standing.ms, wallMs: () => 0 },
     timers: time,
     metrics,
@@ -72,7 +73,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     site.leaderId = id;
     part.leaderChanged(id);
   };
-  return { part, site, time, standing, calls, metrics, lines, lead };
+  return { part, site, time, standing, calls, metrics, lines, lead, node, readIndexes };
 }
 
 test("a member campaigns at startup only if it is the sole voter", () => {
@@ -215,4 +216,34 @@ test("timeoutError() reports why a request timed out", () => {
     "TimeoutDueToConnectionLost",
     "the leader is not connected to a quorum",
   );
+});
+
+test("resign() tries the voter with the longest log first, and pauses between attempts", () => {
+  const connected = new Map([2n, 3n].map((id) => [id, Number.NEGATIVE_INFINITY]));
+  const { part, node, time, lead } = leadership({ connected });
+  const targets: bigint[] = [];
+  Object.assign(node, {
+    status: () => ({ progress: [9, 2, 9].map((match, i) => ({ id: BigInt(i + 1), match })) }),
+    transferLeader: (id: bigint) => targets.push(id),
+  });
+  part.resign();
+  assert.deepEqual(targets, []);
+  lead(1n);
+  for (const expected of [[3n], [3n], [3n], [3n, 2n]]) {
+    part.resign();
+    assert.deepEqual(targets, expected);
+    time.advance(ELECTION_MS);
+  }
+});
+
+test("a follower is busy while its log lags by two election timeouts", () => {
+  const { part, readIndexes, time, lead } = leadership();
+  part.start(() => {});
+  lead(2n);
+  const states = [19, 20, 0].map((ticks) => {
+    readIndexes.laggingTicks = ticks;
+    time.advance(HEARTBEAT_MS);
+    return part.isolation.state;
+  });
+  assert.deepEqual(states, ["connected", "busy", "connected"]);
 });

@@ -26,8 +26,8 @@ const ELECTION_ADVANCE_MS = 5000;
 const MAX_PAUSED_ELECTIONS = 5;
 
 /**
- * The minimum interval between attempts to hand leadership to a member with a faster disk, in
- * election timeouts. Writes wait during each attempt, for up to one election timeout.
+ * The minimum interval between attempts to transfer leadership, in election timeouts.
+ * Writes wait during each attempt, for up to one election timeout.
  */
 const HANDOVER_INTERVAL_ELECTIONS = 3;
 
@@ -39,7 +39,7 @@ export interface LeadershipOptions {
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run" | "leaderId" | "isVoting">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
-  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks">;
+  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "laggingTicks">;
   /** Whether a snapshot is being received or installed. */
   readonly isRestoring: () => boolean;
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class Leadership implements Leading {
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
   readonly #diskLag: DiskLag;
-  /** Number of leadership transfers attempted because the local disk was lagging. */
+  /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
   #nextHandoverMs = Number.NEGATIVE_INFINITY;
   #isLeader = false;
@@ -101,6 +101,7 @@ export class Leadership implements Leading {
           isInContact: isInContact && this.hasLeader,
           // A leader's reads also wait for its first commit. Raft checks its quorum instead.
           unconfirmedTicks: this.#isLeader ? 0 : options.readIndexes.unconfirmedTicks,
+          laggingTicks: options.readIndexes.laggingTicks,
           isRestoring: options.isRestoring(),
         });
       },
@@ -180,6 +181,12 @@ export class Leadership implements Leading {
     else if (++this.#ticksSinceProbe % PROBE_TICKS === 0) readIndexes.probe(nowMs);
   }
 
+  /** If this member is the leader, starts a transfer to the voter with the longest log. */
+  resign(): void {
+    const { clock, loop } = this.#options;
+    if (this.#isLeader) loop.run(() => void this.#handOver(clock.monotonicMs()));
+  }
+
   configurationChanged(): void {
     const { id, node } = this.#options;
     const voters = node.status().configuration.voters;
@@ -247,15 +254,24 @@ export class Leadership implements Leading {
 
   /** Transfers leadership if the local disk lags while the other members keep committing. */
   #watchDisk(nowMs: number): void {
-    const { id, links, logger, node, settings } = this.#options;
+    const { logger, node } = this.#options;
     if (!this.#isLeader) {
       this.#diskLag.reset();
       this.#handoversCount = 0;
       return;
     }
     const { lastIndex: last, storedIndex: stored, committedIndex: committed } = node;
-    if (!this.#diskLag.isTooLong({ last, stored, committed }) || nowMs < this.#nextHandoverMs)
-      return;
+    if (!this.#diskLag.isTooLong({ last, stored, committed }) || !this.#handOver(nowMs)) return;
+    logger.warn("transferring leadership: the local disk is behind the followers' disks", {
+      "stored-index": stored,
+      "committed-index": committed,
+    });
+  }
+
+  /** Returns false if the last attempt is too recent, or if no other voter is connected. */
+  #handOver(nowMs: number): boolean {
+    const { id, links, node, settings } = this.#options;
+    if (nowMs < this.#nextHandoverMs) return false;
     const others = node
       .status()
       .progress.filter(
@@ -264,13 +280,10 @@ export class Leadership implements Leading {
       .sort((a, b) => b.match - a.match);
     // Try the candidates round-robin, because the best candidate's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];
-    if (target === undefined) return;
+    if (target === undefined) return false;
     this.#nextHandoverMs = nowMs + HANDOVER_INTERVAL_ELECTIONS * settings.electionTimeoutMs;
-    logger.warn("transferring leadership: the local disk is behind the followers' disks", {
-      "stored-index": stored,
-      "committed-index": committed,
-    });
     node.transferLeader(target.id);
+    return true;
   }
 
   /** Reports a late heartbeat, unless this member is the only voter. */

@@ -50,6 +50,10 @@ export class ReadIndexes {
   #rounds: Round[] = [];
   #unconfirmedTicks = 0;
   readonly #confirmed: Confirmed[] = [];
+  /** The newest read index, and the earlier one for which `#laggingTicks` are counted. */
+  #newestIndex = 0;
+  #awaitedIndex = 0;
+  #laggingTicks = 0;
 
   /** @param options.nextContext - returns a unique eight-byte context for each request to raft. */
   constructor(options: { nextContext: () => Uint8Array; timeoutMs: number }) {
@@ -67,6 +71,11 @@ export class ReadIndexes {
   /** The ticks with a round in flight since the last response or leader change. */
   get unconfirmedTicks(): number {
     return this.#unconfirmedTicks;
+  }
+
+  /** The ticks for which the local log has lacked an entry that a read index showed to be committed. */
+  get laggingTicks(): number {
+    return this.#laggingTicks;
   }
 
   /** Whether readers are waiting and no round is in flight. */
@@ -99,6 +108,11 @@ export class ReadIndexes {
   tick(node: RawNode, nowMs: number): void {
     const oldest = nowMs - this.#timeoutMs;
     if (this.#rounds.length > 0) this.#unconfirmedTicks++;
+    if (node.lastIndex < this.#awaitedIndex) this.#laggingTicks++;
+    else {
+      this.#awaitedIndex = this.#newestIndex;
+      this.#laggingTicks = 0;
+    }
     while (this.#rounds[0]?.readers.every(({ sinceMs }) => sinceMs < oldest)) {
       failAll(this.#rounds.shift()!.readers, new RequestError("Timeout"));
     }
@@ -117,6 +131,7 @@ export class ReadIndexes {
   /** Also confirms the earlier rounds, whose readers arrived before this index was requested. */
   confirmed({ context, index }: ReadState): void {
     this.#unconfirmedTicks = 0;
+    this.#newestIndex = index;
     const key = keyOf(context);
     const count = this.#rounds.findIndex(({ contexts }) => contexts.has(key)) + 1;
     for (const round of this.#rounds.splice(0, count)) this.#confirm(round, index);

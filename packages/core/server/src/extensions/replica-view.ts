@@ -169,7 +169,7 @@ export class ReplicaView {
     return this.#member.expectsLeader;
   }
 
-  /** Whether this member is cut off from the leader, or is installing a snapshot. */
+  /** Whether this member is cut off from the leader, or is far behind it. */
   get isIsolated(): boolean {
     return this.#member.replica.isolation.state !== "connected";
   }

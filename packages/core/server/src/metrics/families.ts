@@ -152,7 +152,7 @@ export const families = {
   heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
   v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),
 
-  isolated: gauge("kvorum_isolated", "1 while this member is cut off from the leader or is installing a snapshot."),
+  isolated: gauge("kvorum_isolated", "1 while this member is cut off from the leader or is far behind it."),
   redirectedCalls: counter("kvorum_redirected_calls_total", "Calls that this member sent to other members while it was isolated.", "kind"),
 
   extensionStopped: gauge("kvorum_extension_stopped", "1 if a failed assertion has stopped an extension.", "extension"),
