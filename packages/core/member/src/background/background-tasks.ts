@@ -93,6 +93,7 @@ export class BackgroundTasks {
     this.catchUp = new CatchUp({ hub: store.watchHub, timers, guarded });
     this.compactions = new CompactionJobs({
       store,
+      backend: disk.backend,
       timers,
       clock,
       settings,

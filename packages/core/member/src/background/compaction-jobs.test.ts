@@ -10,7 +10,10 @@ function compaction(compactionBatchLimit = 1) {
   const steps: (number | "commit")[] = [];
   const time = new FakeTime();
   const state = { slicesLeft: 2, finishedCompactRevision: 0 };
+  const backend = { commitsCount: 0, pendingBytes: 1 };
   const store = {
+    isLarge: false,
+    revision: 10,
     get isCompactionDue() {
       return state.slicesLeft > 0;
     },
@@ -25,6 +28,7 @@ function compaction(compactionBatchLimit = 1) {
   };
   const jobs = new CompactionJobs({
     store: store as unknown as Store,
+    backend,
     clock: time,
     timers: time,
     logger: recordLog().log,
@@ -35,7 +39,7 @@ function compaction(compactionBatchLimit = 1) {
   const told: number[] = [];
   for (const revision of [10, 11]) jobs.whenDone(revision, () => told.push(revision));
   jobs.wake();
-  return { jobs, state, steps, time, told };
+  return { jobs, state, steps, time, told, store, backend };
 }
 
 test("compaction waiters are notified when the deletions are done", () => {
@@ -64,4 +68,21 @@ test("a batch takes several slices and is followed by one commit and one delay",
   time.advance(10);
   assert.deepEqual(steps, [250, 250, "commit"]);
   assert.deepEqual(told, [10]);
+});
+
+test("a large store's compaction waits for commits, but keeps ahead of the writes", () => {
+  const { state, steps, time, store, backend } = compaction(20);
+  store.isLarge = true;
+  state.slicesLeft = 100;
+  const batches = (): number => {
+    time.advance(1000);
+    return steps.splice(0).filter((step) => step === "commit").length;
+  };
+  assert.deepEqual([batches(), batches()], [2, 0]);
+  store.revision += 30;
+  assert.equal(batches(), 3);
+  backend.commitsCount++;
+  assert.equal(batches(), 2);
+  backend.pendingBytes = 0;
+  assert.equal(batches(), 93);
 });

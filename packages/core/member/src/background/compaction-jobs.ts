@@ -4,14 +4,25 @@
  * docs/spec/api.md 3.8.
  */
 
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { BUDGET_MS, type Clock, type TimerHandle, type Timers } from "@kvorum/base";
+import type { Backend } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
 import type { MemberSettings } from "../common/member-options.ts";
 
+/**
+ * The batches that a large store may add to one commit, in addition to two deletions per concurrent
+ * write. LMDB's cost grows with the square of the scattered pages that a commit changes.
+ */
+const BATCHES_PER_COMMIT = 2;
+const COMMIT_CHECK_MS = 2;
+/** A large store checks the time after this many revisions, because each may need a disk read. */
+const STEP_REVISIONS = 25;
+
 export interface CompactionJobsOptions {
   readonly store: Store;
+  readonly backend: Pick<Backend, "commitsCount" | "pendingBytes">;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
@@ -27,6 +38,8 @@ export class CompactionJobs {
   #isStopped = false;
   #startedMs = 0;
   #batchStartedMs = Number.NEGATIVE_INFINITY;
+  /** The last durable commit, the revision at that time, and the batches started since then. */
+  #lastCommit = { count: -1, revision: 0, batches: 0 };
   #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
@@ -38,17 +51,13 @@ export class CompactionJobs {
    * resume an unfinished compaction.
    */
   wake(): void {
-    const { store, timers, clock, settings, guarded } = this.#options;
+    const { store, clock, settings } = this.#options;
     this.#notifyWaiters();
     if (this.#isStopped || this.#timer !== null || !store.isCompactionDue) return;
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     // A large store would otherwise spend half of its compaction sleeping.
     const elapsedMs = store.isLarge ? clock.monotonicMs() - this.#batchStartedMs : 0;
-    this.#timer = timers.after(Math.max(0, settings.compactionSleepIntervalMs - elapsedMs), () => {
-      this.#timer = null;
-      this.#batchStartedMs = clock.monotonicMs();
-      guarded(() => this.#slice(settings.compactionBatchLimit));
-    });
+    this.#scheduleBatch(Math.max(0, settings.compactionSleepIntervalMs - elapsedMs));
   }
 
   /**
@@ -66,16 +75,60 @@ export class CompactionJobs {
     this.#waiting = [];
   }
 
+  #scheduleBatch(delayMs: number): void {
+    const { store, timers, clock, settings, guarded } = this.#options;
+    this.#timer = timers.after(delayMs, () =>
+      guarded(() => {
+        this.#timer = null;
+        if (store.isLarge && !this.#admitBatch()) {
+          this.#scheduleBatch(COMMIT_CHECK_MS);
+          return;
+        }
+        this.#batchStartedMs = clock.monotonicMs();
+        this.#slice(settings.compactionBatchLimit);
+      }),
+    );
+  }
+
+  /** Counts a new batch, or returns false if it has to wait for a commit to finish. */
+  #admitBatch(): boolean {
+    const { backend, settings, store } = this.#options;
+    if (backend.commitsCount !== this.#lastCommit.count || backend.pendingBytes === 0) {
+      this.#lastCommit = { count: backend.commitsCount, revision: store.revision, batches: 0 };
+    }
+    const writes = store.revision - this.#lastCommit.revision;
+    const limit = BATCHES_PER_COMMIT + Math.floor((2 * writes) / settings.compactionBatchLimit);
+    if (this.#lastCommit.batches >= limit) return false;
+    this.#lastCommit.batches++;
+    return true;
+  }
+
+  /** Visits up to `maxRevisions` within the time of one iteration, and returns their number. */
+  #visit(maxRevisions: number): number {
+    const { store, clock } = this.#options;
+    const before = store.finishedCompactRevision;
+    const stepRevisions = store.isLarge ? STEP_REVISIONS : maxRevisions;
+    const deadlineMs = clock.monotonicMs() + BUDGET_MS;
+    let count = 0;
+    do {
+      const step = Math.min(stepRevisions, maxRevisions - count);
+      count += step;
+      if (!store.runCompactionSlice(step) || store.finishedCompactRevision !== before) break;
+    } while (count < maxRevisions && clock.monotonicMs() < deadlineMs);
+    return count;
+  }
+
   /** @param revisions - the number of revisions left in the batch */
   #slice(revisions: number): void {
     const { store, clock, commit, guarded, logger, timers } = this.#options;
     const before = store.finishedCompactRevision;
-    const isDue = store.runCompactionSlice(Math.min(revisions, COMPACTION_TURN_REVISIONS));
+    const left = revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS));
+    const isDue = store.isCompactionDue;
     const finished = store.finishedCompactRevision;
-    if (isDue && finished === before && revisions > COMPACTION_TURN_REVISIONS) {
+    if (isDue && finished === before && left > 0) {
       this.#timer = timers.soon(() => {
         this.#timer = null;
-        guarded(() => this.#slice(revisions - COMPACTION_TURN_REVISIONS));
+        guarded(() => this.#slice(left));
       });
       return;
     }

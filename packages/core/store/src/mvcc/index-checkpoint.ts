@@ -57,6 +57,8 @@ const IS_CONTINUED = 8;
 const ENTRY_OVERHEAD_BYTES = 64;
 /** Number of keys prefetched from memory before they are written. */
 const KEYS_AHEAD = 64;
+/** Keys per step, which takes up to a millisecond. A page can hold many more. */
+const STEP_KEYS = 1000;
 /** Maximum encoded size of one older revision. */
 const OLDER_REVISION_BYTES = 14;
 /** Number of older revisions written per step. A step takes a few tenths of a millisecond. */
@@ -77,9 +79,9 @@ export interface LoadedIndex {
 }
 
 /**
- * Incrementally writes an index checkpoint to the open batch, yielding after each page. The caller
- * may commit at any time, because the previous checkpoint remains valid until the writes of the
- * final step are committed. Returns the revision that the checkpoint covers.
+ * Incrementally writes an index checkpoint to the open batch. The caller may commit at any time,
+ * because the previous checkpoint remains valid until the writes of the final step are committed.
+ * Returns the revision that the checkpoint covers.
  */
 export function* writeIndexCheckpoint(
   source: { index: KeyIndex; backend: Backend; readonly revision: number },
@@ -97,13 +99,14 @@ export function* writeIndexCheckpoint(
   let keysCount = 0;
   for (let isDone = false; !isDone; ) {
     const cursor = index.cursor({ start, end: null });
+    const stepEnd = keysCount + STEP_KEYS;
     let next = -1;
     while (!isDone && next < 0) {
       const count = cursor.take(ids);
       isDone = count < KEYS_AHEAD;
       index.touch(ids, count);
       let i = 0;
-      while (i < count && !page.isFull) page.add(index, ids[i++]!);
+      while (i < count && keysCount + i < stepEnd && !page.isFull) page.add(index, ids[i++]!);
       keysCount += i;
       if (i < count) next = ids[i]!;
     }
@@ -112,7 +115,8 @@ export function* writeIndexCheckpoint(
       start = index.keyBytes(next);
     }
     if (page.isEmpty) break;
-    backend.put("kvorum", pageKey(slot, pagesCount++), page.finish(crc32c));
+    if (isDone || page.isFull)
+      backend.put("kvorum", pageKey(slot, pagesCount++), page.finish(crc32c));
     while (page.isInsideKey) {
       yield;
       page.resume(index);
