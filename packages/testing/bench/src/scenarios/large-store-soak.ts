@@ -29,6 +29,9 @@ import type { Scenario, SiteOptions } from "./scenario.ts";
 const WRITES_PER_SECOND = 3000;
 /** At this limit, writes that are due are skipped, which lowers the reported rate. */
 const MAX_IN_FLIGHT = 3000;
+/** Failed writes and those that take this long are logged, at most one per interval. */
+const SLOW_MS = 1000;
+const LOG_INTERVAL_MS = 3000;
 const KEY_WATCHERS = 1000;
 /** A prime that scatters consecutive updates over the keys. */
 const STRIDE = 7919;
@@ -37,7 +40,7 @@ export const largeStoreSoakScenario: Scenario = {
   name: "large store soak",
   runsOnce: true,
   async run(site) {
-    const { durationMs, log } = site.options;
+    const { durationMs } = site.options;
     const cluster = await site.startCluster(LARGE_FLAGS);
     const { members } = cluster;
     await fill(site, await cluster.leader());
@@ -48,6 +51,8 @@ export const largeStoreSoakScenario: Scenario = {
       await Promise.all(members.map((member) => reached(member, revision)));
     };
     await converge();
+    // This also reads the stores into the page cache.
+    requireEqual(await Promise.all(members.map(hashOf)));
     const connect = async (): Promise<RawConnection> => {
       const connection = await RawConnection.connect({ port: endpoint.place.clientPort });
       site.onDispose(async () => connection.destroy());
@@ -90,7 +95,6 @@ export const largeStoreSoakScenario: Scenario = {
       compact(),
       disturb(),
     ]);
-    for (const message of writes.errors) log(`  a write failed: ${message}`);
     figures.add("writes", (1000 * writes.succeeded) / durationMs, "/s");
     figures.add("failed writes", writes.failed, "count");
     figures.add("p99", writes.latencies.percentileUs(0.99) / 1000, "ms");
@@ -136,10 +140,10 @@ async function write(connection: RawConnection, options: SiteOptions) {
     longestMs: 0,
     succeeded: 0,
     failed: 0,
-    errors: new Set<string>(),
   };
   const perSecond = options.isQuick ? 100 : WRITES_PER_SECOND;
   let inFlight = 0;
+  let loggedMs = Number.NEGATIVE_INFINITY;
   const send = (key: Uint8Array): void => {
     const { CompareResult, CompareTarget } = etcdserverpb;
     const request = etcdserverpb.encodeTxnRequest({
@@ -157,7 +161,12 @@ async function write(connection: RawConnection, options: SiteOptions) {
         result.latencies.record(1000 * latencyMs);
         result.longestMs = Math.max(result.longestMs, latencyMs);
         result[status === 0 ? "succeeded" : "failed"]++;
-        if (status !== 0) result.errors.add(message);
+        if (status === 0 && latencyMs < SLOW_MS) return;
+        if (performance.now() - loggedMs < LOG_INTERVAL_MS) return;
+        loggedMs = performance.now();
+        options.log(
+          `  a write took ${latencyMs.toFixed(0)} ms${status === 0 ? "" : `: ${message}`}`,
+        );
       },
     });
   };
