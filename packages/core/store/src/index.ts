@@ -22,7 +22,7 @@ export type {
   RecordCopies,
   SliceChecksum,
 } from "./backend-port.ts";
-export { ETCD_BUCKETS } from "./backend-port.ts";
+export { type BucketName, ETCD_BUCKETS } from "./backend-port.ts";
 export { finishSteps } from "./finish-steps.ts";
 export { byteTextJson } from "./keyspace-v2/byte-text-json.ts";
 export { ACCOUNTS_ROOT, Keyspace, USER_ROOT } from "./keyspace-v2/keyspace.ts";

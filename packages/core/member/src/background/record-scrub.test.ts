@@ -8,6 +8,7 @@ test("a large store is read in slices once an hour, and corruption is reported",
   const starts: number[] = [];
   const store = {
     isLarge: false,
+    revision: 1,
     verifyRecords: ({ length }: Uint8Array) => {
       if (starts.push(length) > 3) throw new Error("corrupt");
       return length < 2 ? new Uint8Array(length + 1) : null;
