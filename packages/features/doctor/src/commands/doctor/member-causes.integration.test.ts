@@ -183,7 +183,8 @@ test("a member that is starved of CPU", { skip: skipWithout("taskset") }, async 
   const { member, url, etcd } = await start(t, kvorumServer());
   const cpu = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))![1]!;
   execFileSync("taskset", ["-a", "-p", "-c", cpu, String(member.pid)]);
-  setPriority(member.pid!, 10);
+  // This leaves the member 2 % of the CPU, which is too little even after V8 has optimized its code.
+  setPriority(member.pid!, 18);
   // The loop also stops if this process is killed.
   const hog = spawn(
     "taskset",
