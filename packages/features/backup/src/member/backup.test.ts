@@ -5,6 +5,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
 import { decide } from "@kvorum/testkit/features";
+import { DEFAULT_S3_SETTINGS } from "../destination/location.ts";
 import type { ArchiverCalls, BackupSettings } from "../writer/protocol.ts";
 import { Backups } from "./backups.ts";
 import { type Candidate, shouldWrite } from "./election.ts";
@@ -89,23 +90,65 @@ test("flags that would leave the operator without the expected backup prevent st
   assert.deepEqual(["1GiB", "1.5 kB", "7"].map(parseSize), [2 ** 30, 1500, 7]);
 });
 
-test("a segment starts every interval, or immediately after an upload that took longer", async (t) => {
+/** Member 2, whose peers report the statuses in `peers`. */
+function fakeMember(kind: "directory" | "s3") {
   const time = new FakeTime();
   const stop = new AbortController();
+  const peers: object[] = [];
   const host = {
     clock: time,
     timers: time,
     stopping: stop.signal,
     failure: null,
+    log: { info() {} },
     metrics: new MetricsRegistry(),
     flags: { "backup-max-backlog": "1GiB" },
     config: {},
-    replica: { applied: { index: 1, term: 1 }, revision: 1 },
+    replica: {
+      id: 2n,
+      applied: { index: 1, term: 1 },
+      revision: 1,
+      leaderSilenceMs: 0,
+      status: () => ({ leaderId: 3n }),
+    },
+    clusterStatus: async () =>
+      peers.map((backup) => ({
+        member: { ID: 1n },
+        state: "reported",
+        status: { isServing: true, sections: { backup } },
+      })),
     retainLog() {},
     onApplied() {},
   } as unknown as ExtensionHost<Flags>;
-  const settings = { location: { kind: "directory" }, segmentIntervalMs: 10_000 } as BackupSettings;
+  const settings = {
+    location: { kind, url: "archive" },
+    s3: DEFAULT_S3_SETTINGS,
+    segmentIntervalMs: 10_000,
+  } as BackupSettings;
   const backups = new Backups(host, settings, () => assert.fail("no process is expected"));
+  return { time, stop, peers, backups };
+}
+
+test("a writer that is replaced keeps its chain until a requested backup has finished", async (t) => {
+  const { time, stop, peers, backups } = fakeMember("s3");
+  const release = t.mock.fn();
+  const backUpNow = () => new Promise<void>((resolve) => time.after(15_000, resolve));
+  t.mock.method(backups.link, "calls", async () => ({ backUpNow, release }));
+  const electing = backups.electContinuously();
+  await time.advanceSettled(1);
+  assert.equal(backups.isWriter, true);
+  const requested = backups.backUpNow();
+  peers.push(backups.status());
+  await time.advanceSettled(12_000);
+  assert.deepEqual([backups.isWriter, release.mock.callCount()], [false, 0]);
+  await time.advanceSettled(5000);
+  stop.abort();
+  await Promise.all([requested, electing]);
+  assert.equal(release.mock.callCount(), 1);
+});
+
+test("a segment starts every interval, or immediately after an upload that took longer", async (t) => {
+  const { time, stop, backups } = fakeMember("directory");
   const originMs = time.monotonicMs();
   const uploadsMs = [3000, 12_000, 1000, 1000];
   const startsMs: number[] = [];

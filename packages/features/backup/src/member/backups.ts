@@ -188,7 +188,8 @@ export class Backups {
         log.info(isWriter ? "became the backup writer" : "another member is the backup writer");
         this.#isWriter = isWriter;
         this.#progressMs = clock.monotonicMs();
-        if (!isWriter) this.#release();
+        // A requested backup still needs the chain, and releases it afterwards.
+        if (!isWriter && !this.#isBackingUp) this.#release();
       }
       const { segmentIntervalMs } = this.#settings;
       const isSettled = isWriter || hasWriter;
