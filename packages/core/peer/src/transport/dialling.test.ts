@@ -181,6 +181,27 @@ test("Prober probes over one connection every four seconds and reports round-tri
   assert.equal(connections.size, 1, "the connection is reused between probes");
 });
 
+test("Prober does not report a slow response as clock drift", async (t) => {
+  const time = new FakeTime({ isSoonReal: true });
+  const a = await startMember(t, { id: A, clock: time, timers: time });
+  const peer = await ScriptedPeer.listen(
+    t,
+    ({ line }) => {
+      if (line !== PROBE) return null;
+      time.advance(3_000);
+      return plainResponse(200, `{"OK":true,"Now":"${new Date(time.wallMs()).toISOString()}"}`);
+    },
+    a,
+  );
+  a.transport.addPeer(B, [peer.url]);
+  time.advance(4_000);
+  await a.until("the probe has arrived", () => peer.count(PROBE) === 1);
+  for (let i = 0; i < 20; i++) await turn();
+  time.advance(3_000);
+  assert.equal(a.observer.total("round trips b2"), 2);
+  assert.equal(a.logger.count("prober"), 0);
+});
+
 test("Prober logs an unhealthy peer every five seconds", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });

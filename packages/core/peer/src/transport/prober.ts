@@ -92,7 +92,9 @@ export class Prober {
       this.#smoothedMs === null
         ? roundTripMs
         : this.#smoothedMs * (1 - SMOOTHING) + roundTripMs * SMOOTHING;
-    this.#driftMs = this.#context.clock.wallMs() - remoteMs - this.#smoothedMs / 2;
+    // The peer read its clock at some time during the round trip, so only the excess is drift.
+    const ageMs = this.#context.clock.wallMs() - remoteMs;
+    this.#driftMs = ageMs < 0 ? ageMs : Math.max(0, ageMs - roundTripMs);
   }
 
   #report(name: string): void {
