@@ -124,13 +124,13 @@ function validityError(certificate: Certificate, nowMs: number): CertificateErro
     return new CertificateError("x509: unhandled critical extension");
   }
   if (notBeforeMs <= nowMs && nowMs <= notAfterMs) return null;
-  const isTokenPending = nowMs < notBeforeMs;
-  const bound = isTokenPending
+  const isNotYetValid = nowMs < notBeforeMs;
+  const bound = isNotYetValid
     ? `before ${formatTime(notBeforeMs)}`
     : `after ${formatTime(notAfterMs)}`;
   return new CertificateError(
     `x509: certificate has expired or is not yet valid: current time ${formatTime(nowMs)} is ${bound}`,
-    isTokenPending ? "CERT_NOT_YET_VALID" : "CERT_HAS_EXPIRED",
+    isNotYetValid ? "CERT_NOT_YET_VALID" : "CERT_HAS_EXPIRED",
   );
 }
 
