@@ -69,6 +69,7 @@ export class GrpcProxy {
   readonly http: HttpServer;
   /** Like `http`, but without access to keys. The metrics listener may lack client authentication. */
   readonly pages: HttpServer;
+  readonly metrics: MetricsRegistry;
   readonly hub: WatchHub;
   readonly cache: RangeCache;
   /** Null without a leasing prefix. */
@@ -129,7 +130,8 @@ export class GrpcProxy {
     new LeaseKeepAlives({ upstream, timers }).register(routes);
     registerMemberList(routes, { upstream, own: record, registration: this.#registration });
     registerOthers(routes, upstream, passages, () => this.cache.clear());
-    const pages = new HttpPages({ client, own: this.#own, tls, metrics: this.#metrics() });
+    this.metrics = this.#createMetrics();
+    const pages = new HttpPages({ client, own: this.#own, tls, metrics: this.metrics });
     this.pages = pages.createServer();
     const frontend = options.addJsonGateway({
       pages: { http1: this.pages, http2: pages.handler },
@@ -172,7 +174,7 @@ export class GrpcProxy {
     this.#own?.close();
   }
 
-  #metrics(): MetricsRegistry {
+  #createMetrics(): MetricsRegistry {
     const registry = new MetricsRegistry();
     const { hub, cache, leasing } = this;
     const families: readonly (readonly [string, string, () => number])[] = [

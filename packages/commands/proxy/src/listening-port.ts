@@ -5,7 +5,7 @@
 
 import type { Server as HttpServer } from "node:http";
 import type { Http2Server } from "@kvorum/http2";
-import type { Logger } from "@kvorum/telemetry";
+import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 
 /** TLS settings for client connections, as given by the flags. */
 export interface ListenTls {
@@ -23,8 +23,15 @@ export interface ListenTls {
   readonly dataDir: string;
 }
 
+/** The expiry times of a listener's certificates, and of any added files. */
+export interface CertificateExpiries {
+  addFile(flag: string, path: string): void;
+  registerMetric(registry: MetricsRegistry): void;
+}
+
 export interface ProxyListener {
   readonly port: number;
+  readonly expiries: CertificateExpiries;
   /** Starts serving. Connections wait until this is called. */
   serve(servers: { readonly http2: Http2Server | null; readonly http: HttpServer | null }): void;
   close(): Promise<void>;

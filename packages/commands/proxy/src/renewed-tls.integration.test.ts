@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { copyFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -15,7 +16,7 @@ import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const command = join(fileURLToPath(import.meta.url), "../../../../../bin/etcd");
 
-test("a gRPC proxy switches to a renewed certificate", {
+test("a gRPC proxy switches to a renewed certificate, and exports its expiry time", {
   skip: existsSync(command) ? skipWithout("openssl") : "the etcd command is not built",
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-renewal" });
@@ -77,6 +78,10 @@ test("a gRPC proxy switches to a renewed certificate", {
     copyFileSync(renewed.cert, pair.cert);
     copyFileSync(renewed.key, pair.key);
     while (!(await health()).includes('"true"'));
+    const metrics = await (await fetch(`http://127.0.0.1:${port}/proxy/metrics`)).text();
+    const [, seconds] = /^kvorum_certificate_expiry\w+\{flag="cert",\S+ (\S+)$/m.exec(metrics)!;
+    const { validTo } = new X509Certificate(readFileSync(renewed.cert));
+    assert.equal(Number(seconds) * 1000, Date.parse(validTo));
   } finally {
     proxy.kill("SIGKILL");
     await ended;

@@ -10,11 +10,13 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { ProtocolServers } from "./listeners/client-listener.ts";
 import { createListeners } from "./listeners/listeners.ts";
+import type { CertificateExpiries } from "./tls/certificate-expiries.ts";
 import { createTls } from "./tls/create-tls.ts";
 
 export interface ClientListeners {
   /** The client for requests to members. Uses the peer TLS settings. */
   readonly peerRequests: HttpPeerRequests;
+  readonly expiries: CertificateExpiries;
   /** Starts serving, including connections accepted since the ports were bound. */
   serve(servers: ProtocolServers): void;
   /** Resolves when the ports have been released. */
@@ -51,6 +53,7 @@ export async function openClientListeners(
   });
   return {
     peerRequests,
+    expiries: tls.expiries,
     serve: (servers) => {
       for (const listener of listeners) listener.serve(servers);
     },

@@ -88,15 +88,7 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.slowWatchers.readFrom(() => store.watchHub.counters.slowWatchersCount);
   metrics.pendingEvents.readFrom(() => store.watchHub.counters.rejectedEventsCount);
 
-  registry.onScrape(() => {
-    // A series outlives a certificate that was removed from its file.
-    for (const { instrument } of metrics.certificateExpiry.children()) instrument.set(Infinity);
-    for (const [flag, expiriesMs] of sources.expiries.read()) {
-      for (const [index, expiryMs] of expiriesMs.entries()) {
-        metrics.certificateExpiry.child(flag, String(index + 1)).set(expiryMs / 1000);
-      }
-    }
-  });
+  sources.expiries.registerMetric(registry);
 
   registry.onScrape(() => {
     const { counters } = store;

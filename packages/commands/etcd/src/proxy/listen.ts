@@ -9,7 +9,7 @@ const MAX_CONNECTIONS = 65_535;
 export function listening(ports: { readonly clock: Clock; readonly timers: Timers }): Listen {
   return async ({ address, tls, log }) => {
     const url = parseServerUrl(`${tls === null ? "http" : "https"}://${address}`);
-    const { client } = await createTls(tlsConfig(tls, url), log, ports);
+    const { client, expiries } = await createTls(tlsConfig(tls, url), log, ports);
     const listener = new ClientListener({
       address: {
         url: url.text,
@@ -21,7 +21,7 @@ export function listening(ports: { readonly clock: Clock; readonly timers: Timer
       tls: client,
     });
     await listener.listen();
-    return listener;
+    return Object.assign(listener, { expiries });
   };
 }
 

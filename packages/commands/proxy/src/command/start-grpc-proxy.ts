@@ -80,6 +80,8 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     clock: process.clock,
     timers: process.timers,
   });
+  for (const flag of ["cert", "cacert"]) listener.expiries.addFile(flag, flags.string(flag));
+  listener.expiries.registerMetric(proxy.metrics);
   if (flags.bool("enable-pprof")) serveProfiles(proxy.pages, process.serveProfile);
   listener.serve({ http2: proxy.http2, http: proxy.http });
   metrics?.serve({ http2: null, http: proxy.pages });

@@ -10,6 +10,7 @@ import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { respondAfterHalfClose } from "../half-closed.ts";
 import { healthMonitor } from "../health-monitor.ts";
+import type { CertificateExpiries } from "../listening-port.ts";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
 import { type ForwardingTimeouts, HttpForwarding, respondWithError } from "./http-forwarding.ts";
 import { MAX_CONNECTIONS } from "./limits.ts";
@@ -28,6 +29,7 @@ export interface HttpProxySettings extends ForwardingTimeouts {
 /** The bound client ports, and a client for the members' peer URLs. */
 export interface HttpProxyListeners {
   readonly peerRequests: MemberRequests;
+  readonly expiries: CertificateExpiries;
   /** Starts serving. Incoming connections wait until this is called. */
   serve(servers: { readonly http2: GrpcTunnel | null; readonly http: Server }): void;
   /** Resolves when the ports are free. */
@@ -70,6 +72,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
   writePeerUrls(dataDir, peerUrls);
   const registry = new MetricsRegistry();
   options.registerProcessMetrics(registry);
+  listeners.expiries.registerMetric(registry);
   const metrics = createProxyMetrics(registry);
   const client = new HttpClient({ tls: () => tls().settings, pool: {} });
   const monitor = healthMonitor({

@@ -27,6 +27,7 @@ import {
   type LocalCallOrigin,
   type LocalStream,
 } from "../services/local-call.ts";
+import type { MemberTls } from "../tls/create-tls.ts";
 import { registerAdminCall } from "./admin-calls.ts";
 import { CallRequest } from "./call-request.ts";
 import type {
@@ -56,7 +57,7 @@ export interface ExtensionRuntimeOptions {
   readonly failures: Labelled<Counter>;
   readonly stopped: Labelled<Gauge>;
   readonly httpRoutes: RouteTable;
-  readonly tls: ExtensionListenerOptions["tls"];
+  readonly tls: ExtensionListenerOptions["tls"] & Pick<MemberTls, "expiries">;
   /** The connection limit of each listener. */
   readonly maxConnections: number;
 }
@@ -237,6 +238,7 @@ export class ExtensionRuntime {
       observeSizes: (observer) =>
         onAttach(({ store }) => store.observeSizes(guardSizeObserver(observer, supervisor))),
       retainLog: (retention) => onAttach(({ replica }) => replica.appliedLog.retain(retention)),
+      monitorCertificates: (flag, path) => this.#options.tls.expiries.addFile(flag, path),
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
       reportFailure: (source, error) => supervisor.report(source, error),

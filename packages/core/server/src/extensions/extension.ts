@@ -123,6 +123,8 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * `replica.directories.wal`. Must be called in `start`.
    */
   retainLog(retention: LogRetention): void;
+  /** Adds the certificates in a flag's PEM file to the expiry metric. An empty path is ignored. */
+  monitorCertificates(flag: string, path: string): void;
   /**
    * Runs a background task once the member serves clients. If the task rejects, it is restarted
    * with exponential backoff. The task must return promptly when `stopping` is aborted.

@@ -143,7 +143,6 @@ export const families = {
 
   compactionLag: gauge("kvorum_compaction_lag_revisions", "Revisions between the last finished compaction and the last requested one."),
   diskAvailable: gauge("kvorum_disk_available_bytes", "Free space on the file system of the store; +Inf if it is unknown."),
-  certificateExpiry: gauge("kvorum_certificate_expiry_timestamp_seconds", "When each certificate in a TLS file expires; 0 if the file is unusable.", "flag", "position"),
   learnerLag: gauge("kvorum_learner_lag_seconds", "Time since this learner is known to have held every write; +Inf if it is unknown, 0 on a voter."),
   lastIndex: gauge("kvorum_log_last_index", "Index of the last log entry, committed or not."),
   lastTerm: gauge("kvorum_log_last_term", "Term of the last log entry."),

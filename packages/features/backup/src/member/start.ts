@@ -29,6 +29,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const backups = await startBackups(host, settingsOf(host), (member) =>
     startProcess("archiver", member),
   );
+  host.monitorCertificates("backup-s3-ca-file", host.flags["backup-s3-ca-file"]);
   host.serveAdminCall(ADMIN_CALLS.status, () => backups.clusterStatus());
   host.serveAdminCall(ADMIN_CALLS.list, async () => ({ chains: await backups.list() }));
   host.serveAdminCall(ADMIN_CALLS.now, () => backups.backUpNow());
