@@ -39,7 +39,7 @@ interface Child {
 }
 
 export class BboltEncoder {
-  readonly #sink: PageSink | null;
+  readonly #sink: PageSink | "buffer" | null;
   readonly #pageBytes: number;
   #nextId = 2;
   /**
@@ -54,10 +54,10 @@ export class BboltEncoder {
   #tree: Tree | null = null;
 
   /**
-   * @param sink - receives the pages. If null, the encoder computes only the size and the meta
-   *   pages, and copies no values.
+   * @param sink - receives the pages. With "buffer", they accumulate until `takePages` is called.
+   *   If null, the encoder computes only the size and the meta pages, and copies no values.
    */
-  constructor(sink: PageSink | null, pageBytes = 4096) {
+  constructor(sink: PageSink | "buffer" | null, pageBytes = 4096) {
     this.#sink = sink;
     this.#pageBytes = pageBytes;
   }
@@ -115,6 +115,14 @@ export class BboltEncoder {
       encodeMeta(0, { ...meta, txid: TXID }),
       encodeMeta(1, { ...meta, txid: TXID - 1 }),
     ]);
+  }
+
+  /** Removes the buffered pages and returns them. They are valid until the encoder is used again. */
+  takePages(): Uint8Array {
+    const pages = this.#output.subarray(0, this.#outputBytes);
+    this.#outputId = this.#nextId;
+    this.#outputBytes = 0;
+    return pages;
   }
 
   #addElement(tree: Tree, key: Uint8Array, value: Uint8Array): void {
@@ -207,7 +215,11 @@ export class BboltEncoder {
     const slots = Math.ceil(bytes / this.#pageBytes);
     const length = slots * this.#pageBytes;
     if (this.#outputBytes + length > this.#output.length) this.#flush();
-    if (length > this.#output.length) this.#output = new Uint8Array(length);
+    if (this.#outputBytes + length > this.#output.length) {
+      const larger = new Uint8Array(2 * this.#outputBytes + length);
+      larger.set(this.#output.subarray(0, this.#outputBytes));
+      this.#output = larger;
+    }
     const page = this.#output.subarray(this.#outputBytes, this.#outputBytes + length);
     page.fill(0, bytes);
     this.#outputBytes += length;
@@ -217,10 +229,10 @@ export class BboltEncoder {
   }
 
   #flush(): void {
-    if (this.#outputBytes === 0) return;
-    this.#sink?.(this.#outputId * this.#pageBytes, this.#output.subarray(0, this.#outputBytes));
-    this.#outputId = this.#nextId;
-    this.#outputBytes = 0;
+    if (this.#outputBytes === 0 || this.#sink === "buffer") return;
+    const offset = this.#outputId * this.#pageBytes;
+    const pages = this.takePages();
+    this.#sink?.(offset, pages);
   }
 }
 

@@ -70,17 +70,14 @@ export class BboltStream {
   readonly sizeBytes: number;
   readonly #encoder: BboltEncoder;
   readonly #slices: Iterator<void, void>;
-  /** Encoded bytes that have not been read: `#buffer[#start..#end]`. */
-  #buffer: Uint8Array;
-  #start = 0;
-  #end: number;
+  /** Encoded bytes that have not been read. */
+  #unread: Uint8Array;
   #isEncoded = false;
 
   private constructor(options: ExportOptions, metaPages: Uint8Array, sizeBytes: number) {
     this.sizeBytes = sizeBytes;
-    this.#buffer = metaPages;
-    this.#end = metaPages.length;
-    this.#encoder = new BboltEncoder((_offset, pages) => this.#append(pages));
+    this.#unread = metaPages;
+    this.#encoder = new BboltEncoder("buffer");
     this.#slices = addBuckets(this.#encoder, options);
   }
 
@@ -103,11 +100,11 @@ export class BboltStream {
   read(target: Uint8Array): number {
     let count = 0;
     while (count < target.length) {
-      if (this.#start === this.#end && !this.#encodeMore()) break;
-      const end = Math.min(this.#end, this.#start + target.length - count);
-      target.set(this.#buffer.subarray(this.#start, end), count);
-      count += end - this.#start;
-      this.#start = end;
+      if (this.#unread.length === 0 && !this.#encodeMore()) break;
+      const chunk = this.#unread.subarray(0, target.length - count);
+      target.set(chunk, count);
+      count += chunk.length;
+      this.#unread = this.#unread.subarray(chunk.length);
     }
     return count;
   }
@@ -118,24 +115,13 @@ export class BboltStream {
    */
   #encodeMore(): boolean {
     if (this.#isEncoded) return false;
-    this.#start = this.#end = 0;
     if (this.#slices.next().done === true) {
       this.#isEncoded = true;
       this.#encoder.end();
       assert(this.#encoder.sizeBytes === this.sizeBytes, "the view changed during its export");
     }
+    this.#unread = this.#encoder.takePages();
     return true;
-  }
-
-  #append(pages: Uint8Array): void {
-    const end = this.#end + pages.length;
-    if (end > this.#buffer.length) {
-      const larger = new Uint8Array(2 * end);
-      larger.set(this.#buffer.subarray(0, this.#end));
-      this.#buffer = larger;
-    }
-    this.#buffer.set(pages, this.#end);
-    this.#end = end;
   }
 }
 
