@@ -114,7 +114,8 @@ export class Dispatcher<Reply extends AnyReply> {
       const identified = operation.isPublic
         ? { address: exchange.remoteAddress }
         : await operation.identify();
-      const caller = { ...identified, sender };
+      // In V8, a property after a spread creates a new hidden class for every request.
+      const caller = { sender, ...identified };
       const calls = new Calls(
         this.#host,
         operation.isEssential(body) ? asEssential(caller) : caller,

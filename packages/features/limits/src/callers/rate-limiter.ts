@@ -83,7 +83,7 @@ export class RateLimiter {
       pacing.waitingBytes + waiter.sizeBytes > MAX_WAITING_BYTES;
     if (isFull) return false;
     this.#account(1, waiter.sizeBytes);
-    this.#waiters.push({ ...waiter, sinceMs: pacing.clock.monotonicMs() });
+    this.#waiters.push({ sinceMs: pacing.clock.monotonicMs(), ...waiter });
     if (this.#waiters.length === 1) this.#serveAfter(1);
     return true;
   }
