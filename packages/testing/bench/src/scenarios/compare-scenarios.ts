@@ -20,7 +20,6 @@ export async function compareScenario(
   const { rounds, recorder, log } = options;
   if (!canRun(scenario)) return log(`${name}: skipped, ${scenario.needs} is not on PATH`);
   const servers = options.servers.filter((server) => {
-    if (scenario.skipsPrevious && server.label === "previous") return false;
     if (needsFlag === undefined || !server.isKvorum || acceptsFlag(server, needsFlag)) return true;
     log(`${server.label} ${name}: skipped, this release has no ${needsFlag}`);
     return false;

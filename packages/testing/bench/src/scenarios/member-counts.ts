@@ -11,7 +11,6 @@ import { type Figure, loadFigures, pidsOf, type Scenario } from "./scenario.ts";
 function scenario(size: number): Scenario {
   return {
     name: `members ${size}`,
-    skipsPrevious: size !== 3,
     async run(site) {
       const { durationMs, isQuick, seed } = site.options;
       const cluster = await site.startCluster([], { size });

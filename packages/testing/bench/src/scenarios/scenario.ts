@@ -72,8 +72,6 @@ export interface Scenario {
   readonly needs?: string;
   /** A flag that the scenario passes to Kvorum. Releases without it are skipped. */
   readonly needsFlag?: string;
-  /** Saves time if the previous release would add nothing to what other cases show. */
-  readonly skipsPrevious?: boolean;
   /** @throws LoadError on an incorrect response, which fails the case. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
 }

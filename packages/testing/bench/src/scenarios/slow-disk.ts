@@ -14,7 +14,6 @@ function scenario(role: "leader" | "follower"): Scenario {
   return {
     name: `slow disk on the ${role}`,
     needs: "strace",
-    skipsPrevious: true,
     async run(site) {
       const { durationMs, isQuick, seed } = site.options;
       const cluster = await site.startCluster();
