@@ -165,6 +165,7 @@ export class RaftEventHandler implements EffectLoopEvents {
       proposer.expire(nowMs - requestTimeoutMs, errorOf);
     }
     walCatchUp.tick(nowMs);
+    this.#parts.background.tick();
   }
 
   // Other members ----------------------------------------------------------------------------

@@ -132,6 +132,10 @@ export class BackgroundTasks {
     this.#armPurge();
   }
 
+  tick(): void {
+    this.#options.disk.wal.tick();
+  }
+
   /**
    * Stops all tasks except backend commits. Applying entries still requires commits, so they run
    * until `stopCommits` is called.

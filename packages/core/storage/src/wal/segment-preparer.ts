@@ -27,6 +27,8 @@ const BULK_BATCH_BYTES = 256 << 10;
 const AVERAGED_BATCHES = 16;
 /** How far each batch advances the fill, at least, while the current segment awaits replacement. */
 const OVERDUE_STEP_BYTES = 64 << 10;
+/** After this many ticks without a batch, the replacement is filled without pacing. */
+const IDLE_TICKS = 3;
 
 const zeros = new Uint8Array(WAL_FILL_SLICE_BYTES);
 
@@ -43,6 +45,7 @@ export class SegmentPreparer {
   #isComplete = false;
   #hasFailed = false;
   #averageBatchBytes = 0;
+  #idleTicks = 0;
   #wasSuspended = false;
   /** Whether the current segment was not filled because of bulk writes. */
   #isOverdue = false;
@@ -55,6 +58,14 @@ export class SegmentPreparer {
   /** Call for each batch that is written to the log. */
   observe(batchBytes: number): void {
     this.#averageBatchBytes += (batchBytes - this.#averageBatchBytes) / AVERAGED_BATCHES;
+    this.#idleTicks = 0;
+  }
+
+  /** Fills the replacement of an unfilled segment while the log is idle. */
+  tick(roomBytes: number): void {
+    if (!this.#isOverdue || ++this.#idleTicks < IDLE_TICKS) return;
+    this.#averageBatchBytes = 0;
+    this.advance({ allowedBytes: roomBytes, roomBytes });
   }
 
   /** Whether the log should move to the next segment before the current one is full. */

@@ -264,6 +264,11 @@ test("bulk writes suspend zero-filling, and small writes soon get a filled segme
   };
   assert.ok((await tailBytesAfter(10, 1_000_000)) < 1_100_000);
   assert.equal(await tailBytesAfter(80, 10), 3_000_000);
+
+  assert.ok((await tailBytesAfter(10, 1_000_000)) < 1_100_000);
+  for (let i = 0; i < 3; i++) wal.tick();
+  for (let i = 0; i < 200; i++) await Promise.resolve();
+  assert.equal(await tailBytesAfter(1, 10), 3_000_000, "an idle log fills the next segment");
   wal.close();
   assert.equal(open(disk).entries.length, index);
 });

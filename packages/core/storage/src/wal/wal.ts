@@ -275,6 +275,11 @@ export class Wal {
     return this.#writer.length;
   }
 
+  /** Call about ten times per second, so that an idle log can prepare its next segment. */
+  tick(): void {
+    if (!this.#isSyncing && this.failure === null) this.#preparer.tick(this.#nextRoomBytes);
+  }
+
   /**
    * Returns the size of the log from the end (`minBytes`) and from the start (`maxBytes`) of the
    * segment that holds entry `index`. Returns null if that segment was purged.
