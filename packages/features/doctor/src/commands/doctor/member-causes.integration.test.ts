@@ -194,7 +194,7 @@ test("a member that is starved of CPU", { skip: skipWithout("taskset") }, async 
   t.after(() => hog.kill());
   await during(
     () => times(100, (i) => etcd.put(`${i}`, "")),
-    () => expectFinding("cpu", /starved of CPU/, url),
+    () => expectFinding("cpu", /starved of CPU/, url).finally(() => hog.kill()),
   );
 });
 
