@@ -101,6 +101,11 @@ test("defragmentation at startup logs what etcd logs", { skip }, () =>
     const member = members[0]!;
     await logged(member, "info", "Skipping defragmentation");
     for (let i = 0; i < 4; i++) await put(member, "key", "x".repeat(1_000_000));
+    // Values that are compacted before their first commit never take space in the file.
+    await until(async () => (await member.status(HANG_LIMIT_MS)).dbSize > 4_000_000, {
+      limitMs: HANG_LIMIT_MS,
+      what: "the values are committed",
+    });
     await (await member.control()).invoke("KV/Compact", { revision: 5, physical: true });
     await member.stop();
     member.launch();
