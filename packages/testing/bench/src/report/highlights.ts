@@ -64,6 +64,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       "puts",
       README,
     ),
+    one("Distance", "snapshot", "distance 70 ms between members", "snapshot download", README),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
     one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
     one("Flood", "puts", "flood", "puts, p99"),
