@@ -27,7 +27,7 @@ import { EventBuffer } from "./event-buffer.ts";
 import { HistoryRecord } from "./history-record.ts";
 import { KeyIndex } from "./key-index.ts";
 import { RECORD_COST_BYTES } from "./limits.ts";
-import { RecordFields, RecordReader, writeRecord } from "./record.ts";
+import { RecordFields, RecordReader, writeRecord, writeTombstoneRecord } from "./record.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
 
@@ -422,17 +422,7 @@ export class MvccStore implements HistoryReader {
   #writeTombstone(id: number): void {
     if (this.sizeObserver !== null) this.#reportSize(id, NO_VALUE);
     const { index } = this;
-    const record = this.#record;
-    const keyLength = index.keyBytesCount(id);
-    const keyBytes = this.slab.take(keyLength);
-    index.copyKey(id, keyBytes, 0);
-    record.keyBytes = keyBytes;
-    record.keyStart = 0;
-    record.keyEnd = keyLength;
-    record.createRevision = record.modRevision = record.version = 0;
-    record.valueStart = record.valueEnd = 0;
-    record.leaseLow = record.leaseHigh = 0;
-    const bytes = writeRecord(record, this.slab);
+    const bytes = writeTombstoneRecord(index, id, this.slab);
     const sub = this.#sub++;
     index.set(id, this.#writeRevision, sub, 0, 0, 0, 0);
     this.backend.putRevision(this.#writeRevision, sub, true, bytes);

@@ -11,6 +11,7 @@
 import { CorruptionError, copyBytes } from "@kvorum/base";
 import { DecodeError, int64Size, pairSize, Reader, writeCounter, writePair } from "@kvorum/proto";
 import type { ByteSlab } from "./byte-slab.ts";
+import type { KeyIndex } from "./key-index.ts";
 
 /** Parses a record in place. Reusable: its fields are valid until the next `read`. */
 export class RecordReader {
@@ -158,4 +159,14 @@ export function writeRecord(fields: RecordFields, slab: ByteSlab): Uint8Array {
   slab.reserve(size);
   writeRecordAt(fields, slab.bytes, slab.offset);
   return slab.bytes.subarray(slab.offset, slab.offset + size);
+}
+
+/** Encodes the tombstone of an indexed key into memory allocated from the slab. */
+export function writeTombstoneRecord(index: KeyIndex, id: number, slab: ByteSlab): Uint8Array {
+  const keyLength = index.keyBytesCount(id);
+  if (keyLength === 0) return slab.take(0);
+  const bytes = slab.take(1 + int64Size(keyLength) + keyLength);
+  bytes[0] = 0x0a;
+  index.copyKey(id, bytes, writeCounter(bytes, 1, keyLength));
+  return bytes;
 }
