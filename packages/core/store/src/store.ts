@@ -386,6 +386,11 @@ export class Store {
 
   // Background -------------------------------------------------------------------------------
 
+  /** Whether a long entry is partially applied. */
+  get hasUnfinishedEntry(): boolean {
+    return this.#applier.hasUnfinishedEntry;
+  }
+
   /** Whether the store is too large for routine work to read all of its records. */
   get isLarge(): boolean {
     return this.#backend.sizeInUseBytes >= (this.#options.largeStoreBytes ?? LARGE_STORE_BYTES);

@@ -65,6 +65,20 @@ test("check() writes one checkpoint at a time, in at most 5 % of the time", () =
   assert.equal(ends.length, 2);
 });
 
+test("check() postpones a checkpoint until a long entry is applied", () => {
+  const { part, ends, store } = checkpoints({
+    keysCount: 1,
+    uncheckpointedBytes: 2 ** 30,
+    hasUnfinishedEntry: true,
+  });
+  part.check();
+  assert.equal(ends.length, 0);
+  assert.ok(part.isPending);
+  store.hasUnfinishedEntry = false;
+  part.check();
+  assert.equal(ends.length, 1);
+});
+
 test("check() writes a checkpoint after each compaction of a large store", () => {
   for (const isLarge of [false, true]) {
     const { part, ends, store } = checkpoints({ keysCount: 1, uncheckpointedBytes: 0, isLarge });

@@ -72,7 +72,8 @@ export class IndexCheckpoints {
   /** Starts a checkpoint if one is due. Cheap; called after each backend batch. */
   check(): void {
     if (this.#isRunning || !this.#isDue || this.#clock.monotonicMs() < this.#notBeforeMs) return;
-    this.#run();
+    // All writes wait for a long entry. A checkpoint would delay that entry, and not cover it.
+    if (!this.#store.hasUnfinishedEntry) this.#run();
   }
 
   get #isValid(): boolean {

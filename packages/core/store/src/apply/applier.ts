@@ -134,6 +134,10 @@ export class Applier {
     return this.#consistentTerm;
   }
 
+  get hasUnfinishedEntry(): boolean {
+    return this.#unfinished !== null;
+  }
+
   /**
    * Applies an entry. If `shouldYield` returns true before the entry is complete, this method yields and
    * returns null. The caller must then resume with `resume`.
