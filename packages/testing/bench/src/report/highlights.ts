@@ -80,7 +80,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       chart: "costs",
       isInReadme: true,
     }),
-    one("Large store", "adding a member", "large store", "new member", README),
+    one("Large store", "restart after SIGKILL", "large store", "restart after SIGKILL", README),
     one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
     one("Startup", "CPU", "start", "CPU until healthy"),

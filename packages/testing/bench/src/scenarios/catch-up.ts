@@ -1,6 +1,6 @@
 /**
  * Stops one of three members while entries are written, and then times it from its restart until it
- * has applied all of the leader's entries.
+ * has applied those entries. One client keeps writing.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,6 +8,7 @@ import type { ClusterMember } from "@kvorum/testkit";
 import { prefillPlan } from "../comparison.ts";
 import { runLoadProcess } from "../load-process.ts";
 import { LoadError } from "../load-run.ts";
+import { putDuring } from "./background-puts.ts";
 import type { Scenario } from "./scenario.ts";
 
 const POLL_MS = 5;
@@ -29,16 +30,10 @@ function scenario(source: string, flags: readonly string[]): Scenario {
         txnPuts: 1,
       });
       const { revision } = await cluster.agreement(LIMIT_MS);
-      const startMs = performance.now();
-      late.launch();
-      await late.listening(LIMIT_MS);
-      while ((await revisionOf(late)) < revision) {
-        if (performance.now() - startMs > LIMIT_MS) {
-          throw new LoadError(`${late.label} does not catch up\n${late.output.slice(-3000)}`);
-        }
-        await sleep(POLL_MS);
-      }
-      const elapsedMs = performance.now() - startMs;
+      let elapsedMs = 0;
+      await putDuring(leader, async () => {
+        elapsedMs = await catchUpMs(late, revision);
+      });
       // The timing is valid only if all members have the same data.
       await cluster.agreement(LIMIT_MS);
       return [
@@ -52,6 +47,19 @@ function scenario(source: string, flags: readonly string[]): Scenario {
       ];
     },
   };
+}
+
+async function catchUpMs(late: ClusterMember, revision: number): Promise<number> {
+  const startMs = performance.now();
+  late.launch();
+  await late.listening(LIMIT_MS);
+  while ((await revisionOf(late)) < revision) {
+    if (performance.now() - startMs > LIMIT_MS) {
+      throw new LoadError(`${late.label} does not catch up\n${late.output.slice(-3000)}`);
+    }
+    await sleep(POLL_MS);
+  }
+  return performance.now() - startMs;
 }
 
 async function revisionOf(member: ClusterMember): Promise<number> {

@@ -11,6 +11,7 @@ import { promisify } from "node:util";
 import { type ClusterMember, findProgram } from "@kvorum/testkit";
 import { LoadError } from "../load-run.ts";
 import { keyOf } from "../request-bodies.ts";
+import { putDuring } from "./background-puts.ts";
 import {
   anonymousMegabytes,
   Figures,
@@ -39,7 +40,7 @@ async function routineWork(site: ScenarioSite) {
   const stalling = async (name: string, method: string, request: object): Promise<void> => {
     const work = () =>
       figures.time(name, () => invoke(member, method, request), [member]).then(settle);
-    figures.add(`${name}, stall`, await longestPutMs(member, work), "ms");
+    figures.add(`${name}, stall`, await putDuring(member, work), "ms");
   };
   await figures.time("fill", () => fill(site, member));
   await settle();
@@ -62,29 +63,15 @@ function start(member: ClusterMember): Promise<void> {
   return member.serving(LIMIT_MS);
 }
 
-async function longestPutMs(member: ClusterMember, work: () => Promise<void>): Promise<number> {
-  using client = await member.connect();
-  const end = new AbortController();
-  let longestMs = 0;
-  const put = async (): Promise<void> => {
-    while (!end.signal.aborted) {
-      const startMs = performance.now();
-      await client.invoke("KV/Put", { key: Buffer.from("other") }, { timeoutMs: LIMIT_MS });
-      longestMs = Math.max(longestMs, performance.now() - startMs);
-      await sleep(5);
-    }
-  };
-  await Promise.all([put(), work().finally(() => end.abort())]);
-  return longestMs;
-}
-
 const newMember: Scenario = {
   name: "large store",
   async run(site) {
     const { cluster, member, figures } = await routineWork(site);
     const revision = await revisionOf(member);
     const learner = await cluster.addMember(site.options.command, { isLearner: true });
-    await figures.time("new member", () => reached(learner, revision), cluster.members);
+    await putDuring(member, () =>
+      figures.time("new member", () => reached(learner, revision), cluster.members),
+    );
     // A learner does not serve HashKV.
     await cluster.promoteMember(learner);
     await learner.serving(LIMIT_MS);
