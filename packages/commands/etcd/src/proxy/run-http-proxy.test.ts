@@ -99,7 +99,7 @@ test("a proxy whose certificate names a user omits it when forwarding gRPC and l
     assert.deepEqual(await echoThrough(""), ["hello", ""]);
     const [reply, warnings] = await echoThrough("root");
     assert.equal(reply, "hello");
-    assert.match(warnings, /forwarding gRPC without .*"common-name":"root"/);
+    assert.match(warnings, /forwarding gRPC and other HTTP\/2 without .*"common-name":"root"/);
     assert.deepEqual(shown, [true, false]);
   } finally {
     peer.close();

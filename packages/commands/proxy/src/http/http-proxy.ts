@@ -135,7 +135,7 @@ function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   const { user } = tls();
   if (user !== "") {
     log.warn(
-      "forwarding gRPC without the proxy's certificate because it identifies a user; members that require client certificates will reject these calls",
+      "forwarding gRPC and other HTTP/2 without the proxy's certificate because it identifies a user; members that require client certificates will reject these calls",
       { "common-name": user },
     );
   }
