@@ -4,6 +4,8 @@ import { setMaxListeners } from "node:events";
 
 /** Suppresses the Node.js leak warning for more than ten listeners on this signal. */
 export function allowManyListeners(signal: AbortSignal): void {
+  // The gRPC proxy passes a minimal signal with each call. Catching an error for it would be expensive.
+  if (!("dispatchEvent" in signal)) return;
   try {
     setMaxListeners(Number.POSITIVE_INFINITY, signal);
   } catch {
