@@ -81,6 +81,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       isInReadme: true,
     }),
     one("Large store", "restart after SIGKILL", "large store", "restart after SIGKILL", README),
+    one("Large store", "longest put in a compaction", "large store", "compaction, stall", README),
     one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
     one("Startup", "CPU", "start", "CPU until healthy"),
