@@ -393,7 +393,9 @@ export class Store {
 
   /** Whether the store is too large for routine work to read all of its records. */
   get isLarge(): boolean {
-    return this.#backend.sizeInUseBytes >= (this.#options.largeStoreBytes ?? LARGE_STORE_BYTES);
+    const minBytes = this.#options.largeStoreBytes ?? LARGE_STORE_BYTES;
+    // The allocated size is an upper bound, and much cheaper to read.
+    return this.#backend.sizeBytes >= minBytes && this.#backend.sizeInUseBytes >= minBytes;
   }
 
   /**
