@@ -2,7 +2,14 @@
 
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { findExecutable, kvorumServer, type LinkShape, type ServerCommand } from "@kvorum/testkit";
+import {
+  buildRelease,
+  findExecutable,
+  kvorumServer,
+  LAST_RELEASE,
+  type LinkShape,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import { CPU_CASE } from "./bench-cases.ts";
 import {
   ALL_CASES,
@@ -11,7 +18,6 @@ import {
   DEFAULT_CASES,
   selectCases,
 } from "./case-selection.ts";
-import { buildPrevious, PREVIOUS_RELEASE } from "./previous-release.ts";
 import { completeCases, describeFailure, Recorder } from "./recorder.ts";
 import { generateFiles, publish, readResults, resultsOf } from "./report/page.ts";
 import { describeRegressions, regressions } from "./report/regressions.ts";
@@ -35,7 +41,7 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
                         (default: kvorum and etcd)
   --previous COMMIT     also measure this commit, which is built on first use, and list the figures
                         that are more than 10 % worse than its figures
-                        (default: ${PREVIOUS_RELEASE}, for the case "${CPU_CASE}" only)
+                        (default: ${LAST_RELEASE.commit}, for the case "${CPU_CASE}" only)
   --rounds N            rounds of each case, with the servers in alternating order (default 3)
   --seconds N           measured time per case and round (default 2)
   --warm-up N           seconds of unmeasured load before each load case (default 1)
@@ -131,8 +137,11 @@ async function main(args: string[]): Promise<void> {
   for (const name of complete) cases.delete(name);
   const names = new Set(flags.server.length === 0 ? ["kvorum", "etcd"] : flags.server);
   if (flags.previous !== undefined) names.add("previous");
+  const commit = flags.previous ?? LAST_RELEASE.commit;
+  const needsPrevious = names.has("previous") || cases.has(CPU_CASE);
+  const previous = needsPrevious ? await buildRelease({ version: "previous", commit }) : null;
   const find = (name: string): ServerCommand =>
-    name === "previous" ? buildPrevious(flags.previous ?? PREVIOUS_RELEASE, log) : findServer(name);
+    name === previous?.server.label ? previous.server : findServer(name);
   const builds = cases.has(CPU_CASE) ? ["kvorum", "previous"].map(find) : [];
   const servers = planned.size === 1 && planned.has(CPU_CASE) ? [] : [...names].map(find);
   const setup = describeSetup(args, servers);

@@ -92,6 +92,14 @@ export {
 export { PeerProcess } from "./process/peer-process.ts";
 export { freePorts } from "./process/ports.ts";
 export { findExecutable, findProgram, skipWithout } from "./process/programs.ts";
+export {
+  type BuiltRelease,
+  buildRelease,
+  LAST_RELEASE,
+  RELEASES,
+  type Release,
+  skipWithoutRelease,
+} from "./process/releases.ts";
 export { describeExit, ServerChild } from "./process/server-child.ts";
 export {
   etcd37Server,
