@@ -7,19 +7,20 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { repositoryRoot } from "@kvorum/base/testing";
+import {
+  kvorumServer,
+  type MemberProcess,
+  referenceServer,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import {
   describeOutcome,
   type GoldenOutcome,
   loadGoldenLines,
-  repositoryRoot,
   runGoldenLines,
 } from "./testing/golden.ts";
-import {
-  goEtcdCommand,
-  kvorumCommand,
-  type MemberProcess,
-  startMember,
-} from "./testing/member-process.ts";
+import { startMember } from "./testing/recorded-member.ts";
 
 const SCENARIOS = ["kv", "txn", "lease", "watch"] as const;
 /**
@@ -49,7 +50,7 @@ const SCENARIOS_AT_ONCE = 4;
 
 function suite(
   title: string,
-  command: readonly string[] | null,
+  command: ServerCommand | null,
   scenarios: readonly string[],
   missing: string,
 ): void {
@@ -67,7 +68,7 @@ function suite(
         before(async () => {
           member = await startMember(command!);
         });
-        after(() => member.stop());
+        after(() => member.dispose());
 
         test(`prints what etcdctl 3.7.1 printed`, async () => {
           outcomes = await runGoldenLines({
@@ -90,13 +91,13 @@ function suite(
 
 suite(
   "etcdctl with a Go member",
-  goEtcdCommand(),
+  referenceServer(),
   GO_SCENARIOS,
   "there is no etcd on this machine",
 );
 suite(
   "etcdctl with a Kvorum member",
-  kvorumCommand(),
+  kvorumServer(),
   [...GO_SCENARIOS, "auth", "snapshot", "endpoint"],
   "packages/commands/etcd is not built",
 );

@@ -17,16 +17,17 @@ import {
   WatchConnection,
 } from "@kvorum/client";
 import {
-  goEtcdCommand,
-  kvorumCommand,
+  kvorumServer,
   type MemberProcess,
-  startMember,
-} from "./testing/member-process.ts";
+  referenceServer,
+  type ServerCommand,
+} from "@kvorum/testkit";
+import { startMember } from "./testing/recorded-member.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
-function suite(title: string, command: readonly string[] | null, missing: string): void {
+function suite(title: string, command: ServerCommand | null, missing: string): void {
   describe(title, { skip: command === null ? missing : false }, () => {
     let member: MemberProcess;
     let client: Client;
@@ -40,7 +41,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
     });
     after(async () => {
       client.close();
-      await member.stop();
+      await member.dispose();
     });
 
     const session = () => LeaseSession.open(client, { ttlSeconds: 30 });
@@ -168,9 +169,5 @@ function suite(title: string, command: readonly string[] | null, missing: string
   });
 }
 
-suite("@kvorum/client with a Go member", goEtcdCommand(), "there is no etcd on this machine");
-suite(
-  "@kvorum/client with a Kvorum member",
-  kvorumCommand(),
-  "packages/commands/etcd is not built",
-);
+suite("@kvorum/client with a Go member", referenceServer(), "there is no etcd on this machine");
+suite("@kvorum/client with a Kvorum member", kvorumServer(), "packages/commands/etcd is not built");

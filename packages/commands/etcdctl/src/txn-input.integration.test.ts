@@ -6,9 +6,10 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { kvorumCommand, startMember } from "./testing/member-process.ts";
+import { kvorumServer } from "@kvorum/testkit";
+import { startMember } from "./testing/recorded-member.ts";
 
-const command = kvorumCommand();
+const command = kvorumServer();
 const main = new URL("./main.js", import.meta.url).pathname;
 
 test("txn writes nothing if its pipe closes early, but accepts a file without trailing blank lines", {
@@ -36,7 +37,7 @@ test("txn writes nothing if its pipe closes early, but accepts a file without tr
     assert.equal(saved.status, 0, saved.stderr);
     assert.equal(keys(), "balance/a\n90\nbalance/b\n1\n");
   } finally {
-    await member.stop();
+    await member.dispose();
     rmSync(directory, { recursive: true, force: true });
   }
 });

@@ -5,17 +5,15 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { sharedPath } from "@kvorum/base/testing";
 import { startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
 
-const golden = fileURLToPath(
-  new URL("../../../../../shared/golden/gateway-3.7.1.jsonl", import.meta.url),
-);
+const golden = sharedPath("golden/gateway-3.7.1.jsonl");
 
 interface GoldenLine {
   readonly n: number;
@@ -62,11 +60,12 @@ function runShell(command: string, cwd: string): Promise<{ stdout: string; exit:
   });
 }
 
-const missing = !existsSync(golden)
-  ? "the recorded scenarios are not beside the repository"
-  : spawnSync("curl", ["--version"]).error !== undefined
-    ? "curl is not installed"
-    : false;
+const missing =
+  golden === null
+    ? "the recorded scenarios are not beside the repository"
+    : spawnSync("curl", ["--version"]).error !== undefined
+      ? "curl is not installed"
+      : false;
 
 test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   skip: missing,
@@ -79,7 +78,7 @@ test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   });
   const server = await startServer(config, testLogger());
   try {
-    const lines = readFileSync(golden, "utf8").trim().split("\n");
+    const lines = readFileSync(golden!, "utf8").trim().split("\n");
     const startMs = performance.now();
     let checked = 0;
     const different: string[] = [];

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import { GrpcChannel, GrpcError, systemClock, systemTimers } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { renameSync, statSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Etcd, type KeyRange } from "@kvorum/library";
-import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { HMAC_KEY, startAuditedMember, summaries } from "./testing/audited-member.ts";
 
 const basic = (pair: string) => ({

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { freePorts, kvorumServer, TemporaryDirectory } from "@kvorum/testkit";
-import { until } from "@kvorum/testkit/features";
 import { startAuditedMember } from "./testing/audited-member.ts";
 
 const contains = (path: string, key: string) =>

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Etcd } from "@kvorum/library";
 import {
   Cluster,
@@ -14,7 +15,7 @@ import {
   referenceServer,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { enableAuth, until } from "@kvorum/testkit/features";
+import { enableAuth } from "@kvorum/testkit/features";
 
 const TIMEOUTS = { timeoutMs: 120_000, connectTimeoutMs: 120_000 };
 const go = referenceServer();

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decide, startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { decide, startTestMember } from "@kvorum/testkit/features";
 
 test("the example extension counts requests and changes", async (t) => {
   const { etcd, url } = await startTestMember(t, { flags: ["--example-watch-prefix=app/"] });

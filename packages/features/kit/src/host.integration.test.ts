@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Mutex } from "@kvorum/library";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { type Extension, type ExtensionHost, flag } from "@kvorum/server-core/extension";
-import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { localClient } from "./local-client/local-client.ts";
 
 function extension(start: (host: ExtensionHost) => void, name = "probe"): Extension {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { startTestMember } from "@kvorum/testkit/features";

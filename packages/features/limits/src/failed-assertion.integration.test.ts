@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
 import { PrefixCounters } from "./quotas/prefix-counters.ts";
 import { startLimitedMember } from "./testing/limited-member.ts";
 

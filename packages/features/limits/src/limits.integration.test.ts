@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { etcdserverpb } from "@kvorum/proto";
-import { enableAuth, runKvorum, startTestMember, until } from "@kvorum/testkit/features";
+import { enableAuth, runKvorum, startTestMember } from "@kvorum/testkit/features";
 import { startLimitedMember } from "./testing/limited-member.ts";
 
 const bytes = (text: string) => Buffer.from(text);

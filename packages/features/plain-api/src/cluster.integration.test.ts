@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import { after, before, describe, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed, until } from "@kvorum/base/testing";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import {
   type CertificateFiles,
@@ -24,11 +25,10 @@ import {
   PlainClient,
   startTestMember,
   startWithApi,
-  until,
 } from "@kvorum/testkit/features";
 import { MirroredOperations } from "./testing/mirrored-operations.ts";
 
-const SEED = Number(process.env["KVORUM_SEED"] ?? 31);
+const SEED = testSeed(31);
 const STEPS = Number(process.env["KVORUM_STEPS"] ?? 500);
 
 async function compare(api: PlainClient, referencePort: number): Promise<void> {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts, until } from "@kvorum/base/testing";
 import type { Extension } from "@kvorum/server-core/extension";
 import {
   basic,
@@ -10,7 +10,6 @@ import {
   enableAuth,
   startTestMember,
   startWithApi,
-  until,
 } from "@kvorum/testkit/features";
 
 /** Starts a member that records the token of each Status call, or "" if the call has none. */

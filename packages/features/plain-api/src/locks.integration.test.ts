@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Mutex } from "@kvorum/library";
-import { startWithApi, until } from "@kvorum/testkit/features";
+import { startWithApi } from "@kvorum/testkit/features";
 
 test("HTTP clients and the library's Mutex share one queue", async (t) => {
   const { api, etcd } = await startWithApi(t);

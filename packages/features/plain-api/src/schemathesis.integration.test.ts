@@ -9,10 +9,11 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { testSeed } from "@kvorum/base/testing";
 import { skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { startWithApi } from "@kvorum/testkit/features";
 
-const SEED = process.env["KVORUM_SEED"] ?? "31";
+const SEED = String(testSeed(31));
 const EXAMPLES = process.env["KVORUM_EXAMPLES"] ?? "30";
 
 /**

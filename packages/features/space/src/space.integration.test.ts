@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Etcd } from "@kvorum/library";
 import type { Extension } from "@kvorum/server-core/extension";
-import { decide, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { space } from "./extension.ts";
 
 const RECOVERY = [

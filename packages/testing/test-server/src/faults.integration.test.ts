@@ -1,12 +1,13 @@
 /**
  * Runs the recipes while members are stopped, paused and partitioned, then checks the recorded
  * history: no lock had two holders, no queue item or counter increment was lost, and no event was
- * skipped. Set KVORUM_SEED to reproduce a run, and KVORUM_SIMULATED_MINUTES to run longer.
+ * skipped. Set KVORUM_SEEDS to reproduce a run, and KVORUM_SIMULATED_MINUTES to run longer.
  */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import {
   ClientError,
   Counter,
@@ -19,7 +20,7 @@ import {
 } from "@kvorum/library";
 import { startEtcd, type TestEtcd } from "./index.ts";
 
-const seed = Number(process.env["KVORUM_SEED"] ?? Date.now() % 1_000_000);
+const seed = testSeed(Date.now() % 1_000_000);
 const minutes = Number(process.env["KVORUM_SIMULATED_MINUTES"] ?? 3);
 
 test(`recipes under faults, seed ${seed}, ${minutes} simulated minutes`, async (t) => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import {
   type ClientError,
   type Codec,

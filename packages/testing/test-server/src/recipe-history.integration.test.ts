@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { CallFailure, Client, grpcConnector } from "@kvorum/client";
 import {
   Barrier,
@@ -28,7 +29,6 @@ import {
 } from "@kvorum/library";
 import { startEtcd } from "./index.ts";
 
-const SEEDS_COUNT = Number(process.env["KVORUM_SEEDS"] ?? 2);
 const CLIENTS_COUNT = 4;
 const STEPS_COUNT = 60;
 /** Long enough that no key expires during the test. */
@@ -233,7 +233,7 @@ async function checkHistory(observer: Etcd, seen: Observations): Promise<string[
   return violations;
 }
 
-for (let seed = 1; seed <= SEEDS_COUNT; seed++) {
+for (const seed of testSeeds("1-2")) {
   test(`concurrent recipes leave no duplicate or orphan under faults (seed ${seed})`, async (t) => {
     await using server = await startEtcd();
     const observer = server.client({ timeoutMs: 60_000 });

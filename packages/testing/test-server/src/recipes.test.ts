@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import {
   Barrier,
   Counter,
@@ -31,14 +32,6 @@ before(async () => {
 });
 beforeEach(() => server.reset());
 after(() => server.stop());
-
-/**
- * Polls `condition` once per event-loop iteration until it holds. Only the test's timeout bounds
- * the wait.
- */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setImmediate(resolve));
-}
 
 test("Mutex: holders run one at a time, in order, with increasing tokens", async () => {
   const mutex = new Mutex(etcd, "reports");

@@ -1,4 +1,18 @@
 /** The test and benchmark harness. Only tests, `sim` and `bench` import it. */
+
+export {
+  freePorts,
+  HANG_LIMIT_MS,
+  readSharedJsonLines,
+  repositoryRoot,
+  seedSetting,
+  sharedPath,
+  skipWithoutShared,
+  stretched,
+  testSeed,
+  testSeeds,
+  until,
+} from "@kvorum/base/testing";
 export { endInput } from "./child-input.ts";
 export {
   type Agreement,
@@ -6,7 +20,6 @@ export {
   type ClusterOptions,
   messageOf,
   pause,
-  until,
   withCluster,
 } from "./cluster/cluster.ts";
 export { ClusterMember, type MemberPlace } from "./cluster/cluster-member.ts";
@@ -90,7 +103,6 @@ export {
   StartError,
 } from "./process/member-process.ts";
 export { PeerProcess } from "./process/peer-process.ts";
-export { freePorts } from "./process/ports.ts";
 export { findExecutable, findProgram, skipWithout } from "./process/programs.ts";
 export {
   type BuiltRelease,
@@ -110,15 +122,8 @@ export {
   type ServerCommand,
   serverUnderTest,
 } from "./process/server-command.ts";
-export {
-  readSharedJsonLines,
-  repositoryRoot,
-  sharedPath,
-  skipWithoutShared,
-} from "./process/shared-files.ts";
 export { type FaultPlan, StartFaults, SystemCallFaults } from "./process/system-call-faults.ts";
 export { TemporaryDirectory } from "./process/temporary-directory.ts";
-export { HANG_LIMIT_MS, stretched } from "./process/time-limits.ts";
 export {
   type CallOptions,
   etcdMethod,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { testSeeds } from "@kvorum/base/testing";
 import { encodeDefinition, parseDefinition } from "../model/definition.ts";
 import { DEFAULT_LAYOUT } from "../model/keys.ts";
 import { type Condition, SimulatedCluster } from "../testing/simulated-cluster.ts";
@@ -164,14 +165,11 @@ test("if all targets really fail, the last checker unlists them within 12 s", as
   }
 });
 
-/** For a longer run: KVORUM_CATALOG_SEEDS=first-last. */
-const [first = 1, last = 1] = (process.env["KVORUM_CATALOG_SEEDS"] ?? "1-15")
-  .split("-")
-  .map(Number);
+const seeds = testSeeds("1-15");
 
-test(`member faults never unlist a healthy instance, nor keep a dead one (seeds ${first}-${last})`, async () => {
+test(`member faults never unlist a healthy instance, nor keep a dead one (seeds ${seeds[0]}-${seeds.at(-1)})`, async () => {
   const faults: readonly Condition[] = ["killed", "paused", "partitioned"];
-  for (let seed = first; seed <= last; seed++) {
+  for (const seed of seeds) {
     const { cluster, ids } = await startListed(8 + (seed % 3) * 16, 3, seed);
     const { random, time } = cluster;
     const wrong = wronglyUnlisted(cluster);

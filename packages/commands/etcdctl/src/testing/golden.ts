@@ -9,20 +9,10 @@
  */
 
 import { spawn } from "node:child_process";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { freePorts } from "@kvorum/base/system";
+import { join } from "node:path";
+import { freePorts, readSharedJsonLines, repositoryRoot, sharedPath } from "@kvorum/base/testing";
 import { runWords } from "./run-words.ts";
 
 export interface GoldenLine {
@@ -85,16 +75,11 @@ const LONGER_TIMEOUTS = 20;
 const MAX_UNENDED_LINES = 3;
 
 /** The repository root, resolved relative to the compiled file. */
-export const repositoryRoot = join(dirname(fileURLToPath(import.meta.url)), "../../../../..");
 
 /** Returns the recorded lines, or null if the recordings are not available. */
 export function loadGoldenLines(): readonly GoldenLine[] | null {
-  const path = join(repositoryRoot, "../shared/golden/etcdctl-3.7.1.jsonl");
-  if (!existsSync(path)) return null;
-  return readFileSync(path, "utf8")
-    .split("\n")
-    .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as GoldenLine);
+  const name = "golden/etcdctl-3.7.1.jsonl";
+  return sharedPath(name) === null ? null : (readSharedJsonLines(name) as GoldenLine[]);
 }
 
 /**

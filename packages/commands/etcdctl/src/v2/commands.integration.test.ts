@@ -7,12 +7,8 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
-import {
-  goEtcdCommand,
-  kvorumCommand,
-  type MemberProcess,
-  startMember,
-} from "../testing/member-process.ts";
+import { kvorumServer, type MemberProcess, referenceServer } from "@kvorum/testkit";
+import { startMember } from "../testing/recorded-member.ts";
 import { runV2 } from "./run.ts";
 
 /**
@@ -246,14 +242,14 @@ async function baseOf({ endpoint }: MemberProcess): Promise<number> {
   }
 }
 
-const go = goEtcdCommand();
+const go = referenceServer();
 
 test(`${LINES.length} v2 command lines produce the same results as Debian's etcdctl and etcd`, {
   skip: go === null ? "not on PATH: etcd" : false,
   timeout: 240_000,
 }, async () => {
   const flags = ["--enable-v2"];
-  const programs = [go!, go!, kvorumCommand()!, kvorumCommand()!];
+  const programs = [go!, go!, kvorumServer()!, kvorumServer()!];
   const members = await Promise.all(programs.map((program) => startMember(program, flags)));
   try {
     const bases = await Promise.all(members.map(baseOf));
@@ -271,6 +267,6 @@ test(`${LINES.length} v2 command lines produce the same results as Debian's etcd
       }
     }
   } finally {
-    await Promise.all(members.map((member) => member.stop()));
+    await Promise.all(members.map((member) => member.dispose()));
   }
 });

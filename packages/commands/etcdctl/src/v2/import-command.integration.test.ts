@@ -6,7 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
-import { kvorumCommand, startMember } from "../testing/member-process.ts";
+import { kvorumServer } from "@kvorum/testkit";
+import { startMember } from "../testing/recorded-member.ts";
 import { runV2 } from "./run.ts";
 
 const NEVER = "0001-01-01T00:00:00Z";
@@ -28,7 +29,7 @@ test("import copies keys, values and TTLs", { timeout: 120_000 }, async () => {
     _other: key("stays"),
   });
   writeFileSync(file, JSON.stringify({ Root, CurrentIndex: 9 }));
-  const member = await startMember(kvorumCommand()!);
+  const member = await startMember(kvorumServer()!);
   const run = async (...words: string[]) => {
     // The terminal's clock is at the Unix epoch.
     const terminal = new ScriptedTerminal();
@@ -83,7 +84,7 @@ test("import copies keys, values and TTLs", { timeout: 120_000 }, async () => {
     assert.equal(failed.exit, 1);
     assert.match(failed.stderr, /^failed to copy key: 104: Not a directory \(\/clash\) \[\d+\]$/m);
   } finally {
-    await member.stop();
+    await member.dispose();
     rmSync(folder, { recursive: true, force: true });
   }
 });

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8, type Clock, SeededRandom } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, seedSetting, testSeeds } from "@kvorum/base/testing";
 import { ClientError, kv } from "@kvorum/client";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
@@ -171,14 +171,13 @@ test("authenticated clients read from the cluster and do not acquire ownership",
 });
 
 test("clients of leasing proxies see a single history despite message loss", async () => {
-  const runs = Number(process.env["KVORUM_LEASING_RUNS"] ?? 2);
-  const first = Number(process.env["KVORUM_LEASING_SEED"] ?? Date.now() % 1_000_000);
-  for (let seed = first; seed < first + runs; seed++) {
+  const first = Date.now() % 1_000_000;
+  for (const seed of testSeeds(`${first}-${first + 1}`)) {
     try {
       const counts = await randomRun(seed);
       assert.ok(counts.recalled > 0 && counts.lostWrites > 0, JSON.stringify(counts));
     } catch (error) {
-      throw new Error(`with KVORUM_LEASING_SEED=${seed}: ${String(error)}`, { cause: error });
+      throw new Error(`with ${seedSetting(seed)}: ${String(error)}`, { cause: error });
     }
   }
 });

@@ -5,19 +5,27 @@
 
 import { createServer, type Server } from "node:net";
 
-const FIRST_PORT = 10_240;
-/** Start of the ephemeral port range on Linux. Other systems start higher. */
-const END_PORT = 32_768;
+export interface PortRange {
+  readonly first: number;
+  /** Exclusive. */
+  readonly end: number;
+}
+
+/** Linux's ephemeral ports start at 32768. Those of other systems start higher. */
+const DEFAULT_RANGE: PortRange = { first: 10_240, end: 32_768 };
 const MAX_ATTEMPTS = 100;
 
 /** Returns `count` distinct ports that are free on the loopback interface. */
-export async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(
+  count: number,
+  { first, end }: PortRange = DEFAULT_RANGE,
+): Promise<number[]> {
   const servers: Server[] = [];
   try {
     const ports: number[] = [];
     for (let attempt = 1; ports.length < count; attempt++) {
       const server = createServer();
-      const port = FIRST_PORT + Math.floor(Math.random() * (END_PORT - FIRST_PORT));
+      const port = first + Math.floor(Math.random() * (end - first));
       try {
         await listen(server, port);
         servers.push(server);

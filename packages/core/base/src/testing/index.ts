@@ -5,4 +5,14 @@ export { FakeTime, settled } from "./fake-time.ts";
 export { isGoRelease, skipWithoutGo34 } from "./go-program.ts";
 export { ManualLoop } from "./manual-loop.ts";
 export { type NameScript, NameServer } from "./name-server.ts";
+export { freePorts } from "./ports.ts";
 export { realClock, realTimers } from "./real-time.ts";
+export { seedSetting, testSeed, testSeeds } from "./seeds.ts";
+export {
+  readSharedJsonLines,
+  repositoryRoot,
+  sharedPath,
+  skipWithoutShared,
+} from "./shared-files.ts";
+export { HANG_LIMIT_MS, stretched } from "./time-limits.ts";
+export { until } from "./until.ts";

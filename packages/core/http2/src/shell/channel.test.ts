@@ -5,6 +5,7 @@ import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { after, before, test } from "node:test";
 import { concatBytes } from "@kvorum/base";
+import { until } from "@kvorum/base/testing";
 import { GrpcError } from "../grpc/error.ts";
 import { GrpcRoutes, type StreamCall, type UnaryCall } from "../grpc/routes.ts";
 import {
@@ -75,11 +76,6 @@ async function rejection(promise: Promise<unknown>): Promise<GrpcError> {
     return error;
   }
   return assert.fail("did not reject");
-}
-
-/** Waits until the condition holds. The test runner's timeout bounds the wait. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 test("unary() resolves with a response of any size", async () => {

@@ -9,6 +9,7 @@ import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
 import { concatBytes } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
+import { until } from "@kvorum/base/testing";
 import { GrpcRoutes, type UnaryCall } from "../grpc/routes.ts";
 import {
   ascii,
@@ -60,10 +61,6 @@ after(async () => {
   assert.equal(server.http2.connectionsCount, 0);
   assert.equal(server.http2.memoryBytes, 0);
 });
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
-}
 
 const asIs = (bytes: Buffer): Buffer => bytes;
 

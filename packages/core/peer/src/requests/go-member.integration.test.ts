@@ -4,81 +4,33 @@
  */
 
 import assert from "node:assert/strict";
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
-import { boundToThisProcess, isGoRelease, realTimers } from "@kvorum/base/testing";
+import { isGoRelease, realTimers } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
+import { MemberProcess, referenceServer } from "@kvorum/testkit";
 import { PeerRequestError } from "../requests-port.ts";
 import { HttpPeerRequests } from "./http-peer-requests.ts";
 
 const isGo34 = isGoRelease("etcd", "3.4");
 const LIMITS = { timeoutMs: 5000 };
 
-function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer().on("error", reject);
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === "object" ? (address?.port ?? 0) : 0));
-    });
-  });
-}
-
 describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "not on PATH: etcd" }, () => {
-  let directory: string;
-  let etcd: ChildProcess;
+  let etcd: MemberProcess;
   let clientUrl: string;
   let urls: readonly string[];
   let clusterId: bigint | null = null;
   let requests: HttpPeerRequests;
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), "kvorum-peer-"));
-    clientUrl = `http://127.0.0.1:${await freePort()}`;
-    const peerUrl = `http://127.0.0.1:${await freePort()}`;
-    urls = [peerUrl];
-    const flags = {
-      name: "go",
-      // With its old logger, etcd 3.4 does not respond when it rejects a hashkv request.
-      logger: "zap",
-      "data-dir": directory,
-      "listen-client-urls": clientUrl,
-      "advertise-client-urls": clientUrl,
-      "listen-peer-urls": peerUrl,
-      "initial-advertise-peer-urls": peerUrl,
-      "initial-cluster": `go=${peerUrl}`,
-    };
-    const [program, ...words] = boundToThisProcess(["etcd"]);
-    etcd = spawn(
-      program,
-      words.concat(Object.entries(flags).map(([name, value]) => `--${name}=${value}`)),
-      { stdio: "ignore" },
-    );
+    etcd = await MemberProcess.start({ command: referenceServer()!, name: "go" });
+    clientUrl = etcd.clientUrl;
+    urls = [etcd.peerUrl];
     requests = new HttpPeerRequests({ timers: realTimers, clusterId: () => clusterId, tls: null });
-    const deadlineMs = Date.now() + 180_000;
-    for (;;) {
-      try {
-        const { members } = await requests.members(urls, LIMITS);
-        if (members[0]?.clientURLs.length === 1) break;
-      } catch (error) {
-        if (!(error instanceof PeerRequestError)) throw error;
-      }
-      assert.ok(Date.now() < deadlineMs, "etcd did not start");
-      await pause(50);
-    }
   });
 
   after(async () => {
     requests.close();
-    const ended = new Promise((resolve) => etcd.once("exit", resolve));
-    etcd.kill("SIGKILL");
-    await ended;
-    rmSync(directory, { recursive: true, force: true });
+    await etcd.dispose();
   });
 
   async function call(path: string, body: object): Promise<Record<string, string>> {

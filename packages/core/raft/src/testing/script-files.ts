@@ -1,6 +1,6 @@
 /** Finds script files on disk. Only tests import this module. */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -12,15 +12,6 @@ export interface ScriptFile {
 
 /** The directory of this package's scripts. */
 export const ownFolder = fileURLToPath(new URL("../../testdata", import.meta.url));
-
-/**
- * Returns the directory of the upstream scripts, which is next to the repository. Returns null if
- * the directory is missing.
- */
-export function upstreamFolder(): string | null {
-  const folder = fileURLToPath(new URL("../../../../../../shared/raft-testdata", import.meta.url));
-  return existsSync(folder) ? folder : null;
-}
 
 /** Returns the scripts in a directory, sorted by name. Skips hidden and backup files. */
 export function scriptsIn(folder: string): ScriptFile[] {

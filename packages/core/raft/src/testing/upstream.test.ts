@@ -1,14 +1,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
 import { ConfChangeScript } from "./confchange-script.ts";
 import { InteractionScript } from "./interaction.ts";
 import { runQuorumDirective } from "./quorum-script.ts";
 import { type Directive, runScript } from "./script.ts";
-import { scriptsIn, upstreamFolder } from "./script-files.ts";
+import { scriptsIn } from "./script-files.ts";
 
-const folder = upstreamFolder();
-const skip = folder === null ? "no shared/raft-testdata beside the repository" : false;
+const folder = sharedPath("raft-testdata");
+const skip = skipWithoutShared("raft-testdata");
 
 /** Scripts for modes that etcd does not use, and that the core therefore lacks. */
 const UNUSED_MODES = /^joint_|_v2_(?!add_single_auto)|_stepdown|_disable_validation|_lease_based/;

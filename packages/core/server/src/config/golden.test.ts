@@ -7,10 +7,9 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import type { Clock } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, sharedPath } from "@kvorum/base/testing";
 import type { LogSink } from "@kvorum/telemetry";
 import { decideStart } from "../command/start-command.ts";
-import { goldenFile } from "../testing/recordings.ts";
 import { checkFreshStart } from "./start-checks.ts";
 
 interface GoldenLine {
@@ -113,7 +112,7 @@ async function run(command: string, directory: string) {
   return { exit, stdout, stderr, errors };
 }
 
-const file = goldenFile("start-errors-3.7.1.jsonl");
+const file = sharedPath("golden/start-errors-3.7.1.jsonl");
 
 if (file === null) {
   test("settings are rejected as in etcd 3.7.1", { skip: "no recordings here" }, () => {});

@@ -7,9 +7,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { sharedPath } from "@kvorum/base/testing";
 import type { StreamCall, UnaryCall } from "@kvorum/http2";
 import { Harness, headerOf } from "../testing/gateway-harness.ts";
-import { goldenFile } from "../testing/recordings.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { jsonToProto } from "./json-to-proto.ts";
 import { protoToJson } from "./proto-to-json.ts";
@@ -86,7 +86,7 @@ function parseCommand(command: string): Recorded | null {
   };
 }
 
-const file = goldenFile("gateway-3.7.1.jsonl");
+const file = sharedPath("golden/gateway-3.7.1.jsonl");
 if (file === null) {
   test("the gateway responds as etcd 3.7.1 does", { skip: "no recordings here" }, () => {});
 } else {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { sharedPath } from "@kvorum/base/testing";
 import {
   Counter,
   formatGoFloat,
@@ -9,7 +10,6 @@ import {
   Labelled,
   MetricsRegistry,
 } from "@kvorum/telemetry";
-import { goldenFile } from "../testing/recordings.ts";
 import { createServerMetrics } from "./families.ts";
 import { GrpcMetrics } from "./grpc-metrics.ts";
 import { readProcessFacts, registerProcessMetrics } from "./process-metrics.ts";
@@ -60,7 +60,7 @@ function fullPage(): string {
   return registry.expose();
 }
 
-const file = goldenFile("metrics-3.7.1.tsv");
+const file = sharedPath("golden/metrics-3.7.1.tsv");
 const skip = file === null ? "no recordings here" : false;
 
 test("every metric family of etcd 3.7.1 has the same name, type, labels and bucket bounds", {

@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { connectTls, type TlsSettings } from "@kvorum/net";
 import { Authority, type Issued, type IssueOptions } from "./testing/authority.ts";
 import {
   openSite,
   type TlsSite,
   temporaryDirectory,
-  until,
   visit,
   writePair,
 } from "./testing/tls-fixture.ts";

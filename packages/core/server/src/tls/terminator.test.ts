@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { before, test } from "node:test";
 import { connect } from "node:tls";
 import { SeededRandom } from "@kvorum/base";
+import { until } from "@kvorum/base/testing";
 import { HANDSHAKE_GRACE_MS, HANDSHAKE_TIMEOUT_MS, IDENTITY_TIMEOUT_MS } from "./limits.ts";
 import { Authority, type Issued } from "./testing/authority.ts";
 import {
@@ -12,7 +13,6 @@ import {
   MAX_HANDSHAKES_PER_ADDRESS,
   openSite,
   temporaryDirectory,
-  until,
   visit,
   writePair,
 } from "./testing/tls-fixture.ts";

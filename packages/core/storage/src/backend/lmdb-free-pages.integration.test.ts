@@ -1,7 +1,7 @@
 /**
  * LMDB's free list under random commits, compactions and long readers. The `lmdb` package has
  * rewritten this part of LMDB, so run these tests with many seeds before upgrading it:
- * `KVORUM_FREE_PAGE_SEEDS=200 npm test -- packages/core/storage/src/backend/lmdb-free-pages.integration.test.ts`
+ * `KVORUM_SEEDS=200 npm test -- packages/core/storage/src/backend/lmdb-free-pages.integration.test.ts`
  */
 
 import assert from "node:assert/strict";
@@ -10,7 +10,7 @@ import * as os from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, testSeeds } from "@kvorum/base/testing";
 import { pageBytesOf, verifyFile } from "../testing/lmdb-files.ts";
 import type { BackendView } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
@@ -182,7 +182,7 @@ test("a large value does not make a commit rewrite the free list of a fragmented
   await history.close();
 });
 
-for (let seed = 1; seed <= Number(process.env.KVORUM_FREE_PAGE_SEEDS ?? 4); seed++) {
+for (const seed of testSeeds("1-4")) {
   test(`every page is accounted for after commits, compactions and long readers (seed ${seed})`, async () => {
     const history = new History(seed);
     const { random } = history;

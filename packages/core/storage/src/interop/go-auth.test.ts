@@ -15,7 +15,12 @@ import { MemoryBackend } from "../backend/memory-backend.ts";
 import { BboltReader } from "../bbolt/reader.ts";
 import { fastCrc32c } from "../checksum.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
-import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";
+import {
+  cleanUpGoMembers,
+  freshDirectory,
+  skipWithoutGo,
+  startGoMember,
+} from "../testing/go-member.ts";
 import { Wal } from "../wal/wal.ts";
 
 after(cleanUpGoMembers);
@@ -76,8 +81,7 @@ test("a Go member's auth state is reproduced from its log and from its database"
   skip: skipWithoutGo,
 }, async () => {
   const dataDirectory = freshDirectory();
-  const member = await GoMember.start({ dataDirectory });
-  await member.ready();
+  const member = await startGoMember(dataDirectory);
   const call = async (path: string, request: object, token = ""): Promise<unknown> => {
     const headers: Record<string, string> = token === "" ? {} : { authorization: token };
     const response = await fetch(`${member.clientUrl}/v3/${path}`, {

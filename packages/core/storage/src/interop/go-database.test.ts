@@ -12,6 +12,7 @@ import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import { encodeSnapshotTree } from "@kvorum/store";
+import type { MemberProcess } from "@kvorum/testkit";
 import type { BucketName } from "../backend/buckets.ts";
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { BboltReader } from "../bbolt/reader.ts";
@@ -20,7 +21,14 @@ import { exportBbolt } from "../import-export/bbolt-export.ts";
 import { exportedBuckets, importBbolt } from "../import-export/exchange.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
-import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";
+import {
+  callGateway,
+  cleanUpGoMembers,
+  freshDirectory,
+  putKey,
+  skipWithoutGo,
+  startGoMember,
+} from "../testing/go-member.ts";
 import { readWalSnapshots } from "../wal/locked-log.ts";
 import { Wal } from "../wal/wal.ts";
 
@@ -71,7 +79,7 @@ function storePairs(store: LmdbBackend, bucket: BucketName): Pairs {
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
 /** Calls HashKV through etcdctl, because the JSON gateway does not offer it. */
-function hashKv(member: GoMember): string {
+function hashKv(member: MemberProcess): string {
   const result = spawnSync("etcdctl", ["--endpoints", member.clientUrl, "endpoint", "hashkv"], {
     env: { ...process.env, ETCDCTL_API: "3" },
     encoding: "utf8",
@@ -86,18 +94,17 @@ test("a Go member's database is imported intact, and the member runs on the re-e
 }, async () => {
   const dataDirectory = freshDirectory();
   const snapDirectory = join(dataDirectory, "member", "snap");
-  const first = await GoMember.start({ dataDirectory });
-  await first.ready();
-  for (let i = 0; i < 40; i++) await first.put(`key-${i % 25}`, "v".repeat(i * 37));
-  await first.put("large", "x".repeat(1_000_000));
-  await first.call("/v3/kv/deleterange", { key: base64("key-3") });
-  await first.call("/v3/lease/grant", { TTL: "1000", ID: "7587826471821115147" });
-  await first.call("/v3/auth/role/add", { name: "reader" });
-  await first.call("/v3/auth/role/grant", {
+  const first = await startGoMember(dataDirectory);
+  for (let i = 0; i < 40; i++) await putKey(first, `key-${i % 25}`, "v".repeat(i * 37));
+  await putKey(first, "large", "x".repeat(1_000_000));
+  await callGateway(first, "/v3/kv/deleterange", { key: base64("key-3") });
+  await callGateway(first, "/v3/lease/grant", { TTL: "1000", ID: "7587826471821115147" });
+  await callGateway(first, "/v3/auth/role/add", { name: "reader" });
+  await callGateway(first, "/v3/auth/role/grant", {
     name: "reader",
     perm: { permType: "READ", key: base64("key-"), range_end: base64("key.") },
   });
-  await first.call("/v3/auth/user/add", { name: "someone", password: "secret" });
+  await callGateway(first, "/v3/auth/user/add", { name: "someone", password: "secret" });
   const before = hashKv(first);
   await first.stop();
 
@@ -131,13 +138,12 @@ test("a Go member's database is imported intact, and the member runs on the re-e
   assert.equal(fs.statSync(exported).size, length);
   assert.deepEqual(bboltPairs(exported), goPairs);
   fs.copyFileSync(exported, goFile);
-  const again = await GoMember.start({ dataDirectory, peerUrl: first.peerUrl });
-  await again.ready();
+  const again = await startGoMember(dataDirectory);
   assert.deepEqual(hashKv(again), before);
-  const range = await again.call("/v3/kv/range", { key: base64("large") });
+  const range = await callGateway(again, "/v3/kv/range", { key: base64("large") });
   const [pair] = range["kvs"] as { value: string }[];
   assert.equal(Buffer.from(pair!.value, "base64").length, 1_000_000);
-  await again.put("after", "all");
+  await putKey(again, "after", "all");
   await again.stop();
 });
 
@@ -146,10 +152,9 @@ test("Go etcd runs on a generated directory with five WAL records, a snapshot fi
 }, async () => {
   // An initial run provides the IDs and a database to start from.
   const source = freshDirectory();
-  const first = await GoMember.start({ dataDirectory: source });
-  await first.ready();
-  for (let i = 0; i < 10; i++) await first.put(`key-${i}`, `value-${i}`);
-  const { header } = (await first.call("/v3/cluster/member/list", {})) as {
+  const first = await startGoMember(source);
+  for (let i = 0; i < 10; i++) await putKey(first, `key-${i}`, `value-${i}`);
+  const { header } = (await callGateway(first, "/v3/cluster/member/list", {})) as {
     header: { cluster_id: string; member_id: string };
   };
   await first.stop();
@@ -193,15 +198,14 @@ test("Go etcd runs on a generated directory with five WAL records, a snapshot fi
   wal.sync();
   wal.close();
 
-  const again = await GoMember.start({ dataDirectory: target, peerUrl: first.peerUrl });
-  await again.ready();
-  const range = await again.call("/v3/kv/range", {
+  const again = await startGoMember(target);
+  const range = await callGateway(again, "/v3/kv/range", {
     key: base64("key-"),
     range_end: base64("key."),
     count_only: true,
   });
   assert.equal(range["count"], "10");
-  const listed = (await again.call("/v3/cluster/member/list", {})) as {
+  const listed = (await callGateway(again, "/v3/cluster/member/list", {})) as {
     header: { cluster_id: string };
     members: { ID: string }[];
   };
@@ -210,6 +214,6 @@ test("Go etcd runs on a generated directory with five WAL records, a snapshot fi
     listed.members.map((member) => member.ID),
     [header.member_id],
   );
-  await again.put("key-10", "more");
+  await putKey(again, "key-10", "more");
   await again.stop();
 });

@@ -9,9 +9,17 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { raftpb } from "@kvorum/proto";
 import { decodeSnapshotTree } from "@kvorum/store";
+import type { StartError } from "@kvorum/testkit";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
-import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";
+import {
+  callGateway,
+  cleanUpGoMembers,
+  freshDirectory,
+  putKey,
+  skipWithoutGo,
+  startGoMember,
+} from "../testing/go-member.ts";
 import { readWalSnapshots } from "../wal/locked-log.ts";
 import { walkRecords } from "../wal/log-reader.ts";
 import { RecordType, RecordWriter } from "../wal/record.ts";
@@ -29,10 +37,9 @@ test("a Go member's directory can be read, locked and appended to, then reused b
   const dataDirectory = freshDirectory();
   const directory = join(dataDirectory, "member", "wal");
   const snapDirectory = join(dataDirectory, "member", "snap");
-  const first = await GoMember.start({ dataDirectory, arguments: ["--snapshot-count", "20"] });
-  await first.ready();
-  for (let i = 0; i < 70; i++) await first.put(`key-${i}`, "v".repeat(i * 17));
-  const { header } = (await first.call("/v3/cluster/member/list", {})) as {
+  const first = await startGoMember(dataDirectory, "--snapshot-count", "20");
+  for (let i = 0; i < 70; i++) await putKey(first, `key-${i}`, "v".repeat(i * 17));
+  const { header } = (await callGateway(first, "/v3/cluster/member/list", {})) as {
     header: { cluster_id: string; member_id: string };
   };
   assert.throws(() => readWalSnapshots({ fileSystem, directory }), { code: "locked" });
@@ -86,10 +93,11 @@ test("a Go member's directory can be read, locked and appended to, then reused b
   const { wal, entries, hardState } = Wal.open({ directory, fileSystem, snapshot: start.marker });
   assert.equal(entries[0]!.Index, start.marker.index + 1);
   assert.ok(hardState!.commit >= start.marker.index);
-  const rejected = await GoMember.start({ dataDirectory, peerUrl: first.peerUrl });
-  const outcome = await rejected.outcome();
-  assert.notEqual(outcome.code, 0);
-  assert.match(outcome.log, /locked/);
+  await assert.rejects(startGoMember(dataDirectory), (error: StartError) => {
+    assert.ok(error.exit !== null && error.exit.code !== 0);
+    assert.match(error.output, /locked/);
+    return true;
+  });
 
   // The Go member starts on the WAL with the appended entries.
   const last = entries.at(-1)!;
@@ -105,9 +113,8 @@ test("a Go member's directory can be read, locked and appended to, then reused b
   });
   wal.sync();
   wal.close();
-  const again = await GoMember.start({ dataDirectory, peerUrl: first.peerUrl });
-  await again.ready();
-  const range = (await again.call("/v3/kv/range", {
+  const again = await startGoMember(dataDirectory);
+  const range = (await callGateway(again, "/v3/kv/range", {
     key: Buffer.from("key-").toString("base64"),
     range_end: Buffer.from("key.").toString("base64"),
     count_only: true,

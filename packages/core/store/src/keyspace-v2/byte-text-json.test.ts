@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToText, jsonString, latin1ToBytes, SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
 import { eventJson, longEventJson } from "./keyspace-json.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 
 /**
  * A slow reference implementation of `byteTextJson`. The decoder turns invalid bytes into lone

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { formatInstant, parseInstant } from "./instant-text.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 
 test("formatInstant() matches Date.toISOString() and round-trips through parseInstant()", () => {
   const random = new SeededRandom(SEED);

@@ -1,13 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { MemoryBackend } from "../testing/memory-backend.ts";
 import { Keyspace } from "./keyspace.ts";
 import { KeyspaceError } from "./keyspace-error.ts";
 import { KeyspaceRecords } from "./keyspace-records.ts";
 import { HISTORY_BYTES, REMOVED_AT_ONCE } from "./limits.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 const PLAIN = { expiration: null, isRefresh: false, isDirectory: false };
 const TREE = { isDirectory: true, isRecursive: true };
 const LARGE = "x".repeat(HISTORY_BYTES / 4 - 100);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { MemoryBackend } from "../testing/memory-backend.ts";
 import { Keyspace, type WriteOptions } from "./keyspace.ts";
 import { KeyspaceError } from "./keyspace-error.ts";
@@ -9,7 +10,7 @@ import { eventJson } from "./keyspace-json.ts";
 import { KeyspaceRecords } from "./keyspace-records.ts";
 import { EXPIRIES_AT_ONCE, EXPIRIES_PER_ENTRY, HISTORY_EVENTS, REMOVED_AT_ONCE } from "./limits.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 const SECOND = 1_000_000_000n;
 const NOW = 1_800_000_000n * SECOND;
 const ALL = { isRecursive: true, isSorted: true };

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { MemoryBackend } from "../testing/memory-backend.ts";
 import { Keyspace } from "./keyspace.ts";
 import { KeyspaceError } from "./keyspace-error.ts";
@@ -8,7 +9,7 @@ import { eventJson } from "./keyspace-json.ts";
 import { KeyspaceRecords } from "./keyspace-records.ts";
 import { SHORT_LISTING_CHARS, SHORT_LISTING_NODES } from "./limits.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 const NOW = 1_800_000_000_000_000_000n;
 const JSON_OPTIONS = { root: "/1", now: NOW };
 

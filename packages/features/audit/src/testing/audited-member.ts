@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { startTestMember } from "@kvorum/testkit/features";
 
 export type AuditRecord = { readonly [field: string]: unknown };
 

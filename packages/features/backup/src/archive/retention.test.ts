@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { testSeeds } from "@kvorum/base/testing";
 import fc from "fast-check";
 import { fullDataName, manifestName, type ParsedName, parseName } from "../format/names.ts";
 import { verifyReplacement } from "../replay/verify-replacement.ts";
@@ -103,7 +104,7 @@ test("retention never removes what a restore inside the window needs", async () 
       for (const [chain, kept] of frozen) assert.deepEqual(namesOf(sketch, chain), kept);
     }
   });
-  await fc.assert(property, { seed: Number(process.env["KVORUM_BACKUP_SEED"] ?? 1), numRuns: 40 });
+  for (const seed of testSeeds("1")) await fc.assert(property, { seed, numRuns: 40 });
   assert.ok(removedCount > 100);
 });
 

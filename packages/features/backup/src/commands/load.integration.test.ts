@@ -1,5 +1,5 @@
 /**
- * Tests restoring a cluster whose members were killed under random load. Set KVORUM_BACKUP_SEED to
+ * Tests restoring a cluster whose members were killed under random load. Set KVORUM_SEEDS to
  * repeat a run, and KVORUM_BACKUP_ROUNDS for a longer run.
  */
 
@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import { kv } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import {
@@ -47,7 +48,7 @@ const ROUNDS = Number(process.env["KVORUM_BACKUP_ROUNDS"] ?? 2);
 const MEMBER_FLAGS = ["--enable-v2=true", "--bcrypt-cost=4", "--unsafe-no-fsync"];
 
 async function runScenario(t: TestContext, url: string, server: Seaweed | null): Promise<void> {
-  const seed = Number(process.env["KVORUM_BACKUP_SEED"] ?? randomBytes(3).readUIntBE(0, 3));
+  const seed = testSeed(randomBytes(3).readUIntBE(0, 3));
   t.diagnostic(`seed ${seed}`);
   const random = new SeededRandom(seed);
   const s3Flags = server?.flags ?? [];

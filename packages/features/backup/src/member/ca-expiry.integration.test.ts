@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import {
   kvorumServer,
   MemberProcess,

@@ -3,8 +3,9 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { until } from "@kvorum/base/testing";
 import { TemporaryDirectory } from "@kvorum/testkit";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { startTestMember } from "@kvorum/testkit/features";
 
 /** Makes the archiver's log reader return an entry twice. */
 const FAULT = `

@@ -3,9 +3,10 @@ import { readFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { Etcd } from "@kvorum/library";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { clusterFlags, enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { clusterFlags, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { startTarget } from "../testing/check-target.ts";
 import { startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 

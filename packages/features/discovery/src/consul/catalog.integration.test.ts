@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
 import { type Received, startWithChecker, startWithConsul } from "./testing/consul-member.ts";
 
 interface Entry {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
 import { startTarget } from "../testing/check-target.ts";
 import { startWithChecker } from "./testing/consul-member.ts";
 

@@ -6,8 +6,8 @@ import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { freePorts, PeerProcess, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { until } from "@kvorum/testkit/features";
 import { startBackend, startWithChecker } from "./testing/consul-member.ts";
 
 const httpCheck = (port: number) => ({ HTTP: `http://127.0.0.1:${port}/health`, Interval: "1s" });

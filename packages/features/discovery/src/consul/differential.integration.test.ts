@@ -1,6 +1,6 @@
 /**
  * Sends random sequences of requests to Kvorum and to the `consul` on PATH, and compares the
- * responses. `KVORUM_CONSUL_SEEDS=1-50` runs other seeds.
+ * responses. `KVORUM_SEEDS=1-50` runs other seeds.
  */
 
 import assert from "node:assert/strict";
@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import { skipWithout, startConsul } from "@kvorum/testkit";
 import { type Received, sendTo, startWithChecker } from "./testing/consul-member.ts";
 import { comparable, differences } from "./testing/differences.ts";
@@ -18,9 +19,7 @@ const WRITES = 250;
 const READS_PER_WRITE = 2;
 /** Consul's agent updates its catalog in the background, and Kvorum invalidates sessions there. */
 const MAX_READ_ATTEMPTS = 800;
-const [firstSeed = 1, lastSeed = firstSeed] = (process.env["KVORUM_CONSUL_SEEDS"] ?? "1")
-  .split("-")
-  .map(Number);
+const seeds = testSeeds("1");
 
 /** Fills in the placeholders of a request for one server, and restores them in the response. */
 class Side {
@@ -70,7 +69,7 @@ function describeMismatch(ours: unknown, theirs: unknown): string {
   return `\nKvorum: ${excerpt(a)}\nConsul: ${excerpt(b)}\n`;
 }
 
-for (let seed = firstSeed; seed <= lastSeed; seed++) {
+for (const seed of seeds) {
   test(`random requests get the same responses as from Consul (seed ${seed})`, {
     skip: skipWithout("consul"),
   }, async (t) => {

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { type TestContext, test } from "node:test";
 import { assertFeature } from "@kvorum/base";
+import { until } from "@kvorum/base/testing";
 import { CatalogView } from "@kvorum/catalog";
 import { freePorts } from "@kvorum/testkit";
-import { until } from "@kvorum/testkit/features";
 import { MultiMap } from "../member/multi-map.ts";
 import { startWithChecker } from "./testing/consul-member.ts";
 

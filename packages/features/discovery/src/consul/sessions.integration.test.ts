@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterFlags, startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { clusterFlags, startTestMember } from "@kvorum/testkit/features";
 import { startWithConsul } from "./testing/consul-member.ts";
 
 type Member = Awaited<ReturnType<typeof startWithConsul>>;

@@ -8,6 +8,7 @@ import { execFile } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { until } from "@kvorum/base/testing";
 import {
   freePorts,
   PeerProcess,
@@ -15,7 +16,6 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { until } from "@kvorum/testkit/features";
 import { startWithChecker } from "./testing/consul-member.ts";
 
 const run = promisify(execFile);

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { definitionKey } from "@kvorum/catalog";
 import { Etcd, type ServiceCheck, ServiceRegistry } from "@kvorum/library";
-import { decide, enableAuth, startTestMember, startWithApi, until } from "@kvorum/testkit/features";
+import { decide, enableAuth, startTestMember, startWithApi } from "@kvorum/testkit/features";
 import { startTarget } from "../testing/check-target.ts";
 
 const FAST = {

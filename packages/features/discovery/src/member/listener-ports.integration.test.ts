@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { definitionKey, healthKey } from "@kvorum/catalog";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { startTestMember } from "@kvorum/testkit/features";
 
 test("a probe of the member's DNS or Consul port needs an entry for exactly that port", async (t) => {
   const placeholder = createServer();

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { definitionKey } from "@kvorum/catalog";
 import { startTestMember } from "@kvorum/testkit/features";
 
@@ -18,9 +19,6 @@ test("5,000 steady checks cause no writes", async (t) => {
   const flags = ["--enable-catalog", `--health-check-allow=${address}`, "--log-level=warn"];
   const { etcd } = await startTestMember(t, { flags });
   t.after(() => target.close());
-  const until = async (condition: () => Promise<boolean> | boolean): Promise<void> => {
-    while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 100));
-  };
   const call = { timeoutMs: null };
   const value = JSON.stringify({
     address,
@@ -32,7 +30,9 @@ test("5,000 steady checks cause no writes", async (t) => {
     );
     await etcd.transaction({ do: keys.map((put) => ({ put, value })) }, call);
   }
-  await until(async () => (await etcd.count({ prefix: "services/" }, call)) === INSTANCES);
+  await until(async () => (await etcd.count({ prefix: "services/" }, call)) === INSTANCES, {
+    intervalMs: 100,
+  });
 
   const logIndex = async () => (await etcd.raw.maintenance.status({}, call)).raftIndex;
   const checker = async () =>
@@ -40,7 +40,7 @@ test("5,000 steady checks cause no writes", async (t) => {
   // On an overloaded host the checker's lease can expire, which is a write. Measure again then.
   for (;;) {
     const before = { checker: await checker(), index: await logIndex(), connections };
-    await until(() => connections >= before.connections + INSTANCES);
+    await until(() => connections >= before.connections + INSTANCES, { intervalMs: 100 });
     const index = await logIndex();
     if (before.checker === undefined || before.checker !== (await checker())) continue;
     assert.equal(index, before.index);

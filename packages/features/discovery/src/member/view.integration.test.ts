@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { CatalogView, DEFAULT_LAYOUT, parseDefinition } from "@kvorum/catalog";
 import { CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
 import type { Extension } from "@kvorum/server-core/extension";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { startTestMember } from "@kvorum/testkit/features";
 import { catalog } from "./extension.ts";
 import { type LayoutFlags, layoutFlags } from "./flags.ts";
 import { sharedCatalog } from "./shared-catalog.ts";

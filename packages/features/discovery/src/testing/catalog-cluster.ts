@@ -5,14 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { until } from "@kvorum/base/testing";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { startEtcd, type TestEtcdOptions } from "@kvorum/test-server";
 import { runKvorum } from "@kvorum/testkit/features";
-
-/** Polls until `condition` holds. The test's timeout bounds the wait. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 10));
-}
 
 export async function startCatalogCluster(t: TestContext, flags: TestEtcdOptions["flags"] = {}) {
   const server = await startEtcd({ flags });

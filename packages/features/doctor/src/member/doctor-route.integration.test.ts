@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { startTestMember } from "@kvorum/testkit/features";
 
 test("a fifth concurrent doctor run is rejected, and a disconnect frees its slot", async (t) => {
   const { url } = await startTestMember(t);

@@ -3,9 +3,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { until } from "@kvorum/base/testing";
 import type { CallersReport } from "@kvorum/feature-kit";
 import { freePorts, RawClient, TemporaryDirectory } from "@kvorum/testkit";
-import { startWithApi, until } from "@kvorum/testkit/features";
+import { startWithApi } from "@kvorum/testkit/features";
 
 export async function startLimitedMember(t: TestContext, file: string, flags: string[] = []) {
   const directory = TemporaryDirectory.create({ name: "limits" });

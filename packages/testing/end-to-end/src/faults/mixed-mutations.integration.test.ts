@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { seedSetting, testSeed } from "@kvorum/base/testing";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import {
   type ClusterMember,
@@ -17,7 +18,7 @@ import {
 import { type AnyMessage, damaged, randomMessage } from "./any-message.ts";
 import { encodeMutated } from "./wire-mutations.ts";
 
-const SEED = Number(process.env["KVORUM_MUTATION_SEED"] ?? 4);
+const SEED = testSeed(4);
 const ROUNDS = 30;
 const REQUESTS_PER_ROUND = 100;
 const KEYS = ["a", "b", "c", "d"];
@@ -93,7 +94,7 @@ for (const kind of ["go", "go-3.7"] as const) {
   test(`mutated requests have the same effect on a ${kind} member`, {
     skip: skipWithoutPrograms(kinds),
   }, async (t) => {
-    t.diagnostic(`KVORUM_MUTATION_SEED=${SEED}`);
+    t.diagnostic(seedSetting(SEED));
     const random = new SeededRandom(SEED);
     const flags = ["--election-timeout=2500", "--bcrypt-cost=4"];
     await withCluster({ programs: clusterPrograms(kinds), flags }, async (cluster) => {

@@ -8,10 +8,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { until } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   etcdMethod,
-  HANG_LIMIT_MS,
   isHealthy,
   kvorumServer,
   MemberProcess,
@@ -69,11 +69,7 @@ for (const delayMs of [100, 500]) {
       });
       const probes = probe(member.clientPort);
       await load.acknowledged(40);
-      await until(
-        async () => (await leases(client)) === 0,
-        HANG_LIMIT_MS,
-        "the lease never expired",
-      );
+      await until(async () => (await leases(client)) === 0, { what: "the lease expires" });
       const latenciesMs = await probes.stop();
       await load.stop();
       assert.deepEqual(load.errors, []);
@@ -123,7 +119,7 @@ test("store syncs of 500 ms do not delay writes, which wait only for the WAL", {
       writers: 4,
     });
     const probes = probe(member.clientPort);
-    await until(async () => tracer.faults().length >= 4, HANG_LIMIT_MS, "the store never synced");
+    await until(async () => tracer.faults().length >= 4, { what: "the store syncs" });
     const latenciesMs = await probes.stop();
     await load.stop();
     const writesMs = load.acknowledgements.map((ack) => ack.acknowledgedMs - ack.sentMs);
@@ -193,18 +189,6 @@ async function status(client: RawClient): Promise<etcdserverpb.StatusResponse> {
 async function leases(client: RawClient): Promise<number> {
   const reply = await client.invoke<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases", {});
   return reply.leases.length;
-}
-
-async function until(
-  isTrue: () => Promise<boolean>,
-  limitMs: number,
-  message: string,
-): Promise<void> {
-  const deadlineMs = performance.now() + limitMs;
-  while (!(await isTrue())) {
-    assert.ok(performance.now() < deadlineMs, message);
-    await pause(20);
-  }
 }
 
 function report(t: TestContext, latenciesMs: readonly number[]): void {

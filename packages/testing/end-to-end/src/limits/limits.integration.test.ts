@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { clusterFlags, until } from "@kvorum/testkit/features";
+import { testSeed, until } from "@kvorum/base/testing";
+import { clusterFlags } from "@kvorum/testkit/features";
 import { httpRoute, type TestedRoute } from "../access/testing/routes.ts";
 import {
   LARGE_PROBE,
@@ -15,7 +16,7 @@ import {
 } from "./testing/shapes.ts";
 import { fill, type LimitedSite, send, startLimitedSite, VALUE_BYTES } from "./testing/site.ts";
 
-const SEED = Number.parseInt(process.env["KVORUM_SEEDS"] ?? "1", 10);
+const SEED = testSeed(1);
 const options = { skip: process.platform !== "linux" && "the callers need 127.0.0.0/8" };
 /** A watch waits without a time limit, so a request that takes this long counts as stopped. */
 const STOPPED_MS = 2000;

@@ -1,9 +1,10 @@
 import { describe, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
+import { seedSetting, testSeed } from "@kvorum/base/testing";
 import { goServer, skipWithout, withCluster } from "@kvorum/testkit";
 import { Drill } from "./drill.ts";
 
-const seed = Number(process.env["KVORUM_MIGRATION_SEED"] ?? 1);
+const seed = testSeed(1);
 const WRITE_ONLY = "--v2-deprecation=write-only";
 const CASES = [
   { minor: "3.5", flags: ["--enable-v2=true"] },
@@ -12,7 +13,7 @@ const CASES = [
   { minor: "3.7", flags: [] },
 ] as const;
 
-describe(`migration and rollback with KVORUM_MIGRATION_SEED=${seed}`, { concurrency: true }, () => {
+describe(`migration and rollback with ${seedSetting(seed)}`, { concurrency: true }, () => {
   for (const [index, { minor, flags }] of CASES.entries()) {
     test(["Go etcd", minor, ...flags].join(" "), { skip: skipWithout(`etcd-${minor}`) }, () => {
       const go = goServer(minor)!;

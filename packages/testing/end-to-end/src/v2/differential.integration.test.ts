@@ -4,10 +4,11 @@
  */
 
 import { test } from "node:test";
+import { testSeed } from "@kvorum/base/testing";
 import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { compareV2 } from "./compare-v2.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 const REQUESTS = 300;
 
 const reference = referenceServer();

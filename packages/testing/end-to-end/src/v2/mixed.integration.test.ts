@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { SeededRandom } from "@kvorum/base";
+import { testSeed } from "@kvorum/base/testing";
 import {
   type Cluster,
   type ClusterMember,
@@ -17,7 +18,7 @@ import {
 import { send } from "./compare-v2.ts";
 import type { V2Request } from "./request-generator.ts";
 
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed(1);
 /**
  * Number of log entries that Go etcd 3.4 retains below its snapshot index, regardless of its flags.
  */

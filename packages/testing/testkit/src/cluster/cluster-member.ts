@@ -9,11 +9,11 @@
 
 import { mkdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import { describeExit, type ExitState, ServerChild, StartError } from "../process/server-child.ts";
 import type { ServerCommand } from "../process/server-command.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { etcdMethod, RawClient } from "../raw/client.ts";
 
 /** A member's listen addresses, and how to launch it in its network. */

@@ -10,11 +10,10 @@
 
 import { readFileSync } from "node:fs";
 import { assert, SeededRandom } from "@kvorum/base";
+import { freePorts, HANG_LIMIT_MS, until } from "@kvorum/base/testing";
 import type { etcdserverpb } from "@kvorum/proto";
-import { freePorts } from "../process/ports.ts";
 import { StartError } from "../process/server-child.ts";
 import type { ServerCommand } from "../process/server-command.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import type { RawClient } from "../raw/client.ts";
 import { type Bootstrap, ClusterMember, type MemberPlace } from "./cluster-member.ts";
 import { Link, type LinkShape } from "./link.ts";
@@ -399,23 +398,6 @@ export async function withCluster<T>(
   } finally {
     const keepFiles = failed && (process.env["KVORUM_KEEP_FAILED"] ?? "") !== "";
     await cluster.dispose({ keepFiles });
-  }
-}
-
-/**
- * Polls until `condition` holds.
- * @throws Error naming `options.what` on timeout.
- */
-export async function until(
-  condition: () => Promise<boolean>,
-  options: { readonly limitMs: number; readonly what: string },
-): Promise<void> {
-  const deadlineMs = performance.now() + options.limitMs;
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) {
-      throw new Error(`${options.what}: not in ${options.limitMs} ms`);
-    }
-    await pause(POLL_MS);
   }
 }
 

@@ -3,9 +3,9 @@
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";
+import { HANG_LIMIT_MS, until } from "@kvorum/base/testing";
 import { isHealthy } from "../process/member-process.ts";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { type Cluster, pause, until } from "./cluster.ts";
+import { type Cluster, pause } from "./cluster.ts";
 
 export const GO_WORKLOAD = "etcd-go-workload";
 

@@ -9,4 +9,4 @@ export {
   startWithApi,
 } from "./plain-client.ts";
 export { runKvorum } from "./run-kvorum.ts";
-export { clusterFlags, decide, enableAuth, startTestMember, until } from "./test-member.ts";
+export { clusterFlags, decide, enableAuth, startTestMember } from "./test-member.ts";

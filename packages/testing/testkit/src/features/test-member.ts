@@ -1,7 +1,7 @@
 /** Runs an in-memory member with the given extensions inside a test. */
 
 import type { TestContext } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import { extensions as shipped } from "@kvorum/features";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
@@ -103,9 +103,4 @@ export async function enableAuth(etcd: Etcd): Promise<void> {
   await etcd.auth.allow("alice", "read and write", { prefix: "alice/" });
   await etcd.auth.giveRole("alice", "alice");
   await etcd.auth.enable();
-}
-
-/** Polls until `condition` holds. The test's timeout bounds the wait. */
-export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 5));
 }

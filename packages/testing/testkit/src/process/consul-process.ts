@@ -1,8 +1,8 @@
 /** A real Consul server in development mode, on loopback and without update checks. */
 
 import assert from "node:assert/strict";
+import { freePorts } from "@kvorum/base/testing";
 import { PeerProcess } from "./peer-process.ts";
-import { freePorts } from "./ports.ts";
 
 export interface ConsulProcess {
   readonly process: PeerProcess;

@@ -12,11 +12,10 @@ import { mkdirSync } from "node:fs";
 import { request as httpRequest } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { freePorts } from "./ports.ts";
+import { freePorts, HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { describeExit, type ExitState, ServerChild, StartError } from "./server-child.ts";
 import type { ServerCommand } from "./server-command.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
-import { HANG_LIMIT_MS } from "./time-limits.ts";
 
 export { type ExitState, StartError } from "./server-child.ts";
 
@@ -28,6 +27,10 @@ export interface MemberOptions {
   readonly flags?: readonly string[];
   /** Additional client URLs. The primary one is always plain HTTP. */
   readonly furtherClientUrls?: readonly string[];
+  /** Defaults to a free port. */
+  readonly clientPort?: number;
+  /** A data directory that the caller owns. Defaults to a new one, which `dispose` removes. */
+  readonly dataDirectory?: string;
   /** Parent of the new data directory. Defaults to the system's temporary directory. */
   readonly parentDirectory?: string | null;
   /** How long to wait for /health to report true after a start. Defaults to HANG_LIMIT_MS. */
@@ -65,8 +68,8 @@ export class MemberProcess {
       name: `member-${this.command.label}`,
       parent: options.parentDirectory ?? null,
     });
-    this.dataDirectory = join(this.#directory.path, "data");
-    mkdirSync(this.dataDirectory, { mode: 0o700 });
+    this.dataDirectory = options.dataDirectory ?? join(this.#directory.path, "data");
+    mkdirSync(this.dataDirectory, { mode: 0o700, recursive: true });
     this.#child = new ServerChild(join(this.#directory.path, "output.log"));
   }
 
@@ -74,7 +77,7 @@ export class MemberProcess {
   static async prepare(options: MemberOptions): Promise<MemberProcess> {
     const member = new MemberProcess(options);
     const [clientPort, peerPort] = await freePorts(2);
-    member.#clientPort = clientPort!;
+    member.#clientPort = options.clientPort ?? clientPort!;
     member.#peerPort = peerPort!;
     return member;
   }
@@ -98,6 +101,11 @@ export class MemberProcess {
 
   get clientPort(): number {
     return this.#clientPort;
+  }
+
+  /** The client address, as `host:port`. */
+  get endpoint(): string {
+    return `127.0.0.1:${this.#clientPort}`;
   }
 
   get clientUrl(): string {

@@ -7,8 +7,8 @@
 
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
+import { repositoryRoot } from "@kvorum/base/testing";
 import { findExecutable, findProgram } from "./programs.ts";
-import { repositoryRoot } from "./shared-files.ts";
 
 export interface ServerCommand {
   /** Short name for messages and tables. */

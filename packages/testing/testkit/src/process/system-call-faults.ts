@@ -10,9 +10,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { HANG_LIMIT_MS } from "@kvorum/base/testing";
 import type { ServerCommand } from "./server-command.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
-import { HANG_LIMIT_MS } from "./time-limits.ts";
 
 export interface InjectedFault {
   /** Wall-clock time at which the call was entered, in milliseconds. */

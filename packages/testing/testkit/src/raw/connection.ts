@@ -13,7 +13,7 @@
 
 import { connect, type Socket } from "node:net";
 import { assert } from "@kvorum/base";
-import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import { HANG_LIMIT_MS } from "@kvorum/base/testing";
 import {
   ACK,
   CONTINUATION,

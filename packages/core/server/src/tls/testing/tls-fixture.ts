@@ -197,11 +197,6 @@ export function visit(
   });
 }
 
-/** Resolves when `condition` holds. Has no timeout other than the test's. */
-export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
-}
-
 export function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     if (socket.closed) resolve();

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { enableAuth, startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { enableAuth, startTestMember } from "@kvorum/testkit/features";
 import {
   assertAccessible,
   launchBrowser,

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import { startCatalogCluster, until } from "../../testing/catalog-cluster.ts";
+import { until } from "@kvorum/base/testing";
+import { startCatalogCluster } from "../../testing/catalog-cluster.ts";
 
 const FAST = {
   interval: "1s",

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startCatalogCluster, until } from "../../testing/catalog-cluster.ts";
+import { until } from "@kvorum/base/testing";
+import { startCatalogCluster } from "../../testing/catalog-cluster.ts";
 
 const CATALOG = { "enable-catalog": true };
 

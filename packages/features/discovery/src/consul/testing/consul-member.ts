@@ -4,7 +4,8 @@ import { once } from "node:events";
 import { createServer, request as httpRequest, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { startTestMember } from "@kvorum/testkit/features";
 
 export interface Sent {
   readonly body?: string | Uint8Array | object | undefined;

@@ -5,7 +5,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import type { TestContext } from "node:test";
 import { promisify } from "node:util";
-import { startTestMember, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { startTestMember } from "@kvorum/testkit/features";
 import { queryOf, type Response, responseOf } from "./messages.ts";
 
 export async function startWithDns(t: TestContext, flags: readonly string[] = []) {

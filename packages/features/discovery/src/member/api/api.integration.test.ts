@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { basic, enableAuth, startWithApi, until } from "@kvorum/testkit/features";
+import { until } from "@kvorum/base/testing";
+import { basic, enableAuth, startWithApi } from "@kvorum/testkit/features";
 import { Validator } from "@seriousme/openapi-schema-validator";
 
 async function start(t: TestContext) {

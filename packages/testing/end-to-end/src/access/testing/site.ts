@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { freePorts } from "@kvorum/base/system";
+import { freePorts } from "@kvorum/base/testing";
 import { CONSUL_ROUTES } from "@kvorum/discovery";
 import { extensions } from "@kvorum/features";
 import { Pki, type TestCertificate } from "@kvorum/net/testing";

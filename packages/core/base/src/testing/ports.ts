@@ -7,12 +7,12 @@
  */
 
 import { createServer } from "node:net";
-import { freePorts as unusedPorts } from "@kvorum/base/system";
+import { type PortRange, freePorts as unusedPorts } from "../system/free-ports.ts";
 
-export async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number, range?: PortRange): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
-    for (const port of await unusedPorts(count - ports.length)) {
+    for (const port of await unusedPorts(count - ports.length, range)) {
       if (await reservePort(port)) ports.push(port);
     }
   }
