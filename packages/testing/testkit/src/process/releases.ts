@@ -6,8 +6,8 @@ import { mkdir, mkdtemp, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { repositoryRoot } from "@kvorum/base/testing";
 import type { ServerCommand } from "./server-command.ts";
-import { repositoryRoot } from "./shared-files.ts";
 
 export interface Release {
   readonly version: string;
