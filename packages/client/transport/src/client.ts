@@ -333,6 +333,11 @@ export class Client {
     await this.#pick(this.#deadline(options), options.signal);
   }
 
+  /** Whether the client was given a token, which it cannot renew. */
+  get hasFixedToken(): boolean {
+    return this.#credentials?.kind === "token";
+  }
+
   /** Drops the token so that the next call logs in. Returns true if logging in again can help. */
   dropToken(): boolean {
     if (this.#credentials?.kind !== "password") return false;

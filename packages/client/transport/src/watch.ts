@@ -281,6 +281,7 @@ export class WatchConnection {
   #checkIdentity(state: WatchState, { cancelReason }: WatchResponse): void {
     const rejection = identityErrors.find((error) => cancelReason.endsWith(error.description));
     if (rejection === undefined || state.rejectionsCount >= MAX_WATCH_REJECTIONS) return;
+    if (this.#options.token !== undefined || this.#client.hasFixedToken) return;
     if (!this.#client.renewsIdentity(rejection)) return;
     state.rejectionsCount++;
     throw rejection;

@@ -24,7 +24,14 @@ export * as v2pb from "./gen/v2pb.ts";
 export * as v3electionpb from "./gen/v3electionpb.ts";
 export * as v3lockpb from "./gen/v3lockpb.ts";
 export * as walpb from "./gen/walpb.ts";
-export { isStaleTokenReason, logsInPerStream } from "./stale-token.ts";
+export {
+  isGoClient,
+  isRenewedToken,
+  isRepeatedLogin,
+  isStaleTokenReason,
+  RENEWED_TOKEN_CLAIM,
+  RENEWED_TOKEN_PREFIX,
+} from "./stale-token.ts";
 export { bigintSize, int64Size, pairSize, writeBigInt, writeCounter, writePair } from "./varint.ts";
 export {
   DecodeError,

@@ -1,6 +1,24 @@
-/** What a member and the gRPC proxy need to handle a token that expires during a Watch stream. */
+/**
+ * What a member and the gRPC proxy need to handle a token that expires during a Watch stream.
+ *
+ * Go's client resumes its watches if the stream fails. With a password it logs in first, but with a
+ * fixed token it would lose them all. A stream is therefore closed only if its token is a renewed
+ * one, which a client got by logging in while it already had a token. Go's client does that before
+ * every stream. The token itself records this, because another member may have served the login.
+ */
 
 import { errorTable } from "./errors.ts";
+
+interface Call {
+  metadata(name: string): string | undefined;
+}
+
+/** Precedes the 16 random letters of a renewed simple token. */
+export const RENEWED_TOKEN_PREFIX = "re";
+/** The first claim of a renewed JWT. */
+export const RENEWED_TOKEN_CLAIM = { renewed: true } as const;
+/** Matches either mark. The second is `{"renewed":true` in base64url. */
+const RENEWED_TOKEN = /^re[A-Za-z]{16}\.|^[\w-]+\.eyJyZW5ld2VkIjp0cnVl/;
 
 /** Whether a watch's cancel reason means that a new token may be accepted. */
 export function isStaleTokenReason(cancelReason: string): boolean {
@@ -9,11 +27,17 @@ export function isStaleTokenReason(cancelReason: string): boolean {
   );
 }
 
-/**
- * Whether the caller is etcd's Go client, which logs in again whenever it reopens a stream. Other
- * clients may reuse the stale token, and would lose their existing watches with the stream.
- */
-export function logsInPerStream(call: { metadata(name: string): string | undefined }): boolean {
+/** Whether an Authenticate call comes from a client that already has a token. */
+export function isRepeatedLogin(call: Call): boolean {
+  return call.metadata("client-api-version") !== undefined && Boolean(call.metadata("token"));
+}
+
+export function isRenewedToken(token: string): boolean {
+  return RENEWED_TOKEN.test(token);
+}
+
+/** Whether the caller is etcd's Go client. */
+export function isGoClient(call: Call): boolean {
   return (
     call.metadata("client-api-version") !== undefined &&
     call.metadata("user-agent")?.includes("grpc-go/") === true

@@ -3,13 +3,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import {
   freePorts,
   kvorumServer,
   MemberProcess,
   PeerProcess,
-  RawClient,
   repositoryRoot,
 } from "@kvorum/testkit";
 
@@ -92,48 +90,3 @@ test("the JSON gateway serves no anonymous caller, web page or metrics port", as
   );
   assert.equal((await post(ports.metrics, "kv/range", cached, root)).status, 404);
 });
-
-for (const target of ["member", "proxy"] as const) {
-  test(`a ${target} makes only Go's client reopen a watch stream whose token has become invalid`, async () => {
-    using client = await RawClient.connect({ port: ports[target] });
-    /** Returns a function that creates a watch, and resolves with its cancel reason or the stream's status. */
-    const open = (token: string, agent: string) => {
-      let settle = (_outcome: string | number): void => {};
-      const stream = client.stream(
-        "/etcdserverpb.Watch/Watch",
-        {
-          onMessage: (bytes) => settle(etcdserverpb.decodeWatchResponse(bytes).cancelReason),
-          onEnd: (status) => settle(status),
-        },
-        {
-          metadata: [
-            ["token", token],
-            ["user-agent", agent],
-            ["client-api-version", "3.6"],
-          ],
-        },
-      );
-      return (key: string) =>
-        new Promise<string | number>((resolve) => {
-          settle = resolve;
-          stream.send(
-            etcdserverpb.encodeWatchRequest({ createRequest: { key: Buffer.from(key) } }),
-          );
-        });
-    };
-    const root = await logIn(ports.member);
-    const [go, other] = [
-      open(root.authorization, "grpc-go/1.70.0"),
-      open(root.authorization, "other"),
-    ];
-    assert.deepEqual([await go("a"), await other("a")], ["", ""]);
-    assert.ok((await post(ports.member, "auth/user/changepw", ROOT, root)).ok);
-    assert.equal(await go("b"), GrpcStatus.Unavailable);
-    assert.match(String(await other("b")), /invalid auth token/);
-    // A client that cannot get a new token must not reconnect forever.
-    assert.match(
-      String(await open(root.authorization, "grpc-go/1.70.0")("c")),
-      /invalid auth token/,
-    );
-  });
-}

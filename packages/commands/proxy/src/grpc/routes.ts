@@ -3,6 +3,7 @@
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/client";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { Passage } from "./namespace.ts";
+import type { RenewedTokens } from "./renewed-tokens.ts";
 import { type CallKind, rawMethod, serveCall, type Upstream } from "./upstream.ts";
 
 /** Methods that are registered separately, in kv.ts, lease.ts and member-list.ts. */
@@ -43,7 +44,7 @@ export function registerOthers(
   routes: GrpcRoutes,
   upstream: Upstream,
   passages: ReadonlyMap<string, Passage>,
-  changed: () => void,
+  { changed, renewed }: { readonly changed: () => void; readonly renewed: RenewedTokens },
 ): void {
   const known = [kv, lease, cluster, maintenance, auth].flatMap((service) =>
     (Object.values(service) as Method<unknown, unknown>[]).map(
@@ -61,6 +62,7 @@ export function registerOthers(
         const response = await upstream.unary(method, request, call).finally(() => {
           if (isChanging) changed();
         });
+        if (path === auth.authenticate.path) renewed.recordLogin(call, response);
         call.respond(passage === undefined ? response : passage.response(response));
       });
     });

@@ -6,15 +6,16 @@
 
 import { ClientError } from "@kvorum/client";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
-import { GrpcStatus, isStaleTokenReason, logsInPerStream, etcdserverpb as pb } from "@kvorum/proto";
+import { GrpcStatus, isGoClient, isStaleTokenReason, etcdserverpb as pb } from "@kvorum/proto";
+import type { RenewedTokens } from "../grpc/renewed-tokens.ts";
 import { needsLeader, tokenOf } from "../grpc/upstream.ts";
 import { MAX_HELD_RESPONSES, MAX_WATCHES_PER_STREAM } from "../limits.ts";
 import { type EventView, encodeWatchId } from "./event-view.ts";
 import type { Header } from "./shared-watch.ts";
 import type { HubWatcher, WatchCaller, WatchedKeys, WatchHub } from "./watch-hub.ts";
 
-export function registerWatch(routes: GrpcRoutes, hub: WatchHub): void {
-  routes.bidiStream("/etcdserverpb.Watch/Watch", (call) => new WatchStream(call, hub));
+export function registerWatch(routes: GrpcRoutes, hub: WatchHub, renewed: RenewedTokens): void {
+  routes.bidiStream("/etcdserverpb.Watch/Watch", (call) => new WatchStream(call, hub, renewed));
 }
 
 /** The watch ID of a progress notification that applies to all watches on the stream. */
@@ -27,6 +28,7 @@ class WatchStream {
   wasAuthorized = false;
   readonly #call: StreamCall;
   readonly #hub: WatchHub;
+  readonly #logsInPerStream: boolean;
   readonly #watchers = new Map<bigint, ProxyWatcher>();
   #nextId = 0n;
   #isFull = false;
@@ -37,10 +39,11 @@ class WatchStream {
   /** The header with the lowest revision that the watchers in `#awaitingProgress` have reported. */
   #progressHeader: Header | null = null;
 
-  constructor(call: StreamCall, hub: WatchHub) {
+  constructor(call: StreamCall, hub: WatchHub, renewed: RenewedTokens) {
     this.#call = call;
     this.#hub = hub;
     this.caller = { token: tokenOf(call), requireLeader: needsLeader(call) };
+    this.#logsInPerStream = isGoClient(call) && renewed.has(this.caller.token);
     call.onCancel(() => this.#leaveAll());
     call.onDrain(() => this.#resume());
     // As on a member, the watches continue after the client half-closes the stream.
@@ -72,7 +75,7 @@ class WatchStream {
 
   /** Whether the client would retry a rejected watch with a new token if the stream failed. */
   get canRenewToken(): boolean {
-    return this.wasAuthorized && logsInPerStream(this.#call);
+    return this.wasAuthorized && this.#logsInPerStream;
   }
 
   remove(watcher: ProxyWatcher): void {

@@ -15,7 +15,7 @@
  */
 
 import { constants, createHmac, type KeyObject, sign, timingSafeEqual, verify } from "node:crypto";
-import { RequestError } from "@kvorum/proto";
+import { RENEWED_TOKEN_CLAIM, RequestError } from "@kvorum/proto";
 import type { Caller } from "@kvorum/store";
 import { MAX_VERIFIED_TOKENS } from "./limits.ts";
 
@@ -23,9 +23,10 @@ import { MAX_VERIFIED_TOKENS } from "./limits.ts";
 export interface TokenAuthority {
   /**
    * Issues a token for an authenticated user.
+   * @param isRenewal - marks the token for `isRenewedToken`.
    * @throws RequestError.
    */
-  issue(username: string, revision: number): string;
+  issue(username: string, revision: number, isRenewal?: boolean): string;
   /**
    * Returns the token's user and auth revision.
    * @throws RequestError InvalidAuthToken.
@@ -71,11 +72,12 @@ export class SignedTokens implements TokenAuthority {
   }
 
   /** @throws RequestError VerifyOnlyKey if there is no signing key. */
-  issue(username: string, revision: number): string {
+  issue(username: string, revision: number, isRenewal = false): string {
     const { algorithm, signingKey, ttlSeconds, wallMs } = this.#options;
     if (signingKey === null) throw new RequestError("VerifyOnlyKey");
     const exp = Math.floor(wallMs() / 1000) + ttlSeconds;
-    const text = `${encoded({ alg: algorithm, typ: "JWT" })}.${encoded({ exp, revision, username })}`;
+    const claims = { ...(isRenewal && RENEWED_TOKEN_CLAIM), exp, revision, username };
+    const text = `${encoded({ alg: algorithm, typ: "JWT" })}.${encoded(claims)}`;
     return `${text}.${signature(algorithm, signingKey, text).toString("base64url")}`;
   }
 

@@ -6,7 +6,7 @@
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
-import { etcdserverpb, RequestError } from "@kvorum/proto";
+import { etcdserverpb, isRepeatedLogin, RENEWED_TOKEN_PREFIX, RequestError } from "@kvorum/proto";
 import { MAX_BBOLT_KEY_BYTES } from "@kvorum/storage";
 import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
@@ -216,9 +216,12 @@ function authenticate(
   const stored = user === undefined ? null : bytesToUtf8(user.password);
   settle(member, call, options.passwords.verify(password, stored, call), (isRight) => {
     if (!isRight) throw new RequestError("AuthFailed");
+    // A caller that logs in as another user fetches a token to pass it on.
+    const sender = member.callers.principalOf(call);
+    const isRenewal = isRepeatedLogin(call) && (sender.auth !== "token" || sender.user === name);
     const entry = etcdserverpb.encodeInternalAuthenticateRequest({
       name,
-      simpleToken: options.tokenPrefix(),
+      simpleToken: (isRenewal ? RENEWED_TOKEN_PREFIX : "") + options.tokenPrefix(),
     });
     // Go's client closes a watch if the login for its new stream fails. Repeating a login is safe,
     // because the token of a lost attempt is never handed out.
@@ -235,7 +238,7 @@ function authenticate(
         if (!call.isOpen) return;
         if (auth.revision === revision) {
           const header = member.headers.field(response.revision, member.appliedTerm);
-          const signed = options.tokens?.issue(name, revision);
+          const signed = options.tokens?.issue(name, revision, isRenewal);
           const body =
             signed === undefined
               ? response.body

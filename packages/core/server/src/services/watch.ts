@@ -17,8 +17,9 @@ import {
   etcdserverpb,
   GrpcStatus,
   grpcStatusName,
+  isGoClient,
+  isRenewedToken,
   isStaleTokenReason,
-  logsInPerStream,
   RequestError,
   Writer,
 } from "@kvorum/proto";
@@ -307,6 +308,12 @@ class WatchStream {
     return error === null ? null : cancelReasonOf(error);
   }
 
+  /** Whether the client would retry a rejected watch with a new token if the stream failed. */
+  get #canRenewToken(): boolean {
+    const call = this.#call;
+    return this.#wasAuthorized && isGoClient(call) && isRenewedToken(call.metadata("token") ?? "");
+  }
+
   #create(request: etcdserverpb.WatchCreateRequest): void {
     const cancelReason =
       request.watchId !== 0n &&
@@ -320,7 +327,7 @@ class WatchStream {
       this.#memoryRejection(request) ??
       this.#interceptorRejection();
     if (rejection !== null) {
-      if (this.#wasAuthorized && isStaleTokenReason(rejection) && logsInPerStream(this.#call)) {
+      if (isStaleTokenReason(rejection) && this.#canRenewToken) {
         // After this status, the client resumes all of its watches with a new token.
         this.#call.fail(
           GrpcStatus.Unavailable,
