@@ -4,13 +4,14 @@
  * changed. Otherwise the callback runs again.
  */
 
-import { bytesToLatin1, equalBytes } from "@kvorum/base";
+import { bytesToLatin1 } from "@kvorum/base";
 import { checkOptions } from "@kvorum/base/options";
 import { ClientError } from "@kvorum/client";
 import type { Entry } from "./entry.ts";
 import { type Key, type KeyRange, singleKeyRange, wholeKeyBytes } from "./keys.ts";
 import { MAX_UPDATE_ATTEMPTS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
+import { readBack } from "./read-back.ts";
 import { atomicPutSchema } from "./schemas.ts";
 import type { Condition, LeaseReference, Operation, TransactionSpec } from "./transaction.ts";
 
@@ -68,21 +69,7 @@ export class AtomicView<Value> {
     const written = this.#writes.get(nameOf(key));
     if (written === undefined) return (await this.#entry(key))?.value ?? null;
     if ("error" in written) throw written.error;
-    return "put" in written ? this.#valueOf(written) : null;
-  }
-
-  /** Avoids decoding if possible, because a codec may drop fields or be unable to decode. */
-  #valueOf({ value, bytes }: BufferedPut<Value>): Value {
-    const current = this.#store.encode(value);
-    if (equalBytes(current, bytes)) return value;
-    // A codec that encrypts returns different bytes even if the value has not been modified.
-    const isDeterministic = equalBytes(current, this.#store.encode(value));
-    try {
-      return this.#store.decode(bytes.slice());
-    } catch (error) {
-      if (isDeterministic) throw error;
-      return value;
-    }
+    return "put" in written ? readBack(this.#store, written.value, written.bytes) : null;
   }
 
   /** Buffers a write. A key that this view has read keeps its lease, unless `options.lease` is set. */

@@ -1,7 +1,7 @@
 /** Background retries of a cleanup that failed, such as the deletion of a lock's key. */
 
 import type { Timers } from "@kvorum/base";
-import { ClientError, pause } from "@kvorum/client";
+import { ClientError, pause, withUnknownOutcome } from "@kvorum/client";
 import { CLEANUP_TIMEOUT_MS, MAX_CLEANUP_RETRY_MS, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { isPermanent } from "./transient-errors.ts";
@@ -30,30 +30,46 @@ export async function retryCleanup(
   }
 }
 
+/** Whether `error` guarantees that the operation was not applied, and never will be. */
+export function didNotHappen(error: unknown): error is ClientError {
+  return error instanceof ClientError && error.outcome === "did not happen";
+}
+
 /** Runs the cleanups of one resource, and retries the last one that failed in the background. */
 export class CleanupRunner {
   readonly #signal: AbortSignal;
   readonly #timers: Timers;
+  readonly #isCancelable: boolean;
   #failed: Cleanup | null = null;
 
-  /** @param signal - stops the retries. */
-  constructor(signal: AbortSignal, timers: Timers) {
+  /**
+   * @param signal - stops the retries.
+   * @param options.isCancelable - drops a cleanup whose caller aborted it before it was sent.
+   */
+  constructor(signal: AbortSignal, timers: Timers, { isCancelable = false } = {}) {
     this.#signal = signal;
     this.#timers = timers;
+    this.#isCancelable = isCancelable;
   }
 
-  /** Settles with the outcome of the first attempt. */
+  /** Settles like the first attempt. If a retry follows, the outcome is "may have happened". */
   async run<Result>(options: CallOptions, cleanup: Cleanup<Result>): Promise<Result> {
     try {
       const result = await cleanup(options);
       this.#failed = null;
       return result;
     } catch (error) {
-      if (this.#failed === null) {
-        void retryCleanup(async (call) => await this.#failed?.(call), this.#signal, this.#timers);
-      }
-      this.#failed = cleanup;
-      throw error;
+      const isCanceled = this.#isCancelable && options.signal?.aborted;
+      const isFinal = didNotHappen(error) && (isCanceled || isPermanent(error));
+      if (!isFinal && !this.#signal.aborted) this.#retry(cleanup);
+      throw didNotHappen(error) && this.#failed !== null ? withUnknownOutcome(error) : error;
     }
+  }
+
+  #retry(cleanup: Cleanup): void {
+    if (this.#failed === null) {
+      void retryCleanup(async (call) => await this.#failed?.(call), this.#signal, this.#timers);
+    }
+    this.#failed = cleanup;
   }
 }

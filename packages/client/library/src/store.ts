@@ -298,7 +298,10 @@ export class Store<Value = string> {
           "update(): the callback modified its argument but did not return it, so nothing was written",
         );
       }
-      if (next === undefined || (next === null && entry === null)) return current;
+      if (next === undefined || (next === null && entry === null)) {
+        // The callback may have modified `current`.
+        return stored !== null && typeof current === "object" ? this.decode(stored) : current;
+      }
       const lease = entry?.lease == null ? {} : { lease: entry.lease };
       const { result: outcome, ambiguous } = await this.transact(
         {

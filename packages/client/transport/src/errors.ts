@@ -107,6 +107,19 @@ export function errorFromStatus(options: {
   });
 }
 
+/** Returns a copy of `error` with the outcome "may have happened". */
+export function withUnknownOutcome(error: ClientError): ClientError {
+  const { code, status, description, message, cause } = error;
+  return new ClientError({
+    code,
+    status,
+    description,
+    message,
+    cause,
+    outcome: "may have happened",
+  });
+}
+
 /** Creates the error for an expired deadline. `reason` says what the call was waiting for. */
 export function deadlineError(options: {
   isSent: boolean;

@@ -32,6 +32,7 @@ export {
   closedError,
   deadlineError,
   statusText,
+  withUnknownOutcome,
 } from "./errors.ts";
 export { type ConnectorOptions, grpcConnector, type TlsOptions } from "./grpc-connector.ts";
 export { type KeepAliveResponse, keepAlive, keepAliveOnce } from "./keep-alive.ts";

@@ -2,7 +2,7 @@
 
 import { GrpcStatus } from "@kvorum/proto";
 import type { CallOptions, Client } from "./client.ts";
-import { ClientError } from "./errors.ts";
+import { ClientError, withUnknownOutcome } from "./errors.ts";
 import { MAX_READ_ATTEMPTS, READ_RETRY_PAUSE_MS } from "./limits.ts";
 import { pause } from "./pause.ts";
 
@@ -43,10 +43,7 @@ export async function retryWrite<Result>(
         mayRestart = false;
         startMs = clock.monotonicMs();
       } else if (error.status !== GrpcStatus.Unavailable || attempt >= MAX_READ_ATTEMPTS) {
-        if (wasSent || ambiguous === null) throw error;
-        const { code, status, description, message, cause } = error;
-        const { outcome } = ambiguous;
-        throw new ClientError({ code, status, description, message, cause, outcome });
+        throw wasSent || ambiguous === null ? error : withUnknownOutcome(error);
       }
       if (attempt > 1) await pause(READ_RETRY_PAUSE_MS, signal, timers);
     }

@@ -38,7 +38,7 @@ before(async () => {
 after(() => server.stop());
 
 /** Returns a client whose connection is reset at its `step`th call or stream. */
-function breakingClient(step: number, moment: Moment) {
+function breakingClient(step: number, moment: Moment, options = {}) {
   const connect = grpcConnector({ tls: null });
   const state = { callsCount: 0, broken: null as string | null };
   const isDue = (path: string) => {
@@ -73,6 +73,7 @@ function breakingClient(step: number, moment: Moment) {
     endpoints: server.endpoints,
     connect: async (endpoint) => breakCalls(await connect(endpoint)),
     callTimeoutMs: 60_000,
+    ...options,
   });
   return { etcd: new Etcd(client), state };
 }
@@ -228,6 +229,52 @@ for (const [name, run] of Object.entries(recipes)) {
         if (state.broken === null) break;
       }
     }
+  });
+}
+
+for (const [name, grants] of Object.entries({
+  "no permission for the fence": [],
+  "read permission for the fence": [["read", { prefix: "jobs/" }]],
+  "no permission to watch the queue": [["read and write", "jobs/fence"]],
+} as const)) {
+  test(`a queue works with ${name}, and never repeats a push`, async () => {
+    await using secured = await startEtcd({ flags: { "bcrypt-cost": 4 } });
+    const { auth } = secured.client({ timeoutMs: 60_000 });
+    for (const user of ["root", "app"]) {
+      await auth.addUser(user, "pw");
+      await auth.addRole(user);
+      await auth.grantRole(user, user);
+    }
+    for (const kind of ["items", "claims", "attempts"]) {
+      await auth.grantPermission("app", "read and write", { prefix: `jobs/${kind}/` });
+    }
+    for (const [access, keys] of grants) await auth.grantPermission("app", access, keys);
+    await auth.enable();
+    const options = {
+      endpoints: secured.endpoints,
+      credentials: { kind: "password", name: "app", password: "pw" },
+    };
+    const worker = new Queue(
+      secured.client({ user: "app", password: "pw", timeoutMs: 60_000 }),
+      "jobs",
+    );
+    const outcomes = new Set<string>();
+    for (const moment of ["before", "after"] as const) {
+      // The first call is the login.
+      for (let step = 2; step <= 5; step++) {
+        const { etcd } = breakingClient(step, moment, options);
+        const outcome = await new Queue(etcd, "jobs").push("job").then(
+          () => "stored",
+          (error) => error.outcome,
+        );
+        etcd.close();
+        outcomes.add(outcome);
+        assert.equal(await worker.size(), outcome === "stored" ? 1 : 0);
+        if (outcome === "stored")
+          for await (const item of worker.take(hold)) if (await item.ack()) break;
+      }
+    }
+    assert.deepEqual([...outcomes], ["stored", "may have happened"]);
   });
 }
 

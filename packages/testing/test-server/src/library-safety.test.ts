@@ -434,3 +434,18 @@ scenario("update() ignores differences that would not be stored", async (etcd) =
   assert.equal((await store.update("k", () => void now++))?.text, "text");
   assert.equal((await store.update("k", (value) => void value!.uses++))?.text, "text");
 });
+
+scenario("a read returns the stored value, and never the caller's object", async (etcd) => {
+  const encode = (value: unknown) => Buffer.from(JSON.stringify(value));
+  const decoders = [() => ({}), () => assert.fail("no key")];
+  for (const store of [etcd.json(), ...decoders.map((decode) => etcd.values({ encode, decode }))]) {
+    const initial = { tags: [] };
+    await store.atomically(async (view) => {
+      await view.put("k", initial);
+      ((await view.get("k")) as { tags: string[] }).tags.push("changed");
+      assert.deepEqual([initial, await view.get("k")], [{ tags: [] }, { tags: [] }]);
+    });
+  }
+  const objects = etcd.json<{ tags: string[] }>();
+  assert.deepEqual(await objects.update("k", (value) => void value!.tags.push("x")), { tags: [] });
+});

@@ -8,7 +8,7 @@ import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS, DEFAULT_TTL_SECONDS } from "../limits.ts";
 import { type CallOptions, callOptions, type WaitOptions } from "../options.ts";
 import { pollingAbortController } from "../polling-abort-controller.ts";
-import { CleanupRunner } from "../retry-cleanup.ts";
+import { CleanupRunner, didNotHappen } from "../retry-cleanup.ts";
 import { callSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { joinSignals } from "./joined-signal.ts";
@@ -203,7 +203,7 @@ async function holdingLease(
       try {
         await (lease === own ? cleanup.run(options, held.leave) : lease.release(options));
       } catch (error) {
-        suspect();
+        if (!didNotHappen(error)) suspect();
         throw error;
       } finally {
         if (!hasEnded) {

@@ -6,6 +6,9 @@
  * read the queue. After an attempt with an unknown outcome, the client writes that key. From then
  * on the attempt can no longer be applied, so the client can determine its outcome for certain.
  * Calls that do not fail need no additional request.
+ *
+ * A client whose role does not cover the fence never repeats such an attempt. It reports the unknown
+ * outcome, unless it finds the attempt's effect.
  */
 
 import { ClientError } from "@kvorum/client";
@@ -21,8 +24,12 @@ export interface FencedWrite<Result> {
   readonly operations: readonly Operation<Uint8Array>[];
   /** Converts the results of the operations. */
   readonly resultOf: (results: readonly unknown[]) => Result;
-  /** Returns the result of a failed attempt that was applied before the fence, or else null. */
-  readonly recover: (fence: Fence, options: CallOptions) => Promise<Result | null>;
+  /**
+   * Returns the result of a failed attempt that was applied, or else null.
+   *
+   * @param fence - null if the fence could not be written.
+   */
+  readonly recover: (fence: Fence | null, options: CallOptions) => Promise<Result | null>;
 }
 
 export interface Fence {
@@ -31,35 +38,71 @@ export interface Fence {
   readonly failure: ClientError;
 }
 
-/** @param keys - the queue's namespace. It must not retry writes itself. */
-export function writeOnce<Result>(
-  keys: Store<Uint8Array>,
-  write: FencedWrite<Result>,
-  options: CallOptions,
-): Promise<Result> {
-  let { revision } = write;
-  let failure: ClientError | null = null;
-  return keys.retry(options, async (call) => {
-    if (failure !== null) {
-      ({ revision } = await keys.put(FENCE, new Uint8Array(0), call));
-      const result = await write.recover({ revision, failure }, call);
-      if (result !== null) return result;
-      failure = null;
-    }
-    try {
-      for (;;) {
-        const isUnfenced = { key: FENCE, is: "<", revision: revision + 1 } as const;
-        const outcome = await keys.transaction(
-          { if: [isUnfenced], do: write.operations, else: [{ get: FENCE }] },
-          call,
-        );
-        if (outcome.succeeded) return write.resultOf(outcome.results);
-        // Another client has written the fence.
-        revision = outcome.results[0]!.revision;
+export class FencedWriter {
+  readonly #keys: Store<Uint8Array>;
+  /** Avoids a denied request before each write. Reset by a failure, because roles can change. */
+  #isFenceDenied = false;
+
+  /** @param keys - the queue's namespace. It must not retry writes itself. */
+  constructor(keys: Store<Uint8Array>) {
+    this.#keys = keys;
+  }
+
+  async writeOnce<Result>(write: FencedWrite<Result>, options: CallOptions): Promise<Result> {
+    let { revision } = write;
+    let failure: ClientError | null = null;
+    let isFenced = !this.#isFenceDenied;
+    const outcome = await this.#keys.retry(options, async (call) => {
+      if (failure !== null) {
+        const written = isFenced
+          ? await unlessDenied(this.#keys.put(FENCE, new Uint8Array(0), call))
+          : null;
+        const result = await write.recover(written && { ...written, failure }, call);
+        if (result !== null) return { result };
+        if (written === null) return failure;
+        revision = written.revision;
+        failure = null;
       }
-    } catch (error) {
-      if (error instanceof ClientError && error.outcome !== "did not happen") failure = error;
-      throw error;
+      try {
+        let results = isFenced ? await unlessDenied(this.#fenced(write, revision, call)) : null;
+        isFenced = results !== null;
+        results ??= (await this.#keys.transaction({ do: write.operations }, call)).results;
+        this.#isFenceDenied = !isFenced;
+        return { result: write.resultOf(results) };
+      } catch (error) {
+        this.#isFenceDenied = false;
+        if (error instanceof ClientError && error.outcome !== "did not happen") failure = error;
+        throw error;
+      }
+    });
+    if (outcome instanceof ClientError) throw outcome;
+    return outcome.result;
+  }
+
+  async #fenced(
+    { operations }: FencedWrite<unknown>,
+    readRevision: number,
+    call: CallOptions,
+  ): Promise<readonly unknown[]> {
+    for (let revision = readRevision; ; ) {
+      const isUnchanged = { key: FENCE, is: "<", revision: revision + 1 } as const;
+      const outcome = await this.#keys.transaction(
+        { if: [isUnchanged], do: operations, else: [{ get: FENCE }] },
+        call,
+      );
+      if (outcome.succeeded) return outcome.results;
+      // Another client has written the fence.
+      revision = outcome.results[0]!.revision;
     }
-  });
+  }
+}
+
+/** Resolves with null if the caller lacks a permission for the request. */
+async function unlessDenied<Result>(request: Promise<Result>): Promise<Result | null> {
+  try {
+    return await request;
+  } catch (error) {
+    if (error instanceof ClientError && error.code === "PermissionDenied") return null;
+    throw error;
+  }
 }

@@ -24,8 +24,8 @@ import type { CallOptions } from "../options.ts";
 import { CleanupRunner } from "../retry-cleanup.ts";
 import type { Store } from "../store.ts";
 import type { Condition, Operation } from "../transaction.ts";
-import { CompactedError, needsReload } from "../watch.ts";
-import { type Fence, writeOnce } from "./queue-fence.ts";
+import { CompactedError, needsReload, WatchRefusedError } from "../watch.ts";
+import { type Fence, FencedWriter } from "./queue-fence.ts";
 import { withinTime } from "./within-time.ts";
 
 export interface AttemptRecord {
@@ -84,12 +84,12 @@ function claimedEntries([outcome]: readonly unknown[]): ClaimedEntries | null {
 
 export class QueueStorage {
   readonly #keys: Store<Uint8Array>;
-  readonly #keysWithoutRetries: Store<Uint8Array>;
+  readonly #fenced: FencedWriter;
 
   /** @param keys - the namespace `<name>/`. */
   constructor(keys: Store<unknown>) {
     this.#keys = keys.bytes().retrying();
-    this.#keysWithoutRetries = keys.bytes();
+    this.#fenced = new FencedWriter(keys.bytes());
   }
 
   /**
@@ -106,18 +106,20 @@ export class QueueStorage {
     const key = `items/${id}`;
     const operations: Operation<Uint8Array>[] = [{ put: key, value }];
     if (delaySeconds > 0) operations.push(await this.#delay(id, delaySeconds, call));
-    const recover = async (fence: Fence, options: CallOptions) =>
+    const recover = async (fence: Fence | null, options: CallOptions) =>
       (await this.#wasPut(key, revision, fence, options)) || null;
-    await writeOnce(
-      this.#keysWithoutRetries,
-      { revision, operations, resultOf: () => true, recover },
-      call,
-    );
+    await this.#fenced.writeOnce({ revision, operations, resultOf: () => true, recover }, call);
   }
 
-  /** Returns whether `key` was written after `revision`, even if it has been deleted since. */
-  async #wasPut(key: string, revision: number, fence: Fence, call: CallOptions): Promise<boolean> {
+  /** Returns whether `key` exists, or was written between `revision` and the fence. */
+  async #wasPut(
+    key: string,
+    revision: number,
+    fence: Fence | null,
+    call: CallOptions,
+  ): Promise<boolean> {
     if ((await this.#keys.entry(key, call)) !== null) return true;
+    if (fence === null) return false;
     return await withinTime(call, this.#keys.ports.timers, async (limit) => {
       try {
         for await (const change of this.#keys.watch(
@@ -128,9 +130,9 @@ export class QueueStorage {
           if (change.type === "put" && keyText(change.entry.keyBytes) === key) return true;
         }
       } catch (error) {
-        if (!needsReload(error)) throw error;
+        if (!needsReload(error) && !(error instanceof WatchRefusedError)) throw error;
       }
-      // The call was aborted, or the history has been compacted.
+      // The call was aborted, or the history is compacted or not permitted.
       throw fence.failure;
     });
   }
@@ -185,9 +187,9 @@ export class QueueStorage {
       ];
       return [{ transaction: { if: guard, do: claiming, else: others } }];
     }, []);
-    const recover = (_: Fence, options: CallOptions) => this.#findClaim(candidates, lease, options);
-    const found = await writeOnce(
-      this.#keysWithoutRetries,
+    const recover = (_: unknown, options: CallOptions) =>
+      this.#findClaim(candidates, lease, options);
+    const found = await this.#fenced.writeOnce(
       { revision, operations, resultOf: claimedEntries, recover },
       call,
     );
@@ -199,7 +201,7 @@ export class QueueStorage {
       entry: values.recode(found.item),
       token: found.claim.revision,
       mayBeAcked: false,
-      cleanup: new CleanupRunner(lease.signal, this.#keys.ports.timers),
+      cleanup: new CleanupRunner(lease.signal, this.#keys.ports.timers, { isCancelable: true }),
     };
   }
 
