@@ -22,6 +22,9 @@ export const MAX_WAITING_BYTES = 64 << 20;
 /** Beyond this many delayed requests in total, a request over its limit is rejected immediately. */
 export const MAX_WAITERS = 20_000;
 
+/** The Lock and Campaign calls of a caller with `max-watches` that may wait, unless that is higher. */
+export const MAX_WAITING_LOCKS = 10_000;
+
 /** Further callers share one entry and its limits, unless a rule names them. */
 export const MAX_CALLERS = 10_000;
 /** Idle callers are evicted while the table is larger than this. */

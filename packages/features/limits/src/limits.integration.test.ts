@@ -230,12 +230,18 @@ test("a watch over the limit is canceled alone, and closed watches are released"
   await until(() => watches(0));
 });
 
-test("the watchers of a waiting lock count", async (t) => {
+test("a waiting lock is reported, but max-watches does not reject it", async (t) => {
   const file = 'mode: enforce\ncallers: [{user: "*", max-watches: 0}]';
-  const { etcd, http } = await startLimitedMember(t, file);
-  assert.match(await http("POST", "/v3/lock/lock", '{"name":"YQ=="}'), /^200/);
-  assert.match(await http("POST", "/v3/lock/lock", '{"name":"YQ=="}'), /too many requests/);
-  assert.equal((await etcd.raw.kv.range({ key: "a/", rangeEnd: "a0" })).count, 1);
+  const { etcd, http, report } = await startLimitedMember(t, file);
+  for (const path of ["/v3/lock/lock", "/v3/election/campaign"]) {
+    const lease = await etcd.lease(600);
+    assert.match(await http("POST", path, `{"name":"YQ==","lease":"${lease.id}"}`), /^200/);
+    const waiting = http("POST", path, '{"name":"YQ=="}');
+    await until(async () => (await report()).callers[0]!.watches === 1);
+    await lease.release();
+    assert.match(await waiting, /^200/);
+    await etcd.deleteAll({});
+  }
 });
 
 test("a command outlasts rejections, and top and doctor show what the limits do", async (t) => {

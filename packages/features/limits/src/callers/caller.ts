@@ -38,6 +38,8 @@ export class Caller {
   readonly receivedBytes = new Total();
   readonly sentBytes = new Total();
   watches = 0;
+  /** The part of `watches` that belongs to waiting Lock and Campaign calls. */
+  waitingLocks = 0;
   leases = 0;
   /** The requests that exceeded a limit, and the last such limit. */
   exceeded = 0;

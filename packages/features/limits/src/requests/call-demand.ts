@@ -9,6 +9,8 @@ import { demandOfTxn, putsOf } from "./txn-demand.ts";
 export const PUT = "/etcdserverpb.KV/Put";
 export const LEASE_GRANT = "/etcdserverpb.Lease/LeaseGrant";
 export const WATCH = "/etcdserverpb.Watch/Watch";
+export const LOCK = "/v3lockpb.Lock/Lock";
+export const CAMPAIGN = "/v3electionpb.Election/Campaign";
 export const OBSERVE = "/v3electionpb.Election/Observe";
 
 /** The store as the caller may see it. */
@@ -36,12 +38,9 @@ const demands = new Map<string, (message: Uint8Array, store: StoreView) => Deman
   ["/etcdserverpb.Lease/LeaseRevoke", revoke],
   ["/etcdserverpb.Lease/LeaseTimeToLive", () => READ],
   ["/etcdserverpb.Lease/LeaseLeases", () => READ],
-  ["/v3lockpb.Lock/Lock", (bytes, store) => join(v3lockpb.decodeLockRequest(bytes), store)],
+  [LOCK, (bytes, store) => join(v3lockpb.decodeLockRequest(bytes), store)],
   ["/v3lockpb.Lock/Unlock", unlock],
-  [
-    "/v3electionpb.Election/Campaign",
-    (bytes, store) => join(v3electionpb.decodeCampaignRequest(bytes), store),
-  ],
+  [CAMPAIGN, (bytes, store) => join(v3electionpb.decodeCampaignRequest(bytes), store)],
   ["/v3electionpb.Election/Proclaim", proclaim],
   ["/v3electionpb.Election/Resign", resign],
   ["/v3electionpb.Election/Leader", leader],

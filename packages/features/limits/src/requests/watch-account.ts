@@ -1,8 +1,9 @@
 /** Counts the watchers of one call, and prices and paces the history that they read. */
 
-import { KEYS_PER_READ } from "../bounds.ts";
+import { KEYS_PER_READ, MAX_WAITING_LOCKS } from "../bounds.ts";
 import type { Caller } from "../callers/caller.ts";
 import type { Excess } from "../policy/policy.ts";
+import { CAMPAIGN, LOCK } from "./call-demand.ts";
 import type { Enforcement } from "./enforcement.ts";
 
 export class WatchAccount {
@@ -11,15 +12,17 @@ export class WatchAccount {
   excess: Excess | null = null;
   readonly #state: Enforcement;
   readonly #request: { readonly isOpen: boolean };
+  readonly #isLock: boolean;
   /** The oldest revision that has been charged. The watchers of a stream share their scans. */
   #scannedFrom = Infinity;
   #history: "idle" | "waiting" | "admitted" = "idle";
   /** The size of the batch that waited. The next batch may belong to another watcher. */
   #paidBytes = 0;
 
-  constructor(state: Enforcement, request: { readonly isOpen: boolean }) {
+  constructor(state: Enforcement, request: { readonly isOpen: boolean; readonly method: string }) {
     this.#state = state;
     this.#request = request;
+    this.#isLock = request.method === LOCK || request.method === CAMPAIGN;
   }
 
   /** Called for each create request. Returns the reads that it costs. */
@@ -34,18 +37,29 @@ export class WatchAccount {
 
   /** Counts a new watcher, or returns the limit that rejects it. */
   add(caller: Caller): Excess | null {
-    const isFull = caller.watches >= (caller.rule?.["max-watches"] ?? Infinity);
-    const excess = this.excess ?? (isFull ? caller.excess("max-watches") : null);
+    const excess = this.excess ?? this.#excessOf(caller);
     if (excess !== null && this.#state.isEnforcing) return excess;
     if (excess !== null) this.#state.record(caller, excess, "allowed");
     this.count++;
     caller.watches++;
+    if (this.#isLock) caller.waitingLocks++;
     return null;
+  }
+
+  /** Waiting locks have a separate bound, because their callers open no watches themselves. */
+  #excessOf(caller: Caller): Excess | null {
+    const limit = "max-watches";
+    const maxWatches = caller.rule?.[limit] ?? Infinity;
+    const { watches, waitingLocks } = caller;
+    if (!this.#isLock) return watches - waitingLocks < maxWatches ? null : caller.excess(limit);
+    if (waitingLocks < Math.max(maxWatches, MAX_WAITING_LOCKS)) return null;
+    return { limit, text: `${caller.label} already waits for ${waitingLocks} locks` };
   }
 
   remove(caller: Caller, count: number): void {
     this.count -= count;
     caller.watches -= count;
+    if (this.#isLock) caller.waitingLocks -= count;
     this.#scannedFrom = Infinity;
   }
 
