@@ -14,6 +14,7 @@ import { findRestorePoint, type RestorePoint, type Target } from "../archive/res
 import { iso } from "../archive/timeline.ts";
 import { DEFAULT_S3_SETTINGS, parseLocation } from "../destination/location.ts";
 import { openDestination } from "../destination/open-destination.ts";
+import { caBundleWarning } from "../destination/s3-trust.ts";
 import { BackupError } from "../errors.ts";
 import { readIdentities } from "../format/encryption.ts";
 import { describePoint } from "../format/metadata.ts";
@@ -59,6 +60,8 @@ export async function withArchive<Result>(
       credentialsCommand: setting(session, "backup-s3-credentials-command"),
       credentialsSource: setting(session, "backup-s3-credentials-source"),
     };
+    const warning = location.kind === "s3" && caBundleWarning(s3, terminal.env);
+    if (warning) terminal.writeError(`Warning: ${warning}\n`);
     const identityFile = decrypts ? setting(session, "backup-age-identity-file") : "";
     const identities = identityFile === "" ? [] : await readIdentities(identityFile);
     archive = new Archive(

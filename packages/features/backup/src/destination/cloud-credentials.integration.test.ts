@@ -48,7 +48,7 @@ async function mock(t: TestContext, respond: (url: string) => [status: number, b
   const open = (credentialsSource: string, changes = {}) =>
     openCredentials(
       { ...DEFAULT_S3_SETTINGS, credentialsSource },
-      { environment: { ...variables, ...changes }, region: "us-east-1", tls: {} },
+      { environment: { ...variables, ...changes }, region: "us-east-1", tls: () => ({}) },
     );
   return { requests, origin, variables, tokenFile, open };
 }
@@ -127,7 +127,7 @@ test("a failure names its cause", async (t) => {
   }
 });
 
-test("throttled requests and an expired token are retried, and AWS_CA_BUNDLE is read", async (t) => {
+test("throttled requests and an expired token are retried", async (t) => {
   const error = (code: string) => `<Error><Code>${code}</Code></Error>`;
   const responses: [number, string][] = [
     [503, ""],
@@ -137,16 +137,12 @@ test("throttled requests and an expired token are retried, and AWS_CA_BUNDLE is 
     [200, JSON_BODY.replace("session", "renewed")],
     [200, "data"],
   ];
-  const { requests, origin, variables, tokenFile } = await mock(t, () => responses.shift()!);
+  const { requests, origin, variables } = await mock(t, () => responses.shift()!);
   const settings = { ...DEFAULT_S3_SETTINGS, endpoint: origin, credentialsSource: "container" };
   const client = await S3Client.open("bucket", settings, variables);
   t.after(() => client.close());
   assert.equal(`${(await client.send({ method: "GET", key: "a" })).body}`, "data");
   assert.equal(requests.at(-1)!.headers["x-amz-security-token"], "renewed");
-  await assert.rejects(
-    S3Client.open("bucket", settings, { ...variables, AWS_CA_BUNDLE: tokenFile }),
-    /token is not a readable PEM file/,
-  );
 });
 
 test("no service is contacted unless it is selected and its settings are valid", async (t) => {

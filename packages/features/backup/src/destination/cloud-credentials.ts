@@ -19,7 +19,7 @@ export type FetchCredentials = () => Promise<Record<string, unknown>>;
 export interface CloudContext {
   readonly environment: Environment;
   readonly region: string;
-  readonly tls: TlsSettings;
+  readonly tls: () => TlsSettings;
 }
 
 /** Validates the variables without contacting the service. @throws BackupError */
@@ -46,7 +46,7 @@ function webIdentity({ environment, region, tls }: CloudContext): FetchCredentia
       environment["AWS_ENDPOINT_URL"] ||
       awsEndpoint("sts", region),
   ).href;
-  const client = new HttpClient({ tls: () => tls, proxy: proxyFor(url, environment) });
+  const client = new HttpClient({ tls, proxy: proxyFor(url, environment) });
   return async () => {
     const form = new URLSearchParams({
       Action: "AssumeRoleWithWebIdentity",

@@ -4,17 +4,17 @@
  */
 
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import type { OutgoingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
-import { decodeTextFile, messageOf } from "@kvorum/base";
-import { HttpClient, type HttpResponse, pemCertificates, type TlsSettings } from "@kvorum/net";
+import { messageOf } from "@kvorum/base";
+import { HttpClient, type HttpResponse } from "@kvorum/net";
 import { BackupError } from "../errors.ts";
 import { CHUNK_BYTES, S3_IDLE_TIMEOUT_MS, S3_REQUEST_TIMEOUT_MS } from "../limits.ts";
 import { proxyFor } from "./https-proxy.ts";
 import { awsEndpoint, configuredEndpoint, type Environment, type S3Settings } from "./location.ts";
 import { withRetries } from "./retry.ts";
 import { type CredentialsSource, openCredentials } from "./s3-credentials.ts";
+import { openTrust } from "./s3-trust.ts";
 import { elementsOf, parseResponse, printableMessage, textOf } from "./xml.ts";
 
 export interface S3Request {
@@ -103,14 +103,14 @@ export class S3Client {
   /** Validates the settings without contacting the server. Rejects with a BackupError. */
   static async open(bucket: string, settings: S3Settings, environment: Environment) {
     const address = bucketAddress(bucket, settings, environment);
-    const tls = await readTls(settings.caFile || (environment["AWS_CA_BUNDLE"] ?? ""));
+    const tls = openTrust(settings, environment);
     const credentials = await openCredentials(settings, {
       environment,
       tls,
       region: address.region,
     });
     const proxy = proxyFor(address.url, environment);
-    return new S3Client(address, credentials, new HttpClient({ tls: () => tls, pool: {}, proxy }));
+    return new S3Client(address, credentials, new HttpClient({ tls, pool: {}, proxy }));
   }
 
   private constructor(
@@ -195,15 +195,4 @@ function isTransient(error: unknown, { method }: S3Request): boolean {
   // After a conflict, a multipart upload cannot be completed. The caller must start a new one.
   if (error.isConflict) return method !== "POST";
   return [200, 408, 429].includes(status) || code === "RequestTimeout" || error.hasExpiredToken;
-}
-
-async function readTls(caFile: string): Promise<TlsSettings> {
-  if (caFile === "") return {};
-  try {
-    const ca = decodeTextFile(await readFile(caFile));
-    if (pemCertificates(ca).length === 0) throw new Error("it contains no certificate");
-    return { ca };
-  } catch (error) {
-    throw new BackupError(`S3 CA file ${caFile} is not a readable PEM file: ${messageOf(error)}`);
-  }
 }

@@ -18,8 +18,9 @@ import { DEFAULT_S3_SETTINGS as DEFAULTS, parseLocation, type S3Settings } from 
 import { openDestination } from "./open-destination.ts";
 import { bucketAddress } from "./s3-client.ts";
 import { openCredentials } from "./s3-credentials.ts";
+import { caBundleWarning } from "./s3-trust.ts";
 
-const contextOf = (environment = {}) => ({ environment, region: "us-east-1", tls: {} });
+const contextOf = (environment = {}) => ({ environment, region: "us-east-1", tls: () => ({}) });
 const environment = {
   AWS_ACCESS_KEY_ID: "id",
   AWS_SECRET_ACCESS_KEY: "secret",
@@ -207,6 +208,35 @@ test("HTTPS_PROXY tunnels requests, and the server's certificate is still verifi
   assert.equal(await read("s3.localhost"), "data");
   assert.deepEqual([...tunnels], [`s3.localhost:${port} Basic ${btoa("u:p@")}`]);
   await assert.rejects(read("other.localhost"), /x509: certificate is valid for s3.localhost/);
+});
+
+test("an unusable AWS_CA_BUNDLE fails only HTTPS requests, until the file is corrected", async (t) => {
+  const ca = buildCertificate({
+    commonName: "s3",
+    extensions: [alternativeNames("DNS:localhost")],
+  });
+  using directory = TemporaryDirectory.create({ name: "ca" });
+  const variables = { ...environment, AWS_CA_BUNDLE: join(directory.path, "ca.pem") };
+  const open = async (scheme: string, server: ReturnType<typeof createServer>) => {
+    server.on("request", (_, response) => response.end("data"));
+    await once(server.listen(0, "localhost"), "listening");
+    const endpoint = `${scheme}://localhost:${(server.address() as AddressInfo).port}`;
+    const destination = await openDestination({
+      location: parseLocation("s3://bucket"),
+      s3: { ...DEFAULTS, endpoint },
+      environment: variables,
+    });
+    t.after(() => [destination.close(), server.close()]);
+    return async () => `${await destination.read("x", 0, 4)}`;
+  };
+  const readPlain = await open("http", createServer());
+  const readSecure = await open("https", createSecureServer({ cert: ca.pem, key: ca.key }));
+  const cause = /AWS_CA_BUNDLE \S+ is not a readable PEM file/;
+  assert.match(caBundleWarning(DEFAULTS, variables)!, cause);
+  assert.equal(await readPlain(), "data");
+  await assert.rejects(readSecure(), cause);
+  writeFileSync(variables.AWS_CA_BUNDLE, ca.pem);
+  assert.deepEqual([await readSecure(), caBundleWarning(DEFAULTS, variables)], ["data", null]);
 });
 
 test("a listing follows continuation tokens", async (t) => {

@@ -4,6 +4,7 @@ import { addApiFeature } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
 import { parseLocation } from "../destination/location.ts";
+import { caBundleWarning } from "../destination/s3-trust.ts";
 import { startProcess } from "../writer/child-process.ts";
 import type { BackupSettings } from "../writer/protocol.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";
@@ -26,9 +27,10 @@ const gauges = {
 };
 
 export async function start(host: ExtensionHost<Flags>): Promise<void> {
-  const backups = await startBackups(host, settingsOf(host), (member) =>
-    startProcess("archiver", member),
-  );
+  const settings = settingsOf(host);
+  const warning = settings.location.kind === "s3" && caBundleWarning(settings.s3, process.env);
+  if (warning) host.log.warn(warning);
+  const backups = await startBackups(host, settings, (member) => startProcess("archiver", member));
   host.monitorCertificates("backup-s3-ca-file", host.flags["backup-s3-ca-file"]);
   host.serveAdminCall(ADMIN_CALLS.status, () => backups.clusterStatus());
   host.serveAdminCall(ADMIN_CALLS.list, async () => ({ chains: await backups.list() }));
