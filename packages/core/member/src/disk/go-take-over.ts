@@ -100,7 +100,7 @@ export async function takeOverGoMember(
       source: plan.source,
       amend: async (backend) => {
         amend(backend, plan, task);
-        await rejectOverQuota(backend, plan.source, task);
+        await checkQuota(backend, plan.source, task);
         recordPeersAsGo(backend, task);
       },
     });
@@ -274,8 +274,12 @@ function amend(backend: Backend, plan: Plan, task: PreparationTask): void {
   backend.setApplied({ ...plan.applied, confState: encodeConfState(confState) });
 }
 
-/** The same data can take more space than in bbolt, and the next write would then raise NOSPACE. */
-async function rejectOverQuota(
+/**
+ * The same data can take more space than in bbolt, and the next write would then raise NOSPACE. A Go
+ * member's import is rejected in that case, because Go etcd can keep running. A restored snapshot
+ * always starts.
+ */
+async function checkQuota(
   backend: Backend,
   source: string,
   { settings, environment }: PreparationTask,
@@ -288,8 +292,17 @@ async function rejectOverQuota(
   const sourceBytes = environment.fileSystem.status(source)!.sizeBytes;
   const importedBytes = backend.sizeBytes;
   if (importFitsQuota({ sourceBytes, importedBytes, quotaBytes })) return;
+  const startedCount = settings.forceNewCluster ? 0 : startedMembers(backend).length;
+  const endangersCluster = startedCount > 1 || (startedCount === 1 && importedBytes >= quotaBytes);
   // If the alarm is already active, the member must start so that the operator can free space.
-  if (new Alarms({ backend }).hasNoSpace) return;
+  if (!endangersCluster || new Alarms({ backend }).hasNoSpace) {
+    environment.logger.warn("the imported store is near or above the quota", {
+      "size-bytes": importedBytes,
+      "quota-backend-bytes": quotaBytes,
+      "needed-quota-backend-bytes": neededQuotaBytes(importedBytes),
+    });
+    return;
+  }
   throw rejection(
     source,
     `the imported store would take ${importedBytes} bytes, too much for the quota of ${quotaBytes}; ` +
@@ -297,11 +310,15 @@ async function rejectOverQuota(
   );
 }
 
+/** The members of a restored snapshot have never run, so they have no client URLs. */
+function startedMembers(backend: Backend): MembershipState["members"] {
+  return readMembership(backend).members.filter(({ clientUrls }) => clientUrls.length > 0);
+}
+
 /** The peers of a Go member are presumed to run Go etcd until they connect. */
 function recordPeersAsGo(backend: Backend, { directory, environment }: PreparationTask): void {
-  const { members, clusterVersion: server } = readMembership(backend);
-  // The members of a restored snapshot have never run, so they have no client URLs.
-  const started = members.filter(({ clientUrls }) => clientUrls.length > 0);
+  const server = readMembership(backend).clusterVersion;
+  const started = startedMembers(backend);
   if (server === null || started.length <= 1) return;
   new PeerReleaseFile(directory.path, environment).write(
     new Map(started.map(({ id }) => [id, { server }])),
