@@ -338,6 +338,13 @@ test("an encrypted archive opens with the age program", {
     /ok .*only checksums verified/,
   );
   assert.equal((await backupJson(...words, `--backup-age-identity-file=${one.path}`)).keys, 1);
+
+  const dryRun = ["restore", `--from=${archive}`, "--dry-run", `--data-dir=${archive}.etcd`];
+  assert.equal((await backupJson(...dryRun)).replayed, false);
+  const fulls = join(archive, `${chain}/full`);
+  const database = join(fulls, fs.readdirSync(fulls).find((name) => name.includes(".db."))!);
+  fs.writeFileSync(database, fs.readFileSync(database).reverse());
+  assert.match((await backup(...dryRun)).stderr, /corrupt.*whether this affects the restore/);
 });
 
 test("a destination that never responds delays neither clients nor shutdown", async (t) => {

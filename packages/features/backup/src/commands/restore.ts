@@ -3,10 +3,15 @@ import { badArguments, type FlagSet } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/offline";
 import { readKeyspaceImage } from "@kvorum/store";
-import type { Chain } from "../archive/chains.ts";
+import type { Archive } from "../archive/archive.ts";
+import { type Chain, problemsOf } from "../archive/chains.ts";
+import type { RestorePoint } from "../archive/restore-point.ts";
+import { BackupError } from "../errors.ts";
+import { MissingIdentityError } from "../format/encryption.ts";
 import { describePoint } from "../format/metadata.ts";
 import type { OfflineStore } from "../replay/offline-store.ts";
-import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
+import { withCheckedObjects } from "../replay/verify.ts";
+import { describeSource, progressOf, selectPoint, withArchive, withState } from "./archive.ts";
 import { count } from "./count.ts";
 import { bindToState } from "./restored-cluster.ts";
 import { readTarget } from "./target.ts";
@@ -30,11 +35,18 @@ export const run = defineRun((session) => {
       ...describeTarget(target, givenBump, newRevision),
     ];
     if (flags.bool("dry-run")) {
-      // The replay finds exactly the damage that would stop the restore.
-      await withState(session, archive, point, async () => {});
+      const replayed = await rehearse(session, archive, point);
+      if (!replayed)
+        plan.push("Only checksums were verified; a replay needs --backup-age-identity-file.");
       const { chain, stop, warning } = point;
       session.print(
-        { chain: chain.name, [stop.kind]: stop.value, dataDir: target.dataDirectory, warning },
+        {
+          chain: chain.name,
+          [stop.kind]: stop.value,
+          dataDir: target.dataDirectory,
+          warning,
+          replayed,
+        },
         plan,
       );
       return;
@@ -78,6 +90,26 @@ export const run = defineRun((session) => {
     });
   });
 });
+
+/**
+ * Finds the corruption that would stop the restore. Returns false if only the checksums could be
+ * verified, because the archive is encrypted and no private key was given.
+ */
+async function rehearse(session: Session, archive: Archive, point: RestorePoint): Promise<boolean> {
+  try {
+    return await withState(session, archive, point, async () => true);
+  } catch (error) {
+    if (!(error instanceof MissingIdentityError)) throw error;
+    const context = { archive, onProgress: progressOf(session) };
+    const [problem] = problemsOf(
+      await withCheckedObjects(context, point.chain, session.terminal.wallMs()),
+    );
+    if (problem === undefined) return false;
+    throw new BackupError(
+      `${problem}; pass --backup-age-identity-file to check whether this affects the restore`,
+    );
+  }
+}
 
 /** Returns the amount of the revision bump, or null if it should be derived from the archive. */
 function readBump(flags: FlagSet): number | null {

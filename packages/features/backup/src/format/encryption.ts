@@ -42,7 +42,7 @@ export async function* encrypt(chunks: Chunks, recipients: readonly string[]): C
 
 export function requireIdentities(object: string, identities: readonly string[]): void {
   if (identities.length > 0) return;
-  throw new BackupError(
+  throw new MissingIdentityError(
     `${object} is encrypted; pass the private key with --backup-age-identity-file`,
   );
 }
@@ -91,3 +91,6 @@ export async function readIdentities(path: string): Promise<string[]> {
   if (identities.length === 0) throw fail("it contains no private key");
   return identities;
 }
+
+/** An object is encrypted, and no private key was given. */
+export class MissingIdentityError extends BackupError {}
