@@ -64,3 +64,19 @@ test("an unsupported template is an error only if the host has a choice", () => 
   );
   assert.match(lines.join(), /only address/);
 });
+
+test("a host with one IPv4 address uses it if bind_addr cannot be applied", () => {
+  const host = [HOST[3]!, HOST[4]!, { ...HOST[4]!, address: "2a00::8" }];
+  for (const bind of ['{{ GetInterfaceIP "wg0" }}', "::", "10.0.0.9:8301"]) {
+    const lines: string[] = [];
+    assert.equal(
+      chooseAddress({ advertise: "", bind }, host, (line) => lines.push(line)),
+      "10.0.0.7",
+    );
+    assert.match(lines.join(), /only address/);
+  }
+  assert.throws(
+    () => chooseAddress({ advertise: "10.0.0.9:1", bind: "" }, host, assert.fail),
+    /port/,
+  );
+});

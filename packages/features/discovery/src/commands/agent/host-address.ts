@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { defaultRouteAddress, hostInterfaces } from "@kvorum/base/host";
-import { CatalogError, invalid } from "@kvorum/catalog";
+import { CatalogError, checkAddress, invalid } from "@kvorum/catalog";
 import { expandTemplate, type HostAddress, isPrivate, isPublic } from "./address-template.ts";
 import type { Log } from "./retry.ts";
 
@@ -24,7 +24,10 @@ export function hostAddresses(): HostAddress[] {
   );
 }
 
-/** @throws CatalogError unless the settings select exactly one address. */
+/**
+ * If a template or `bind_addr` cannot be applied, a host with one IPv4 address uses that address.
+ * @throws CatalogError if there is a choice, and the settings do not select exactly one address.
+ */
 export function chooseAddress(
   { advertise, bind }: AddressSettings,
   all: readonly HostAddress[],
@@ -35,12 +38,23 @@ export function chooseAddress(
     ({ name, address }) =>
       isIP(address) === 4 && !/^lo\d*(?::|$)/.test(name) && !address.startsWith("127."),
   );
-  const only = (subject: string, found: readonly string[]): string => {
-    if (found.length === 1) return found[0]!;
-    throw invalid(
-      `${subject} ${found.length === 0 ? "no address" : `several addresses (${found.join(", ")})`}; choose one with --advertise`,
-    );
-  };
+  try {
+    return applySetting(setting, all, ipv4);
+  } catch (error) {
+    if (!(error instanceof CatalogError)) throw error;
+    const problem = setting === "" ? error.message : `${setting}: ${error.message}`;
+    const isLiteral = advertise !== "" && !advertise.includes("{{");
+    if (isLiteral || ipv4.length !== 1) throw invalid(`${problem}; choose one with --advertise`);
+    log(`${problem}; using this host's only address`);
+    return ipv4[0]!.address;
+  }
+}
+
+function applySetting(
+  setting: string,
+  all: readonly HostAddress[],
+  ipv4: readonly HostAddress[],
+): string {
   if (["", "0.0.0.0", "::", "[::]"].includes(setting)) {
     const ipv6 = all.filter(
       (one) => setting.includes(":") && isIP(one.address) === 6 && isPublic(one),
@@ -51,14 +65,15 @@ export function chooseAddress(
       found.map(({ address }) => address),
     );
   }
-  let expanded: string;
-  try {
-    expanded = expandTemplate(setting, all);
-  } catch (error) {
-    if (!(error instanceof CatalogError)) throw error;
-    if (ipv4.length !== 1) throw invalid(`${setting}: ${error.message}; set --advertise`);
-    log(`${setting}: ${error.message}; using this host's only address`);
-    return ipv4[0]!.address;
-  }
-  return only(`${setting} selects`, expanded.match(/\S+/g) ?? []);
+  const address = only("it selects", expandTemplate(setting, all).match(/\S+/g) ?? []);
+  if (checkAddress("the address", address).port !== 0)
+    throw invalid("the address must not have a port");
+  return address;
+}
+
+function only(subject: string, found: readonly string[]): string {
+  if (found.length === 1) return found[0]!;
+  throw invalid(
+    `${subject} ${found.length === 0 ? "no address" : `several addresses (${found.join(", ")})`}`,
+  );
 }
