@@ -30,7 +30,7 @@ export function peerServices(
     hashKv: (revision, signal) =>
       new Promise((resolve, reject) => {
         const cancel = jobs.run(
-          store.hashKv(revision),
+          store.hashKvForPeer(revision),
           ({ hash, compactRevision, hashRevision }) =>
             resolve({ hash, compactRevision, hashRevision, revision: store.revision }),
           reject,

@@ -102,6 +102,7 @@ export class Store {
   readonly keyspace: Keyspace;
   readonly counters: MvccCounters = new MvccCounters();
   readonly #options: StoreOptions;
+  #isCheckedByPeer = false;
   #backend: Backend;
   #mvcc: MvccStore;
   #compactor: Compactor;
@@ -374,6 +375,16 @@ export class Store {
     return hashKv(parts, revision);
   }
 
+  /**
+   * Like `hashKv`. A peer that requests the hash of the last compaction runs the compaction hash
+   * check, so later compactions record their hashes even if this member does not run it.
+   */
+  hashKvForPeer(revision: number): Generator<void, StoredHash> {
+    this.#isCheckedByPeer ||=
+      revision > 0 && revision === this.compactRevision && revision < this.revision;
+    return this.hashKv(revision);
+  }
+
   /** Computes the hash of the whole database incrementally, like `hashKv`. */
   hash(): Generator<void, number> {
     return hashDatabase(this.#backend, this.#options.crc32c);
@@ -493,7 +504,8 @@ export class Store {
     restoreMvcc(mvcc, stored);
     this.#checkpointRevision = stored.checkpointRevision;
     this.#checkpointError = stored.checkpointError;
-    const skipsScan = (): boolean => this.isLarge && options.needsCompactionHashes !== true;
+    const skipsScan = (): boolean =>
+      this.isLarge && options.needsCompactionHashes !== true && !this.#isCheckedByPeer;
     const compactor = new Compactor(mvcc, { ...stored, crc32c, skipsScan });
     const quota = new Quota(backend, options.quotaBackendBytes);
     const applier = new Applier(

@@ -65,6 +65,17 @@ test("a large store still stores compaction hashes if they are needed", () => {
   assert.equal(h.store.compactionHashes.length, 1);
 });
 
+test("a large store starts to store compaction hashes when a peer checks one", () => {
+  const h = new StoreHarness({ largeStoreBytes: 0 });
+  for (const value of "abc") h.put("k", value);
+  finishSteps(h.store.hashKvForPeer(4));
+  h.compact(2);
+  assert.equal(h.store.compactionHashes.length, 0);
+  finishSteps(h.store.hashKvForPeer(2));
+  h.compact(3);
+  assert.equal(h.store.compactionHashes.length, 1);
+});
+
 test("loadKeyIndex() reads the records in slices, and detects a missing one", () => {
   const h = largeStore();
   for (const key of ["a", "b", "c"]) h.put(key, "v".repeat(REBUILD_SLICE_BYTES / 2));
