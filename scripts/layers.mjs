@@ -32,6 +32,7 @@ const features = {
   "features/limits": feature(),
   "features/plain-api": feature(),
   "features/pprof": feature(),
+  "features/setup": feature(),
   "features/space": feature(),
   "features/tracing": feature(),
 };

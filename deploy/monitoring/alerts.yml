@@ -30,7 +30,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Certificate {{ $labels.position }} in --{{ $labels.flag }} of {{ $labels.instance }} expires within 14 days, or is unusable."
+          summary: "Certificate {{ $labels.position }} in --{{ $labels.flag }} of {{ $labels.instance }} expires within 14 days, or is unusable. Run kvorum cert check and kvorum cert renew."
       - alert: EtcdFrequentLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total[1h]) > 4
         for: 5m

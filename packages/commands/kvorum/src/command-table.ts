@@ -8,8 +8,11 @@ import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
 import { memberCommand } from "@kvorum/join/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
+import { certCommand, initCommand } from "@kvorum/setup/commands";
 
 const commands: readonly Command[] = [
+  initCommand,
+  certCommand,
   backupCommand,
   recoverCommand,
   doctorCommand,

@@ -15,7 +15,7 @@ export { namesBeyondHostsFile } from "./resolver/system-names.ts";
 export { Alert, fatalAlertRecord, remoteAlertText, serverTrafficSecret } from "./tls/alerts.ts";
 export { checkHost, connectTls, type TlsSettings, type TlsTarget } from "./tls/connect.ts";
 export { secureContextOptions, type TlsProtocol } from "./tls/context.ts";
-export { leafCertificate, parseCaBundle, TlsInputError } from "./tls/credentials.ts";
+export { leafCertificate, parseCaBundle, privateKeyOf, TlsInputError } from "./tls/credentials.ts";
 export {
   keepingLastValid,
   memoizeLast,
@@ -24,9 +24,10 @@ export {
   watchTlsFiles,
 } from "./tls/files.ts";
 export { servingLimitation } from "./tls/limitations.ts";
+export { isIssuer } from "./tls/local-chain.ts";
 export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
 export { verifyPeer, withTlsPrefix } from "./tls/peer-chain.ts";
-export { pemCertificates } from "./tls/pem.ts";
+export { encodeCertificates, pemCertificates } from "./tls/pem.ts";
 export { defaultCas, systemCas } from "./tls/system-cas.ts";
 export { type Certificate, parseCertificate } from "./x509/certificate.ts";
 export { CertificateError } from "./x509/certificate-error.ts";

@@ -83,7 +83,8 @@ function certificatesOf(input: TlsInput, ifNone: string): Buffer[] {
   return certificates;
 }
 
-function privateKeyOf(input: TlsInput): KeyObject {
+/** Returns the first private key in a PEM file. @throws TlsInputError */
+export function privateKeyOf(input: TlsInput): KeyObject {
   const block = pemBlocks(input.bytes).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) {
     throw missingBlock("tls: failed to find any PEM data in key input", input);

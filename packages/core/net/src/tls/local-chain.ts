@@ -29,6 +29,7 @@ export function localChain(cert: string | Uint8Array, ca: string | Uint8Array = 
   return encodeCertificates([...new Set([...chain, ...others])].map(({ raw }) => raw));
 }
 
-function isIssuer(issuer: Certificate, { issuer: name, signed }: Certificate): boolean {
+/** Whether `issuer` has signed the certificate. Validity and constraints are not checked. */
+export function isIssuer(issuer: Certificate, { issuer: name, signed }: Certificate): boolean {
   return issuer.subject === name && issuer.publicKey.signatureProblem(signed) === null;
 }

@@ -148,7 +148,8 @@ export const availability: Rule = {
   },
 };
 
-const INSPECT = "openssl x509 -noout -text -in CERTIFICATE_FILE";
+const CHECK_FILES = "kvorum cert check CONFIG_FILE";
+const CA_FLAGS = "--ca-cert CA_FILE --ca-key CA_KEY_FILE";
 
 function checkCertificate(
   evidence: Evidence,
@@ -161,11 +162,6 @@ function checkCertificate(
   const what = `The ${role} certificate of ${owner}`;
   const date = (ms: number) => new Date(ms).toISOString().replace(".000", "");
   const remainingMs = notAfterMs - evidence.nowMs;
-  const remedy = {
-    advice:
-      "Issue a new certificate and replace the files. Members read them again without a restart.",
-    commands: [INSPECT],
-  };
   if (remainingMs < 30 * DAY_MS || notBeforeMs > evidence.nowMs) {
     const isEarly = notBeforeMs > evidence.nowMs;
     const state = isEarly
@@ -174,7 +170,8 @@ function checkCertificate(
         ? "has expired"
         : `expires in ${timeText(remainingMs / 1000)}`;
     report.find({
-      ...remedy,
+      advice: `${isEarly ? "Correct the clocks, or renew" : "Renew"} the certificate. Members read the file again without a restart.`,
+      commands: [`kvorum cert renew CERTIFICATE_FILE ${CA_FLAGS}`],
       severity: isEarly || remainingMs < 0 ? "critical" : "warning",
       summary: `${what} ${state}`,
       evidence: `${subject} is valid from ${date(notBeforeMs)} to ${date(notAfterMs)}.`,
@@ -186,7 +183,9 @@ function checkCertificate(
   if (!isCutOff || role !== "peer" || (uncoveredHost === null && missingUsages.length === 0))
     return;
   report.find({
-    ...remedy,
+    advice:
+      "Issue a new certificate and replace the files. Members read them again without a restart.",
+    commands: [`kvorum cert issue peer --san PEER_HOST ${CA_FLAGS}`, CHECK_FILES],
     severity: "critical",
     summary: `${what} ${uncoveredHost === null ? `lacks the key usage ${missingUsages.join(" and ")}` : `does not cover ${uncoveredHost}`}`,
     evidence: `${subject} has the names ${certificate.alternativeNames || "(none)"}, and ${owner} has no connection to some of its peers.`,
@@ -242,6 +241,7 @@ export const certificates: Rule = {
         advice: "Correct --cacert, --cert and --key, or reissue the certificate.",
         commands: [
           `openssl s_client -showcerts -connect ${shellWord(member.endpoint.replace(/^\w+:\/\//, ""))}`,
+          CHECK_FILES,
         ],
       });
     }

@@ -1,5 +1,5 @@
 /** The code that the subcommands of `kvorum` share. */
 
 export { adminMethod } from "../calls/admin-call.ts";
-export { type Block, jsonText } from "./output.ts";
+export { type Block, jsonText, printable } from "./output.ts";
 export { defineRun, Session, type SessionOptions } from "./session.ts";

@@ -32,12 +32,12 @@ export class ApiServer implements AsyncDisposable {
   }
 
   /** @param servers - the client URLs of a running cluster. By default, a member is started. */
-  static async start(servers?: string): Promise<ApiServer> {
+  static async start(servers?: string, flags: readonly string[] = []): Promise<ApiServer> {
     const [port] = await freePorts(1);
     const member = servers ? null : await MemberProcess.start({ command: kvorumServer()! });
     const server = new ApiServer(member, port!);
     try {
-      await server.#launch(port!, servers ?? member!.clientUrl);
+      await server.#launch(port!, servers ?? member!.clientUrl, flags);
       return server;
     } catch (error) {
       await server[Symbol.asyncDispose]();
@@ -45,12 +45,13 @@ export class ApiServer implements AsyncDisposable {
     }
   }
 
-  async #launch(port: number, servers: string): Promise<void> {
+  async #launch(port: number, servers: string, flags: readonly string[]): Promise<void> {
     const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const key = this.#write("key.pem", `${privateKey.export({ type: "sec1", format: "pem" })}`);
     this.#child.start([
       "kube-apiserver",
       `--etcd-servers=${servers}`,
+      ...flags,
       `--cert-dir=${this.#directory.path}`,
       ...["--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", `--secure-port=${port}`],
       ...["--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/24"],

@@ -82,6 +82,7 @@ for (const [page, expected] of [
     "docs/plain-api.md",
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
+  ["docs/secure-cluster.md", /etcdctl user delete join-infra2\n$/],
   ["docs/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\nOK\nteam-a\/color\nblue\n$/],
   [
@@ -110,12 +111,16 @@ test("the backup manual's commands restore the data", { skip }, () => {
   assert.match(printed, /greeting\nhello\n$/);
 });
 
-test("the security manual's walkthrough of TLS, roles and JWT works", {
+test("the security manual's walkthrough of roles, certificates and JWT works", {
   skip: skip || skipWithout("openssl"),
 }, () => {
   const printed = runPage({ page: "docs/security.md", before: "ip link set lo up" });
-  assert.match(printed, /^OK\nrejected without a certificate\n/);
   assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
+});
+
+test("the commands in docs/certificates.md work", { skip }, () => {
+  const printed = runPage({ page: "docs/certificates.md", before: "kvorum init infra0=10.0.1.10" });
+  assert.match(printed, /ca\.renewed-1\.crt.*No problems found\.\n$/s);
 });
 
 test("a member starts with every setting of the sample configuration file", {
@@ -154,6 +159,6 @@ test("the README's commands work, including its cluster alongside a running memb
   const printed = runPage({ page: "README.md", before });
   assert.match(printed, /^OK\ngreeting\nhello\n/);
   assert.match(printed, /"kvs":\[\{"key":"Z3JlZXRpbmc="/);
-  const leaders = printed.match(/^│ localhost:[123]2379 .*% │[^│]*│ +true │/gm) ?? [];
+  const leaders = printed.match(/^│ https:\S+:123[789]9 .*% │[^│]*│ +true │/gm) ?? [];
   assert.equal(leaders.length, 1, printed);
 });

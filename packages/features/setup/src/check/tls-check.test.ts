@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { existsSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { stringify } from "yaml";
+import { Workspace } from "../testing/workspace.ts";
+import { DAY_MS } from "../x509/validity.ts";
+
+test("check names each mistake in a configuration file", async () => {
+  using space = new Workspace();
+  await space.init("--local", "a");
+  const file = space.outside("edited.yml");
+  for (const [from, to, code, message] of [
+    ["a/peer.key", "a/server.key", 2, /server.key is not the key of the first certificate/],
+    ["a/peer-ca.crt", "a/ca.crt", 2, /A peer that trusts .* unknown authority/],
+    ["a/ca.crt", "a/peer-ca.crt", 1, /A client that trusts .* unknown authority/],
+    ["a/ca.crt", "a/missing.crt", 2, /--trusted-ca-file is unusable: .*no such file/],
+    [/a\/server\./g, "admin/root.", 2, /root.crt is not valid for serverAuth/],
+    [/(advertise-peer.*)127.0.0.1/, "$1db9", 2, /name db9.*\n.*cert issue NAME --peer --san db9/],
+    ["name:", "peer-cert-allowed-cn: etcd\nname:", 1, /these allowed names reject/],
+    ["name:", "client-crl-file: /missing\nname:", 2, /makes client connections fail/],
+    [/ {2}(cert|key)-file.*\n/g, "", 2, /does not start: cannot listen on TLS/],
+    [/https:/g, "http:", 1, /peer listener .* does not use TLS/],
+  ] as const) {
+    writeFileSync(file, space.read("a/etcd.conf.yml").replace(from, to));
+    const { exit, stdout } = await space.run(["cert", "check", file]);
+    assert.match(stdout, message);
+    assert.equal(exit, code, stdout);
+  }
+});
+
+test("check reports the validity period", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  const issuedMs = space.nowMs;
+  for (const [days, code, message] of [
+    [-1, 2, /peer.crt is not valid before/],
+    [300, 0, /No problems found/],
+    [340, 1, /WARNING: .*server.crt expires on 2031-01-01\n.*kvorum cert renew/],
+    [366, 2, /ERROR: .*server.crt expired on 2031-01-01/],
+  ] as const) {
+    space.nowMs = issuedMs + days * DAY_MS;
+    const { exit, stdout } = await space.run(["cert", "check", space.path("a/etcd.conf.yml")]);
+    assert.match(stdout, message);
+    assert.equal(exit, code);
+  }
+});
+
+test("check reads flags, variables and pod manifests alike, and writes nothing", async () => {
+  using space = new Workspace();
+  const [data, url] = [space.outside("data"), "https://127.0.0.1:2380"];
+  const flags = [
+    "--auto-defrag",
+    "--peer-auto-tls",
+    `--data-dir=${data}`,
+    "--listen-peer-urls",
+    url,
+  ];
+  const variables = `\ufeff# etcd\r\nETCD_PEER_AUTO_TLS=true\r\nETCD_LISTEN_PEER_URLS="${url}"\r\n`;
+  writeFileSync(space.outside("env"), variables, "utf16le");
+  const pod = { kind: "Pod", spec: { containers: [{ command: ["etcd", ...flags] }] } };
+  writeFileSync(space.outside("pod"), stringify(pod));
+  for (const args of [["--", "etcd", ...flags], [space.outside("env")], [space.outside("pod")]]) {
+    const { stdout, stderr } = await space.run(["cert", "check", ...args]);
+    assert.match(stdout + stderr, /--peer-auto-tls does not authenticate/);
+  }
+  assert.ok(!existsSync(data));
+  await space.rejects(["cert", "check", data], /no such file/);
+});

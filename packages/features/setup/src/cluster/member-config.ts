@@ -1,0 +1,118 @@
+/** The text of a member's etcd.conf.yml. */
+
+import { isIP } from "node:net";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import {
+  clientUrl,
+  endpointsOf,
+  type Inventory,
+  type Member,
+  metricsUrl,
+  peerUrl,
+} from "./inventory.ts";
+import { DATA_DIR, INITIAL_PASSWORD_FILE, INSTALL_DIR, JOIN_PASSWORD_FILE } from "./layout.ts";
+import { isLoopback } from "./names.ts";
+
+export interface MemberPlan {
+  /** The absolute path of the cluster's directory. */
+  readonly directory: string;
+  /** Includes the new members. */
+  readonly inventory: Inventory;
+  readonly member: Member;
+  /** Null for an initial member. */
+  readonly joining: Joining | null;
+}
+
+export interface Joining {
+  /** The members that are already running. */
+  readonly via: readonly Member[];
+  /** The name of a dead member to remove first, or empty. */
+  readonly replaces: string;
+}
+
+/** The temporary user with which a member adds itself to the cluster. */
+export const joinUser = ({ name }: Member): string => `join-${name}`;
+
+export function memberConfig(plan: MemberPlan): string {
+  const { directory, inventory, member } = plan;
+  const home = inventory.isLocal ? join(directory, member.name) : INSTALL_DIR;
+  const listeners = listenAddresses(member);
+  const tls = (name: string, ca: string) => ({
+    "cert-file": join(home, `${name}.crt`),
+    "key-file": join(home, `${name}.key`),
+    "trusted-ca-file": join(home, ca),
+    "client-cert-auth": true,
+  });
+  return [
+    section("With this file, etcd ignores flags and ETCD_* variables. Every flag is a valid key.", {
+      name: member.name,
+      "data-dir": inventory.isLocal ? join(home, "data") : DATA_DIR,
+      "listen-client-urls": endpointsOf(listeners),
+      "advertise-client-urls": clientUrl(member),
+      "listen-peer-urls": peerUrl(listeners[0]),
+      "initial-advertise-peer-urls": peerUrl(member),
+    }),
+    section("Serves /metrics and /health without a certificate, and no keys.", {
+      "listen-metrics-urls": metricsUrl(member),
+    }),
+    section("The CAs are separate, so that a client cannot act as a member.", {
+      "client-transport-security": tls("server", "ca.crt"),
+      "peer-transport-security": tls("peer", "peer-ca.crt"),
+    }),
+    ...firstStartSections(plan, home),
+    inventory.isForKubernetes
+      ? section("The Kubernetes API server compacts the history, but never defragments.", {
+          "auto-defrag": true,
+          "enable-v2": false,
+        })
+      : section("Discards old revisions, and returns the free space to the file system.", {
+          "auto-compaction-mode": "periodic",
+          "auto-compaction-retention": "8h",
+          "auto-defrag": true,
+        }),
+    section("The console and the plain HTTP API.", { "enable-plain-api": true }),
+    ...(inventory.backupUrl === ""
+      ? []
+      : [section("Continuous backup.", { "backup-url": inventory.backupUrl })]),
+  ].join("\n");
+}
+
+function firstStartSections({ inventory, member, joining }: MemberPlan, home: string): string[] {
+  if (joining === null) {
+    return [
+      section("Used only while the data directory is empty.", {
+        "initial-cluster": inventory.members.map((one) => `${one.name}=${peerUrl(one)}`).join(),
+        "initial-cluster-token": `kvorum-${inventory.id}`,
+      }),
+      section("Enables authentication before the first request. Never changes an existing user.", {
+        "root-password-file": join(home, INITIAL_PASSWORD_FILE),
+      }),
+    ];
+  }
+  return [
+    section("Used only until this member is a voter.", {
+      join: endpointsOf(joining.via),
+      ...(joining.replaces === "" ? {} : { "join-replace": joining.replaces }),
+      "join-cacert": join(home, "ca.crt"),
+      "join-cert": join(home, "server.crt"),
+      "join-key": join(home, "server.key"),
+      "join-user": joinUser(member),
+      "join-password-file": join(home, JOIN_PASSWORD_FILE),
+    }),
+  ];
+}
+
+/** Returns the addresses of the client listeners. Peers use only the first. */
+function listenAddresses(member: Member): [Member, ...Member[]] {
+  if (isLoopback(member.host)) return [member];
+  // A listener needs an IP address.
+  if (isIP(member.host) === 0) return [{ ...member, host: "0.0.0.0" }];
+  return [member, { ...member, host: "127.0.0.1" }];
+}
+
+/** Quotes every string, because YAML parsers disagree about names such as `no` and `1e3`. */
+function section(comment: string, settings: object): string {
+  const style = { defaultKeyType: "PLAIN", defaultStringType: "QUOTE_DOUBLE" } as const;
+  return `# ${comment}\n${stringify(settings, { ...style, doubleQuotedAsJSON: true })}`;
+}

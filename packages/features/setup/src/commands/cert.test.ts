@@ -1,0 +1,111 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import * as fs from "node:fs";
+import { test } from "node:test";
+import { leafCertificate } from "@kvorum/net";
+import { skipWithout } from "@kvorum/testkit";
+import { Workspace } from "../testing/workspace.ts";
+import { DAY_MS } from "../x509/validity.ts";
+
+test("issue stores a common name as text, or omits it", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  const user = '#61"x", CN=root\\2c';
+  const [named] = await space.cert("issue", "app", "--common-name", user);
+  assert.equal(leafCertificate(space.read("clients/app/app.crt")).commonName, user);
+  assert.equal(named!.commands[0], `etcdctl user add '${user}' --no-password`);
+  await space.cert("issue", "web", "--no-common-name");
+  assert.equal(leafCertificate(space.read("clients/web/web.crt")).commonName, "");
+  await space.rejects(["cert", "issue", "app", "--dir", space.out], /never overwritten/);
+  const wrongKey = ["--ca-cert", space.path("ca/ca.crt"), "--ca-key", space.path("ca/peer-ca.key")];
+  await space.rejects(["cert", "issue", "x", ...wrongKey], /peer-ca.key is not the key of/);
+});
+
+test("renew changes only the certificate, through a link and in a combined file", async () => {
+  using space = new Workspace();
+  await space.init("a=db1", "--days", "1000");
+  const [file, link] = [space.path("combined.pem"), space.path("link.pem")];
+  const [prefix, suffix] = [space.read("a/peer.key"), space.read("a/peer-ca.crt")];
+  fs.writeFileSync(file, prefix + space.read("a/peer.crt").replace(/\n(?=.)/g, "\r\n") + suffix);
+  fs.chmodSync(file, 0o640);
+  fs.symlinkSync(file, link);
+  space.nowMs += 1001 * DAY_MS;
+  await space.cert("renew", link);
+  const text = space.read("combined.pem");
+  assert.ok(text.startsWith(prefix) && text.endsWith(suffix));
+  assert.equal(fs.statSync(file).mode & 0o777, 0o640);
+  const [before, after] = [leafCertificate(space.read("a/peer.crt")), leafCertificate(text)];
+  assert.equal(after.notAfterMs, space.nowMs + 1000 * DAY_MS);
+  assert.notEqual(after.serialNumber, before.serialNumber);
+  assert.deepEqual(
+    [after.subject, after.publicKey.raw, after.extensions],
+    [before.subject, before.publicKey.raw, before.extensions],
+  );
+});
+
+test("renew signs nothing if one certificate comes from another CA", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  await space.steps("init", "a=db1", "--out", space.outside("other"));
+  fs.copyFileSync(space.outside("other/admin/root.crt"), space.path("admin/root.crt"));
+  await space.rejects(["cert", "renew", "--dir", space.out], /root.crt has no valid signature/);
+});
+
+test("an expired CA is signed into a new file, which later commands use", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  const before = space.snapshot();
+  space.nowMs += 4000 * DAY_MS;
+  await space.rejects(["cert", "issue", "app", "--dir", space.out], /the CA .* expired on 2039/);
+  await space.cert("renew");
+  const after = space.snapshot();
+  assert.deepEqual(
+    [...after.keys()].filter((path) => before.get(path) !== after.get(path)).sort(),
+    "a/peer.crt a/server.crt admin/root.crt admin/root.p12 ca/ca.renewed-1.crt ca/peer-ca.renewed-1.crt"
+      .split(" ")
+      .map((name) => space.path(name)),
+  );
+  const check = () => space.run(["cert", "check", space.path("a")]);
+  assert.match((await check()).stdout, /ERROR: .*peer-ca.crt expired/);
+  // The step is printed until it is done.
+  const [copies] = await space.cert("renew");
+  execFileSync("sh", ["-ec", copies!.commands.join("\n")]);
+  assert.equal((await check()).exit, 0);
+  await space.cert("issue", "app");
+  assert.equal(space.read("clients/app/ca.crt"), space.read("ca/ca.renewed-1.crt"));
+});
+
+for (const [kind, createCa] of [
+  ["an encrypted RSA key", "openssl req -x509 -newkey rsa:2048 -passout file:password $ca"],
+  ["an Ed25519 key", "openssl req -x509 -newkey ed25519 -nodes $ca"],
+  [
+    "a version 1 certificate and a SEC 1 key",
+    `openssl ecparam -genkey -name secp384r1 -out ca.key
+     openssl req -new -key ca.key -subj /CN=old | openssl x509 -req -signkey ca.key -out ca.pem`,
+  ],
+] as const) {
+  test(`issue and renew work with OpenSSL's CA with ${kind}`, {
+    skip: skipWithout("openssl"),
+  }, async () => {
+    using space = new Workspace();
+    const shell = (script: string) =>
+      execFileSync("sh", ["-ec", script], { cwd: space.outside("."), stdio: "pipe" }).toString();
+    shell(`echo secret > password
+      ca="-utf8 -subj /C=DE/O=Bücher+OU=x/CN=ca -keyout ca.key -out ca.pem"
+      ${createCa}
+      printf 'subjectAltName=URI:spiffe://a/b\\nauthorityKeyIdentifier=issuer:always\\n' > ext
+      openssl req -newkey ed25519 -nodes -subj /CN=old-app -keyout old.key |
+        openssl x509 -req -CA ca.pem -CAkey ca.key -passin file:password -set_serial 7 -extfile ext -out old.pem`);
+    const ca = ["cert=ca.pem", "key=ca.key", "password-file=password"].map((flag) =>
+      flag.replace(/(.*)=(.*)/, (_, name, file) => `--ca-${name}=${space.outside(file)}`),
+    );
+    space.nowMs = Date.now();
+    await space.steps("cert", "issue", "app", "--out", space.outside("app"), ...ca);
+    assert.equal(shell("openssl verify -CAfile ca.pem app/app.crt"), "app/app.crt: OK\n");
+    space.nowMs += 100 * DAY_MS;
+    await space.steps("cert", "renew", space.outside("old.pem"), ...ca);
+    const verify = `openssl verify -attime ${Math.floor(space.nowMs / 1000)} -CAfile ca.renewed-1.pem`;
+    assert.equal(shell(`${verify} old.pem app/app.crt`), "old.pem: OK\napp/app.crt: OK\n");
+    assert.match(shell("openssl x509 -in old.pem -noout -text"), /URI:spiffe:\/\/a\/b/);
+  });
+}

@@ -1,0 +1,77 @@
+import { bool, type Command, list, text, uint } from "@kvorum/command-kit";
+import { LEAF_DAYS } from "../x509/validity.ts";
+
+const days = uint("days", "how long the new certificates are valid", BigInt(LEAF_DAYS));
+
+export const initCommand: Command = {
+  name: "init",
+  positionals: "<name>=<address>...",
+  summary: "Writes the certificates and configuration of a secure cluster",
+  notes:
+    "An address is an IP address or a DNS name. If --out already has a cluster, the new members join it.",
+  flags: [
+    text("out", "the directory to write", "cluster"),
+    bool("local", "run all members in place on this host; the arguments are only names"),
+    list("san", "more names or addresses that clients use, such as a load balancer's"),
+    text("backup-url", "back up continuously to file:///DIRECTORY or s3://BUCKET/PREFIX"),
+    bool("kubernetes", "leave compaction to kube-apiserver, and issue its certificate"),
+    text("replace", "the name of a dead member that the new member replaces"),
+    uint(
+      "port",
+      "the client port, which the peer and metrics ports follow; 0 means 2379, or 12379 with --local",
+    ),
+    days,
+  ],
+  load: async () => (await import("./init.ts")).run,
+};
+
+const caFlags = [
+  text("dir", "the directory that kvorum init wrote", "cluster"),
+  text("ca-cert", "the certificate of another CA, instead of --dir"),
+  text("ca-key", "the key of --ca-cert"),
+  text("ca-password-file", "a file with the password of an encrypted --ca-key"),
+];
+
+export const certCommand: Command = {
+  name: "cert",
+  summary: "Issues, renews and checks TLS certificates",
+  subcommands: [
+    {
+      name: "issue",
+      positionals: "<name>",
+      summary: "Issues a certificate, and prints the commands that create its user and role",
+      flags: [
+        ...caFlags,
+        text("out", "the folder to write, instead of DIR/clients/NAME, or ./NAME with --ca-cert"),
+        text("prefix", "the keys that the role may read and write, instead of NAME/"),
+        text("common-name", "the user that the certificate authenticates, instead of NAME"),
+        bool("no-common-name", "authenticate no user, as the JSON gateway requires"),
+        bool("pkcs12", "also write a PKCS #12 file, for a browser or Java"),
+        list("san", "issue a server's certificate for these names or addresses, with no user"),
+        bool("peer", "sign with the peer CA of --dir; requires --san"),
+        days,
+      ],
+      load: async () => (await import("./issue.ts")).run,
+    },
+    {
+      name: "renew",
+      positionals: "[certificate file]...",
+      summary: "Renews certificates in place, with the same keys, names and usages",
+      notes:
+        "Without files, it renews the members and clients in --dir. A CA that has expired, or is among the files, is signed again into a new file.",
+      flags: [
+        ...caFlags,
+        uint("days", "how long they are valid; 0 means as long as before, and at least a year"),
+      ],
+      load: async () => (await import("./renew.ts")).run,
+    },
+    {
+      name: "check",
+      positionals: "<file | folder | -- etcd flags>",
+      summary: "Explains what is wrong with a member's certificates, without starting it",
+      notes:
+        "It reads a configuration file, a file of ETCD_* variables, a static pod manifest, or a member's folder that is not installed yet. The exit code is 1 for warnings and 2 for errors.",
+      load: async () => (await import("./check.ts")).run,
+    },
+  ],
+};

@@ -1,0 +1,1 @@
+export { certCommand, initCommand } from "./command.ts";

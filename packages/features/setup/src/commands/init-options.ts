@@ -1,0 +1,56 @@
+/** Converts the flags of `kvorum init` to the options in an inventory. */
+
+import { randomBytes } from "node:crypto";
+import { fileURLToPath } from "node:url";
+import { badArguments, type FlagSet } from "@kvorum/command-kit";
+import type { Inventory } from "../cluster/inventory.ts";
+import { parseAlternativeName } from "../cluster/names.ts";
+import { textFlag } from "./offline-run.ts";
+
+const DEFAULT_PORT = 2379;
+/** Leaves the default port to a single member on the same host. */
+const DEFAULT_LOCAL_PORT = 12_379;
+
+/** Returns the inventory of a new cluster, without members. */
+export function newInventory(flags: FlagSet): Inventory {
+  const isLocal = flags.bool("local");
+  return withOptions(flags, {
+    id: randomBytes(4).toString("hex"),
+    isLocal,
+    isForKubernetes: flags.bool("kubernetes"),
+    backupUrl: "",
+    alternativeNames: [],
+    port: isLocal ? DEFAULT_LOCAL_PORT : DEFAULT_PORT,
+    members: [],
+  });
+}
+
+/** Applies the flags that are set. They affect only the members that are written from now on. */
+export function withOptions(flags: FlagSet, inventory: Inventory): Inventory {
+  const fixed = { local: inventory.isLocal, kubernetes: inventory.isForKubernetes };
+  for (const [name, value] of Object.entries(fixed)) {
+    if (flags.isChanged(name) && flags.bool(name) !== value) {
+      throw badArguments(`--out has a cluster that was created with --${name}=${value}`);
+    }
+  }
+  const backupUrl = textFlag(flags, "backup-url") || inventory.backupUrl;
+  if (backupUrl !== "" && !isBackupUrl(backupUrl)) {
+    throw badArguments(
+      "--backup-url must be file:///DIRECTORY or s3://BUCKET/PREFIX, without credentials",
+    );
+  }
+  const names = [...inventory.alternativeNames, ...flags.list("san")].map(parseAlternativeName);
+  const port = flags.counter("port") || inventory.port;
+  return { ...inventory, backupUrl, alternativeNames: [...new Set(names)], port };
+}
+
+function isBackupUrl(url: string): boolean {
+  if (/[?#]|\/\.\.?(\/|$)/.test(url)) return false;
+  if (!url.startsWith("file:///")) return /^s3:\/\/[A-Za-z\d][\w.-]+(\/|$)/.test(url);
+  try {
+    return /^\/\P{C}+$/u.test(fileURLToPath(url));
+  } catch {
+    // The URL has an invalid percent escape.
+    return false;
+  }
+}

@@ -1,0 +1,164 @@
+/** The steps that follow `kvorum init`. */
+
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { clientUrl, endpointsOf, type Inventory, type Member } from "../cluster/inventory.ts";
+import * as layout from "../cluster/layout.ts";
+import { type Joining, joinUser } from "../cluster/member-config.ts";
+import { bracketed } from "../cluster/names.ts";
+import { type Step, sh } from "./steps.ts";
+
+const adminFile = (out: string, name: string) => join(out, layout.ADMIN_FOLDER, name);
+
+export function newClusterSteps(out: string, inventory: Inventory): Step[] {
+  return [
+    ...startSteps(out, inventory, inventory.members),
+    {
+      text: "Connect as the administrator, and wait until the members are healthy:",
+      commands: [sh`. ${adminFile(out, "env")}`, "until etcdctl endpoint health; do sleep 1; done"],
+    },
+    {
+      text: "Retire the root password that the members know. Its file must stay, but then grants no access:",
+      commands: [
+        sh`etcdctl user passwd root --interactive=false < ${adminFile(out, layout.ROOT_PASSWORD_FILE)}`,
+      ],
+    },
+    inventory.isForKubernetes
+      ? apiServerStep(out, inventory)
+      : {
+          text: "Issue a certificate for each application:",
+          commands: [sh`kvorum cert issue app --dir ${out}`],
+        },
+    consoleStep(out, inventory),
+  ];
+}
+
+export function joinSteps(
+  out: string,
+  inventory: Inventory,
+  added: readonly Member[],
+  { replaces }: Joining,
+): Step[] {
+  const steps: Step[] = [
+    {
+      text: "Create a temporary user, with which a new member adds itself to the cluster:",
+      commands: [
+        sh`. ${adminFile(out, "env")}`,
+        ...added.flatMap((member) => [
+          sh`etcdctl user add ${joinUser(member)} --interactive=false < ${join(out, member.name, layout.JOIN_PASSWORD_FILE)}`,
+          sh`etcdctl user grant-role ${joinUser(member)} root`,
+        ]),
+      ],
+    },
+  ];
+  if (replaces !== "") {
+    const cleanup = inventory.isLocal
+      ? ""
+      : `\nIf you reuse its host, move ${layout.DATA_DIR} aside.`;
+    steps.push({
+      text: `Make sure that the old ${replaces} is stopped. The new member removes it after waiting 60 s.${cleanup}`,
+      commands: [],
+    });
+  }
+  steps.push(...startSteps(out, inventory, added), {
+    text: "Wait for the promotion to a voter, and then retire the temporary user:",
+    commands: [
+      sh`until ETCDCTL_ENDPOINTS=${endpointsOf(added)} etcdctl endpoint health 2> /dev/null; do sleep 1; done`,
+      ...added.map((member) => sh`etcdctl user delete ${joinUser(member)}`),
+    ],
+  });
+  return steps;
+}
+
+function startSteps(out: string, inventory: Inventory, members: readonly Member[]): Step[] {
+  const credentials: Step[] = [];
+  if (inventory.backupUrl.startsWith("s3:")) {
+    const place = inventory.isLocal ? "in this shell" : "in /etc/default/etcd on each host";
+    credentials.push({
+      text: `For backups, set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION ${place},\nor add backup-s3-* settings to each ${layout.CONFIG_FILE}.`,
+      commands: [],
+    });
+  }
+  if (inventory.isLocal) {
+    const commands = members.map(
+      ({ name }) =>
+        sh`etcd --config-file ${join(out, name, layout.CONFIG_FILE)} 2>> ${join(out, name, "etcd.log")} &`,
+    );
+    return [...credentials, { text: "Start each member:", commands }];
+  }
+  const config = join(layout.INSTALL_DIR, layout.CONFIG_FILE);
+  return [
+    ...credentials,
+    {
+      text: `Copy the contents of each member's folder to ${layout.INSTALL_DIR} on its host, for example:`,
+      commands: members.map(
+        ({ name, host }) =>
+          sh`rsync -crp ${`${join(out, name)}/`} ${`root@${bracketed(host)}:${layout.INSTALL_DIR}/`}`,
+      ),
+    },
+    {
+      text: "On each of those hosts, install Kvorum in /usr/local/bin and its etcd.service in /etc/systemd/system.\nThen run as root:",
+      commands: [
+        sh`id etcd || useradd --system --home-dir ${layout.STATE_DIR} --shell /usr/sbin/nologin etcd`,
+        sh`chown -R etcd: ${layout.INSTALL_DIR}`,
+        sh`echo ETCD_CONFIG_FILE=${config} >> /etc/default/etcd`,
+        ...backupDirectoryCommands(inventory.backupUrl),
+        sh`kvorum cert check ${config}`,
+        "systemctl enable --now etcd",
+      ],
+    },
+  ];
+}
+
+/** Returns the commands that make a backup directory writable for the systemd unit. */
+function backupDirectoryCommands(url: string): string[] {
+  if (!url.startsWith("file:")) return [];
+  const path = resolve(fileURLToPath(url));
+  if (path.startsWith(`${layout.STATE_DIR}/`)) return [];
+  const overrides = "/etc/systemd/system/etcd.service.d";
+  const setting = `ReadWritePaths=${JSON.stringify(path.replaceAll("%", "%%"))}`;
+  return [
+    sh`test -d ${path} || install -d -o etcd -m 700 ${path}`,
+    sh`runuser -u etcd -- test -w ${path} || echo 'Give the user etcd write access to the backup directory.'`,
+    sh`mkdir -p ${overrides}`,
+    sh`printf '%s\n' '[Service]' ${setting} > ${overrides}/backup.conf`,
+  ];
+}
+
+function apiServerStep(out: string, { members }: Inventory): Step {
+  const user = layout.API_SERVER;
+  const file = (name: string) => resolve(out, layout.CLIENTS_FOLDER, user, name);
+  const lines = [
+    "The Kubernetes API server needs these flags, and a copy of their files:",
+    sh`  --etcd-servers=${endpointsOf(members)}`,
+    sh`  --etcd-cafile=${file("ca.crt")}`,
+    sh`  --etcd-certfile=${file(`${user}.crt`)}`,
+    sh`  --etcd-keyfile=${file(`${user}.key`)}`,
+    "Before you start it, create its user. Compaction requires the role root:",
+  ];
+  return {
+    text: lines.join("\n"),
+    commands: [
+      sh`etcdctl user add ${user} --no-password`,
+      sh`etcdctl user grant-role ${user} root`,
+    ],
+  };
+}
+
+function consoleStep(out: string, { id, members }: Inventory): Step {
+  const [identity, ca] = [adminFile(out, "root.p12"), adminFile(out, "ca.crt")];
+  const lines = [
+    `The console is at ${clientUrl(members[0]!)}/console/. In your browser's certificate settings,`,
+    `import ${identity} as your certificate (password: ${identity}.password),`,
+    `and trust ${ca}. For Chrome or Chromium on Linux, with the NSS tools:`,
+  ];
+  return {
+    text: lines.join("\n"),
+    commands: [
+      'db=~/.pki/nssdb; test -d "$db" || test ! -d ~/.local/share/pki/nssdb || db=~/.local/share/pki/nssdb',
+      'test -d "$db" || { mkdir -p "$db" && certutil -d "sql:$db" -N --empty-password; }',
+      sh`certutil -d "sql:$db" -A -t C,, -n ${`Kvorum ${id}`} -i ${ca}`,
+      sh`pk12util -d "sql:$db" -i ${identity} -w ${`${identity}.password`}`,
+    ],
+  };
+}
