@@ -7,6 +7,11 @@ import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 
 export interface RecipeCalls {
   /**
+   * Throws if the caller has cancelled. It is needed if `txn` returns the result of a transaction
+   * that was in flight at that time, so that the recipe can undo the transaction.
+   */
+  throwIfCanceled?(): void;
+  /**
    * Reads a range. Like every method except `withdraw`, it rejects once the caller has cancelled.
    */
   range(request: Init<pb.RangeRequest>): Promise<pb.RangeResponse>;

@@ -4,7 +4,6 @@
  * leader proclaims.
  */
 
-import { equalBytes } from "@kvorum/base";
 import { type etcdserverpb as pb, RequestError, type v3electionpb } from "@kvorum/proto";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { RecipeCalls } from "./calls.ts";
@@ -15,7 +14,6 @@ import {
   isCreatedAt,
   isWaiter,
   leave,
-  leaving,
   queueRange,
   waitForPredecessors,
 } from "./queue.ts";
@@ -43,7 +41,6 @@ export async function campaign(
   const waiter = await enqueue(calls, candidate, value);
   const leader = { name, key: waiter.key, rev: waiter.revision, lease };
   try {
-    if (!equalBytes(waiter.value, value)) await proclaim(calls, leader, value);
     if (!waiter.isFirst && (await waitForPredecessors(calls, name, waiter)) === null) {
       throw new RequestError("ElectionNotLeader");
     }
@@ -80,7 +77,10 @@ export async function resign(
   calls: RecipeCalls,
   { key, rev }: Pick<v3electionpb.LeaderKey, "key" | "rev">,
 ): Promise<Header> {
-  const response = await calls.txn(leaving({ key, revision: rev }));
+  const response = await calls.txn({
+    compare: [isCreatedAt(key, rev)],
+    success: [{ requestDeleteRange: { key } }],
+  });
   return response.header;
 }
 

@@ -145,3 +145,37 @@ test("waitForOwner waits for the current holder only", async () => {
   await settled();
   assert.equal(isReleased, true);
 });
+
+for (const order of ["before", "after"]) {
+  test(`a late withdrawal does not release the lock if its call was enqueued ${order} the retry`, async () => {
+    const { store, lock } = setUp();
+    await lock(1n);
+    const early = order === "after" ? lock(2n) : null;
+    await settled();
+    const abort = new AbortController();
+    const calls = store.calls(abort.signal);
+    const late: Parameters<typeof calls.withdraw>[0][] = [];
+    const canceled = acquireLock(
+      { ...calls, withdraw: async (request) => void late.push(request) },
+      { name, leaseId: 2n },
+    );
+    await settled();
+    abort.abort();
+    await assert.rejects(canceled);
+    const retry = early ?? lock(2n);
+    store.delete("jobs/1");
+    assert.equal((await retry).revision, 3);
+    await calls.withdraw(late[0]!);
+    assert.deepEqual(store.keys, ["jobs/2"]);
+  });
+}
+
+test("a call that is canceled while it is enqueued releases only a lock that it has created", async () => {
+  const { store, lock } = setUp();
+  const calls = { ...store.calls(), throwIfCanceled: () => AbortSignal.abort().throwIfAborted() };
+  await assert.rejects(acquireLock(calls, { name, leaseId: 1n }));
+  assert.deepEqual(store.keys, []);
+  await lock(1n);
+  await assert.rejects(acquireLock(calls, { name, leaseId: 1n }));
+  assert.equal(store.get("jobs/1")?.version, 1);
+});

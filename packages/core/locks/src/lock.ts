@@ -26,7 +26,7 @@ export interface AcquiredLock {
  *   `calls`.
  */
 export async function acquireLock(calls: RecipeCalls, candidate: Candidate): Promise<AcquiredLock> {
-  const waiter = await enqueue(calls, candidate, new Uint8Array(0));
+  const waiter = await enqueue(calls, candidate, null);
   if (waiter.isFirst) return { key: waiter.key, revision: waiter.revision, header: waiter.header };
   try {
     const own = await waitForPredecessors(calls, candidate.name, waiter);
@@ -46,7 +46,7 @@ export async function tryLock(
   calls: RecipeCalls,
   candidate: Candidate,
 ): Promise<AcquiredLock | null> {
-  const waiter = await enqueue(calls, candidate, new Uint8Array(0));
+  const waiter = await enqueue(calls, candidate, null);
   if (waiter.isFirst) return { key: waiter.key, revision: waiter.revision, header: waiter.header };
   await leave(calls, waiter);
   return null;

@@ -2,6 +2,10 @@
  * The wait queue underlying locks and elections. Each participant puts a key under a common prefix
  * and attaches it to its lease. The key with the lowest create revision is the owner. Each waiter
  * watches its immediate predecessor for deletion, so a release wakes only one waiter.
+ *
+ * All calls with one lease share a key, and the withdrawal of a canceled call may arrive after the
+ * client's retry. A retry therefore claims the key by writing it again, and a withdrawal deletes only
+ * the version that its own call wrote.
  */
 
 import { bytesToLatin1, concatBytes, equalBytes, utf8ToBytes } from "@kvorum/base";
@@ -14,8 +18,8 @@ export interface Waiter {
   readonly key: Uint8Array;
   /** The key's create revision, which determines its queue position. */
   readonly revision: number;
-  /** The key's value at the time of enqueueing. */
-  readonly value: Uint8Array;
+  /** The revision of this call's write to the key. */
+  readonly modRevision: number;
   /** Header of the enqueue response. */
   readonly header: pb.ResponseHeader | null;
   /** Whether the waiter has no predecessors. */
@@ -126,13 +130,13 @@ export function waiterKey({ name, leaseId }: Candidate): Uint8Array {
 }
 
 /**
- * Adds a waiter to the end of the queue. If the lease already has a waiter in the queue, returns
- * that waiter instead.
+ * Adds a waiter to the end of the queue. If the lease already has a waiter, claims that waiter.
+ * @param value - null to keep the value of an existing key.
  */
 export async function enqueue(
   calls: RecipeCalls,
   { name, leaseId }: Candidate,
-  value: Uint8Array,
+  value: Uint8Array | null,
 ): Promise<Waiter> {
   const key = waiterKey({ name, leaseId });
   const owner = {
@@ -143,42 +147,64 @@ export async function enqueue(
       sortOrder: pb.SortOrder.ASCEND,
     },
   };
-  const response = await calls.txn({
-    compare: [isCreatedAt(key, 0)],
-    success: [{ requestPut: { key, value, lease: leaseId } }, owner],
-    failure: [{ requestRange: { key } }, owner],
-  });
-  const { header, succeeded } = response;
-  const own = response.responses[0]?.responseRange?.kvs[0];
-  const revision = succeeded ? (header?.revision ?? 0) : (own?.createRevision ?? 0);
+  // A claim is a second transaction, so that the first changes no existing key if it arrives late.
+  let existing = 0;
+  let response: pb.TxnResponse;
+  for (;;) {
+    const ignoreValue = value === null && existing !== 0;
+    response = await calls.txn({
+      compare: [isCreatedAt(key, existing)],
+      success: [
+        { requestPut: { key, value: value ?? NO_BYTES, ignoreValue, lease: leaseId } },
+        owner,
+      ],
+      failure: [{ requestRange: { key } }],
+    });
+    if (response.succeeded) break;
+    calls.throwIfCanceled?.();
+    existing = response.responses[0]?.responseRange?.kvs[0]?.createRevision ?? 0;
+  }
+  const { header } = response;
+  const modRevision = header?.revision ?? 0;
+  const waiter = { key, revision: existing || modRevision, modRevision, header };
   const first = response.responses[1]?.responseRange?.kvs[0];
-  const waiter = { key, revision, value: succeeded ? value : (own?.value ?? NO_BYTES), header };
-  if (first === undefined || equalBytes(first.key, key)) return { ...waiter, isFirst: true };
-  if (isWaiter(name, first)) return { ...waiter, isFirst: false };
+  const hasPredecessor = first !== undefined && !equalBytes(first.key, key);
+  if (hasPredecessor && isWaiter(name, first)) return { ...waiter, isFirst: false };
   try {
-    return { ...waiter, isFirst: (await findWaiter(calls, name, revision)).kv === null };
+    calls.throwIfCanceled?.();
+    const isFirst = !hasPredecessor || (await findWaiter(calls, name, waiter.revision)).kv === null;
+    return { ...waiter, isFirst };
   } catch (error) {
-    await leave(calls, waiter);
+    // An existing key at the head of the queue may have been granted to another call.
+    if (existing === 0) await leave(calls, waiter);
     throw error;
   }
 }
 
 /**
- * Waits until all older waiter keys are deleted. Returns the Range response that confirms that this
+ * Waits until all older waiter keys are deleted. Returns the response that confirms that this
  * waiter's key still exists. Returns null if this waiter's key was also deleted.
  */
 export async function waitForPredecessors(
   calls: RecipeCalls,
   name: Uint8Array,
   waiter: Waiter,
-): Promise<pb.RangeResponse | null> {
+): Promise<Pick<pb.RangeResponse, "header"> | null> {
   for (;;) {
     const { kv, header } = await findWaiter(calls, name, waiter.revision);
     if (kv === null) break;
     await waitForDelete(calls, kv.key, (header?.revision ?? 0) + 1);
   }
-  const own = await calls.range({ key: waiter.key });
-  return own.kvs[0]?.createRevision === waiter.revision ? own : null;
+  const { key, revision } = waiter;
+  const own = await calls.range({ key });
+  if (own.kvs[0]?.createRevision !== revision) return null;
+  if (own.kvs[0].modRevision === waiter.modRevision) return own;
+  // Another call has claimed the key, and could still withdraw it.
+  const claim = await calls.txn({
+    compare: [isCreatedAt(key, revision)],
+    success: [{ requestPut: { key, ignoreValue: true, ignoreLease: true } }],
+  });
+  return claim.succeeded ? claim : null;
 }
 
 /** Resolves when the current owner leaves the queue, or immediately if there is no owner. */
@@ -205,14 +231,20 @@ async function waitForDelete(
   throw new RequestError("LostWatcher");
 }
 
-/** Deletes the waiter key if it still has the same create revision. */
-export function leave(calls: RecipeCalls, waiter: Pick<Waiter, "key" | "revision">): Promise<void> {
-  return calls.withdraw(leaving(waiter));
-}
-
-export function leaving({ key, revision }: Pick<Waiter, "key" | "revision">): Init<pb.TxnRequest> {
-  return {
-    compare: [isCreatedAt(key, revision)],
+/** Deletes the waiter key, unless another call has claimed it. */
+export function leave(
+  calls: RecipeCalls,
+  { key, modRevision }: Pick<Waiter, "key" | "modRevision">,
+): Promise<void> {
+  return calls.withdraw({
+    compare: [
+      {
+        key,
+        target: pb.CompareTarget.MOD,
+        result: pb.CompareResult.EQUAL,
+        modRevision: BigInt(modRevision),
+      },
+    ],
     success: [{ requestDeleteRange: { key } }],
-  };
+  });
 }

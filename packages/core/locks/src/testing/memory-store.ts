@@ -103,18 +103,21 @@ export class MemoryStore {
     return { ...pb.createDeleteRangeResponse(), header: this.#header };
   }
 
-  /** Every comparison is treated as an equality test on the create revision. */
+  /** Every comparison is treated as an equality test on the create or mod revision. */
   #txn({ compare = [], success = [], failure = [] }: Init<pb.TxnRequest>): pb.TxnResponse {
-    const succeeded = compare.every(
-      ({ key, createRevision }) =>
-        BigInt(this.get(text(key))?.createRevision ?? 0) === createRevision,
-    );
+    const succeeded = compare.every(({ key, target, createRevision, modRevision }) => {
+      const kv = this.get(text(key));
+      return target === pb.CompareTarget.MOD
+        ? BigInt(kv?.modRevision ?? 0) === modRevision
+        : BigInt(kv?.createRevision ?? 0) === createRevision;
+    });
     const responses = (succeeded ? success : failure).map((operation) => {
       const { requestPut: put, requestRange, requestDeleteRange } = operation;
       const response = pb.createResponseOp();
       if (put) {
         const key = text(put.key);
-        this.put(key, text(put.value), put.ignoreLease ? this.get(key)!.lease : put.lease);
+        const { value } = put.ignoreValue ? this.get(key)! : put;
+        this.put(key, text(value), put.ignoreLease ? this.get(key)!.lease : put.lease);
       }
       if (requestRange) response.responseRange = this.#range(requestRange);
       if (requestDeleteRange) response.responseDeleteRange = this.#deleteRange(requestDeleteRange);
