@@ -67,8 +67,10 @@ export class StateMaintenance implements Maintenance {
   }
 
   defragment(): Promise<void> {
-    const { disk, environment, relief } = this.#options;
-    return defragment(disk, environment).finally(startDefragRelief(relief));
+    const { background, disk, environment, relief } = this.#options;
+    return defragment(disk, environment)
+      .finally(startDefragRelief(relief))
+      .finally(background.pacing.suspend());
   }
 
   whenCompacted(revision: number, done: () => void): void {

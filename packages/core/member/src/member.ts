@@ -287,6 +287,11 @@ export class Member {
     return this.#parts.releases.mayHaveGoBefore37;
   }
 
+  /** See `PeerReleases.allClaimLockKeys`. */
+  get peersClaimLockKeys(): boolean {
+    return this.#parts.releases.allClaimLockKeys;
+  }
+
   /** The last entry in the log, committed or not. */
   get lastEntry(): { readonly index: number; readonly term: number } {
     const { lastIndex, lastTerm } = this.#parts.node;

@@ -387,6 +387,7 @@ function createRequests(
   });
   const leases = new LeaseForwarding({
     ...way,
+    leaderUrls: () => store.members.get(leadership.likelyLeaderId)?.peerUrls ?? null,
     requests,
     lessor: () => store.lessor,
     isSoleLeader: () => reads.canReadNow,

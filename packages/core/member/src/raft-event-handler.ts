@@ -8,6 +8,7 @@ import { RequestError, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import type { MemberMetrics } from "./common/member-metrics.ts";
 import { promoteLessor } from "./leases/lease-promotion.ts";
+import type { ApplyBacklog } from "./log/apply-queue.ts";
 import { goDuration } from "./log/apply-timing.ts";
 import type { EffectLoopEvents } from "./log/effect-loop.ts";
 import type { MemberParts } from "./parts.ts";
@@ -36,6 +37,13 @@ export class RaftEventHandler implements EffectLoopEvents {
   }
 
   // Entries ----------------------------------------------------------------------------------
+
+  admit(entry: raftpb.Entry, backlog: ApplyBacklog): boolean {
+    const { background, store } = this.#parts;
+    // After a restart, the log starts with entries that the store already has.
+    if (entry.Index <= store.appliedIndex) return true;
+    return background.pacing.admit(entry.Data?.length ?? 0, backlog);
+  }
 
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void {
     const { appliedLog, applyTiming, duties, leadership, logger, loop, background, waiters } =

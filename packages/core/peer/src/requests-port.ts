@@ -23,6 +23,8 @@ export interface PeerVersions {
    * Whether a Kvorum member applies v2 API requests. The first Kvorum release does not apply them.
    */
   readonly appliesV2?: boolean;
+  /** Whether the member's Lock and Campaign calls claim an existing waiter key by writing it. */
+  readonly claimsLockKeys?: boolean;
 }
 
 export interface PeerHash {
@@ -164,4 +166,7 @@ export interface PeerServices {
 }
 
 /** The implementation and version that a member runs. */
-export type PeerRelease = Pick<PeerVersions, "server" | "isKvorum" | "appliesV2">;
+export type PeerRelease = Pick<
+  PeerVersions,
+  "server" | "isKvorum" | "appliesV2" | "claimsLockKeys"
+>;

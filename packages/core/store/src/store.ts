@@ -424,6 +424,11 @@ export class Store {
     return this.#compactor.isDue;
   }
 
+  /** Whether that compaction is waiting for a reader of those revisions. */
+  get isCompactionHeld(): boolean {
+    return this.#compactor.isHeld;
+  }
+
   /**
    * The revision of the last compaction that has finished deleting records. A physical compaction
    * request waits until this value reaches the requested revision.

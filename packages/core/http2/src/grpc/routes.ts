@@ -38,6 +38,8 @@ export interface CallContext {
    * so from then on it treats both as a cancellation.
    */
   markDeferred?(): void;
+  /** If true, the request must not start, but the caller needs the result if it has already started. */
+  readonly isAbandoned?: boolean;
 }
 
 export type CancelReason = "canceled" | "deadline" | "closed";
@@ -107,6 +109,11 @@ export interface StreamCall extends CallContext {
    * many more such messages before it yields to the event loop.
    */
   markMessageCheap?(): void;
+  /**
+   * Resets a bidirectional stream with REFUSED_STREAM, which lets gRPC retry it transparently. Does
+   * nothing for other calls, or if a response has been sent.
+   */
+  refuse?(): void;
   /** Pauses both message delivery and the replenishment of the flow-control window. */
   pauseReading(): void;
   resumeReading(): void;

@@ -493,6 +493,13 @@ export class ServerCall
     this.releaseSlot();
   }
 
+  refuse(): void {
+    if (!this.isOpen || !this.route.isBidi || this.#headersSent) return;
+    this.#finish(GrpcStatus.Unavailable);
+    this.#http.resetStream(this, ErrorCode.REFUSED_STREAM);
+    this.releaseSlot();
+  }
+
   /**
    * Sends a failure status, or resets the stream if a message is incomplete. Trailers would end the
    * stream normally in the middle of that message.

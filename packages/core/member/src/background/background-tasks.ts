@@ -22,6 +22,7 @@ import { CompactionJobs } from "./compaction-jobs.ts";
 import type { IndexCheckpoints } from "./index-checkpoints.ts";
 import { KeyspaceCleaning } from "./keyspace-cleaning.ts";
 import { RecordScrub } from "./record-scrub.ts";
+import { ReplayPacing } from "./replay-pacing.ts";
 
 export interface BackgroundTasksOptions {
   readonly disk: Disk;
@@ -44,6 +45,7 @@ export class BackgroundTasks {
   readonly commits: BackendCommits;
   readonly catchUp: CatchUp;
   readonly compactions: CompactionJobs;
+  readonly pacing: ReplayPacing;
   readonly snapshots: Snapshots;
   readonly #keyspaceCleaning: KeyspaceCleaning;
   readonly #scrub: RecordScrub;
@@ -101,6 +103,13 @@ export class BackgroundTasks {
       logger,
       commit: () => this.commits.commitNow(),
     });
+    this.pacing = new ReplayPacing({
+      store,
+      backend: disk.backend,
+      compactions: this.compactions,
+      timers,
+      guarded,
+    });
     this.#keyspaceCleaning = new KeyspaceCleaning({
       keyspace: store.keyspace,
       timers,
@@ -147,6 +156,7 @@ export class BackgroundTasks {
     this.catchUp.stop();
     this.#scrub.stop();
     this.compactions.stop();
+    this.pacing.stop();
     this.#keyspaceCleaning.stop();
     this.snapshots.stop();
   }

@@ -33,6 +33,8 @@ export interface CompactionJobsOptions {
 }
 
 export class CompactionJobs {
+  /** While true, batches run without a delay, because applying is waiting for them. */
+  isUrgent = false;
   readonly #options: CompactionJobsOptions;
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -57,7 +59,9 @@ export class CompactionJobs {
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     // A large store would otherwise spend half of its compaction sleeping.
     const elapsedMs = store.isLarge ? clock.monotonicMs() - this.#batchStartedMs : 0;
-    this.#scheduleBatch(Math.max(0, settings.compactionSleepIntervalMs - elapsedMs));
+    this.#scheduleBatch(
+      this.isUrgent ? 0 : Math.max(0, settings.compactionSleepIntervalMs - elapsedMs),
+    );
   }
 
   /**

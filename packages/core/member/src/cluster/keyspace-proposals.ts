@@ -8,7 +8,7 @@ import {
   memberIdText,
 } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import type { KeyspaceSettled, KeyspaceWriting } from "../common/interfaces.ts";
+import type { KeyspaceSettled, KeyspaceWriting, RequestOrigin } from "../common/interfaces.ts";
 import { MAX_KEYSPACE_ENTRY_BYTES } from "../common/limits.ts";
 import type { Proposer } from "../log/proposer.ts";
 import { requestIdOf } from "../log/request-ids.ts";
@@ -31,7 +31,12 @@ export class KeyspaceProposals implements KeyspaceWriting {
     this.#options = options;
   }
 
-  propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted = () => true): void {
+  propose(
+    request: KeyspaceRequest,
+    settled: KeyspaceSettled,
+    isWanted = () => true,
+    origin?: RequestOrigin,
+  ): void {
     if (!isInItsArea(request)) {
       // Deny the request, because the v2 store also holds the membership and the cluster version.
       settled(new RequestError("PermissionDenied"), null);
@@ -49,6 +54,7 @@ export class KeyspaceProposals implements KeyspaceWriting {
     this.#options.proposer.proposeEntry(
       (id) => encodeKeyspaceRequest(requestIdOf(id), request),
       {
+        origin,
         get isWanted() {
           return isWanted();
         },

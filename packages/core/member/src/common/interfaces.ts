@@ -14,17 +14,19 @@ import type {
   ReconfigurationView,
 } from "@kvorum/store";
 
-/** The client call that a request belongs to. The member only passes it to a RedirectFilter. */
+/** The client call that a request belongs to. */
 export interface RequestOrigin {
   metadata(name: string): string | undefined;
+  /** Called, possibly repeatedly, while the request is held. See `CallContext.markDeferred`. */
+  markDeferred?(): void;
 }
 
 /** Selects the requests whose clients will retry on another member. */
 export type RedirectFilter = (origin: RequestOrigin) => boolean;
 
 /**
- * - `busy`: the member is installing a snapshot, is far behind the leader's log, or falls behind
- *   because it is defragmenting.
+ * - `busy`: the member is installing a snapshot, is far behind the leader's log, has a stalled disk,
+ *   or falls behind because it is defragmenting.
  * - `isolated`: it has been out of contact with a leader for longer than a normal election.
  * - `lost`: it has been isolated for three election timeouts.
  */
@@ -70,7 +72,12 @@ export interface Proposing {
 /** Writes of the v2 API. */
 export interface KeyspaceWriting {
   /** Calls `settled` once. A request canceled while waiting for a leader is not proposed. */
-  propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted?: () => boolean): void;
+  propose(
+    request: KeyspaceRequest,
+    settled: KeyspaceSettled,
+    isWanted?: () => boolean,
+    origin?: RequestOrigin,
+  ): void;
 }
 
 /** Receives either the outcome of a v2 request or the error with which the proposal failed. */

@@ -1,13 +1,12 @@
 /**
- * Detects a leader whose disk is much slower than its followers' disks. The symptom is an entry
- * that the followers stored and committed quickly, but that the leader still has not stored. Such a
- * leader applies entries late, which delays its responses and the grants and expiry of all leases,
- * but its heartbeats prevent the election of a healthier member.
+ * Detects a member whose disk is much slower than those of a quorum. The symptom is an entry that the
+ * others stored and committed quickly, but that this member still has not stored. Such a member
+ * applies entries late, although it keeps exchanging heartbeats.
  */
 
 /**
  * How many times longer than the commit the local write must take. If all disks are equally slow,
- * an entry that just misses the leader's sync takes twice as long, and another leader would be no
+ * an entry that just misses the leader's sync takes twice as long, and another member would be no
  * better.
  */
 const MIN_SLOWDOWN = 4;
@@ -26,15 +25,15 @@ export class DiskLag {
   #samples: Sample[] = [];
   #tick = 0;
 
-  /** @param maxTicks - how long a local write may take, however fast the followers are. */
+  /** @param maxTicks - how long a local write may take, however fast the others are. */
   constructor(maxTicks: number) {
     this.#maxTicks = maxTicks;
   }
 
-  /** Call on each tick while this member is the leader, with the log's indexes. */
+  /** Call on each tick, with the log's indexes. */
   isTooLong(log: { last: number; stored: number; committed: number }): boolean {
     const tick = ++this.#tick;
-    this.#samples = this.#samples.filter(({ index }) => index > log.stored);
+    this.#samples = this.#samples.filter(({ index }) => index > log.stored && index <= log.last);
     if (log.last > (this.#samples.at(-1)?.index ?? log.stored)) {
       this.#samples.push({ index: log.last, tick, committedTick: null });
     }
@@ -47,7 +46,6 @@ export class DiskLag {
     return tick - oldest.tick >= Math.max(this.#maxTicks, MIN_SLOWDOWN * commitTicks);
   }
 
-  /** Call when this member is not the leader. */
   reset(): void {
     this.#samples.length = 0;
   }

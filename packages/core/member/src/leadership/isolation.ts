@@ -10,7 +10,7 @@ import type { Logger } from "@kvorum/telemetry";
 import type { IsolationState, IsolationView } from "../common/interfaces.ts";
 
 /** Election timeouts without contact until the member is isolated. A normal election is shorter. */
-const ISOLATED_ELECTIONS = 2;
+export const ISOLATED_ELECTIONS = 2;
 /** Election timeouts of isolation until the leader is considered lost. */
 const LOST_ELECTIONS = 3;
 /** Bounds the work of one tick. */
@@ -21,8 +21,11 @@ export interface ContactSample {
   readonly isInContact: boolean;
   /** The ticks for which read index requests have had no response. */
   readonly unconfirmedTicks: number;
-  /** The ticks for which the local log has lacked a committed entry. */
-  readonly laggingTicks: number;
+  /** The highest index that is known to be committed, and the end of the local log. */
+  readonly committedIndex: number;
+  readonly lastIndex: number;
+  /** Whether the local disk is much slower than those of a quorum. */
+  readonly isDiskStalled: boolean;
   readonly isRestoring: boolean;
 }
 
@@ -32,12 +35,15 @@ export class Isolation implements IsolationView {
   readonly #logger: Pick<Logger, "info" | "warn">;
   readonly #listeners: (() => void)[] = [];
   readonly #waits = new Set<() => void>();
+  /** The committed index at each tick of the last ISOLATED_ELECTIONS, oldest first. */
+  readonly #committedIndexes: number[];
   #silentTicks = 0;
   #defragmentations = 0;
 
   constructor(electionTicks: number, logger: Pick<Logger, "info" | "warn">) {
     this.#electionTicks = electionTicks;
     this.#logger = logger;
+    this.#committedIndexes = new Array<number>(ISOLATED_ELECTIONS * electionTicks).fill(0);
   }
 
   onChange(listener: () => void): void {
@@ -66,12 +72,15 @@ export class Isolation implements IsolationView {
     if (this.state !== "busy") this.#enter("connected", "");
   }
 
-  tick({ isInContact, unconfirmedTicks, laggingTicks, isRestoring }: ContactSample): void {
+  tick(sample: ContactSample): void {
+    const { isInContact, unconfirmedTicks, isDiskStalled, isRestoring } = sample;
+    this.#committedIndexes.push(sample.committedIndex);
+    const isLagging = sample.lastIndex < this.#committedIndexes.shift()!;
     this.#silentTicks = isInContact ? 0 : this.#silentTicks + 1;
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
-      const isLagging = laggingTicks >= ISOLATED_ELECTIONS * this.#electionTicks;
       if (isRestoring) this.#enter("busy", "installing a snapshot");
+      else if (isDiskStalled) this.#enter("busy", "waiting for the local disk");
       else if (isLagging) this.#enter("busy", "catching up with the leader's log");
       else this.#enter(this.#defragmentations > 0 ? "busy" : "connected", "defragmenting");
       return;

@@ -33,6 +33,9 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     get term() {
       return site.term;
     },
+    lastIndex: 0,
+    storedIndex: 0,
+    committedIndex: 0,
     tick: () => calls.ticks++,
     campaign: () => calls.campaigns++,
     status: () => ({ configuration: { voters: site.voters, votersOutgoing: [] } }),
@@ -41,7 +44,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const { log, lines } = recordLog();
   const isActiveSince = (id: bigint, sinceMs: number): boolean =>
     id === 1n || (site.connected.get(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
-  const readIndexes = { unconfirmedTicks: 0, laggingTicks: 0, probe() {}, tick() {} };
+  const readIndexes = { unconfirmedTicks: 0, newestIndex: 0, probe() {}, tick() {} };
   const part = new Leadership({
     id: 1n,
     node: node as unknown as RawNode,
@@ -234,16 +237,4 @@ test("resign() tries the voter with the longest log first, and pauses between at
     assert.deepEqual(targets, expected);
     time.advance(ELECTION_MS);
   }
-});
-
-test("a follower is busy while its log lags by two election timeouts", () => {
-  const { part, readIndexes, time, lead } = leadership();
-  part.start(() => {});
-  lead(2n);
-  const states = [19, 20, 0].map((ticks) => {
-    readIndexes.laggingTicks = ticks;
-    time.advance(HEARTBEAT_MS);
-    return part.isolation.state;
-  });
-  assert.deepEqual(states, ["connected", "busy", "connected"]);
 });

@@ -16,7 +16,7 @@ import type { ReadIndexes } from "../log/read-indexes.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { DiskLag } from "./disk-lag.ts";
 import { ElectionPause } from "./election-pause.ts";
-import { Isolation } from "./isolation.ts";
+import { ISOLATED_ELECTIONS, Isolation } from "./isolation.ts";
 import { Ticker } from "./ticker.ts";
 
 /** How long after startup the first election may still be fast-forwarded. */
@@ -39,7 +39,7 @@ export interface LeadershipOptions {
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run" | "leaderId" | "isVoting">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
-  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "laggingTicks">;
+  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "newestIndex">;
   /** Whether a snapshot is being received or installed. */
   readonly isRestoring: () => boolean;
   readonly clock: Clock;
@@ -57,7 +57,10 @@ export class Leadership implements Leading {
   readonly #options: LeadershipOptions;
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
+  /** A slow disk first makes a leader hand over, and later makes a follower redirect its clients. */
   readonly #diskLag: DiskLag;
+  readonly #diskStall: DiskLag;
+  #lastLeaderId = 0n;
   /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
   #nextHandoverMs = Number.NEGATIVE_INFINITY;
@@ -86,6 +89,7 @@ export class Leadership implements Leading {
     this.#pause = new ElectionPause(MAX_PAUSED_ELECTIONS * electionTicks);
     this.isolation = new Isolation(electionTicks, options.logger);
     this.#diskLag = new DiskLag(electionTicks);
+    this.#diskStall = new DiskLag(ISOLATED_ELECTIONS * electionTicks);
     this.#ticker = new Ticker({
       clock,
       timers,
@@ -97,13 +101,7 @@ export class Leadership implements Leading {
         if (isInContact) this.#leaderContactMs = this.#previousTickMs;
         this.#previousTickMs = clock.monotonicMs();
         this.#onTick(times);
-        this.isolation.tick({
-          isInContact: isInContact && this.hasLeader,
-          // A leader's reads also wait for its first commit. Raft checks its quorum instead.
-          unconfirmedTicks: this.#isLeader ? 0 : options.readIndexes.unconfirmedTicks,
-          laggingTicks: options.readIndexes.laggingTicks,
-          isRestoring: options.isRestoring(),
-        });
+        this.#watchIsolation(isInContact && this.hasLeader);
       },
     });
     this.configurationChanged();
@@ -115,6 +113,16 @@ export class Leadership implements Leading {
 
   get hasLeader(): boolean {
     return this.#options.loop.leaderId !== 0n;
+  }
+
+  /**
+   * The leader, or the last one until it is considered lost. Under packet loss, heartbeats can stall
+   * while other connections still reach the leader. 0 if there is none.
+   */
+  get likelyLeaderId(): bigint {
+    return (
+      this.#options.loop.leaderId || (this.isolation.state === "lost" ? 0n : this.#lastLeaderId)
+    );
   }
 
   get isLearner(): boolean {
@@ -173,11 +181,14 @@ export class Leadership implements Leading {
   /**
    * Call on each tick. A follower may receive heartbeats although its own messages are lost, so it
    * requests a read index regularly while it waits for the leader, and until it gets a response.
+   * It does the same while it is behind, to measure by how much.
    */
   probeLeader(hasPendingRequests: boolean, nowMs: number): void {
-    const { readIndexes } = this.#options;
+    const { node, readIndexes } = this.#options;
     if (this.#isLeader || !this.hasLeader) return;
-    if (!hasPendingRequests && readIndexes.unconfirmedTicks === 0) this.#ticksSinceProbe = 0;
+    const isBehind = node.lastIndex < readIndexes.newestIndex;
+    if (!hasPendingRequests && !isBehind && readIndexes.unconfirmedTicks === 0)
+      this.#ticksSinceProbe = 0;
     else if (++this.#ticksSinceProbe % PROBE_TICKS === 0) readIndexes.probe(nowMs);
   }
 
@@ -201,6 +212,7 @@ export class Leadership implements Leading {
     this.#isLeader = leaderId === id;
     if (this.#isLeader && !wasLeader) this.#leadingSinceMs = nowMs;
     if (leaderId !== 0n) {
+      this.#lastLeaderId = this.#isLeader ? 0n : leaderId;
       metrics.leaderChanges.increment();
       this.#elected = { term: node.term, atMs: nowMs };
       this.isolation.leaderFound();
@@ -250,6 +262,22 @@ export class Leadership implements Leading {
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
+  }
+
+  #watchIsolation(isInContact: boolean): void {
+    const { node, readIndexes, isRestoring } = this.#options;
+    const { lastIndex: last, storedIndex: stored } = node;
+    // A heartbeat reports the commit index only as far as this member has stored the log.
+    const committed = Math.max(node.committedIndex, readIndexes.newestIndex);
+    this.isolation.tick({
+      isInContact,
+      // A leader's reads also wait for its first commit. Raft checks its quorum instead.
+      unconfirmedTicks: this.#isLeader ? 0 : readIndexes.unconfirmedTicks,
+      committedIndex: committed,
+      lastIndex: last,
+      isDiskStalled: this.#diskStall.isTooLong({ last, stored, committed }) && !this.#isLeader,
+      isRestoring: isRestoring(),
+    });
   }
 
   /** Transfers leadership if the local disk lags while the other members keep committing. */

@@ -34,8 +34,6 @@ import {
 } from "../leadership/leader-forwarding.ts";
 import { RenewalBatcher } from "./renewal-batcher.ts";
 
-/** Maximum number of forwarded batches of each kind in flight. Each occupies a peer connection. */
-const MAX_FORWARDED_BATCHES = 4;
 /** Delay before a renewal is retried after overload, or until its expired lease is revoked. */
 const DEFERRED_RETRY_MS = 100;
 
@@ -81,14 +79,16 @@ export interface LeaseQuery {
 export class LeaseForwarding implements Leases {
   readonly #ports: LeaseForwardingPorts;
   readonly #forwarding: LeaderForwarding;
-  readonly #immediate = this.#batcher(false);
-  readonly #afterApply = this.#batcher(true);
+  readonly #immediate: RenewalBatcher;
+  readonly #afterApply: RenewalBatcher;
   /** Whether the current leader accepts batches; null until it has responded to one. */
   #leaderAcceptsBatches: boolean | null = null;
 
   constructor(ports: LeaseForwardingPorts) {
     this.#ports = ports;
     this.#forwarding = new LeaderForwarding(ports);
+    this.#immediate = this.#batcher(false);
+    this.#afterApply = this.#batcher(true);
   }
 
   get isForwarding(): boolean {
@@ -130,7 +130,8 @@ export class LeaseForwarding implements Leases {
 
   #batcher(waitsForApply: boolean): RenewalBatcher {
     return new RenewalBatcher({
-      maxInFlight: () => (this.#ports.isLeader() ? Infinity : MAX_FORWARDED_BATCHES),
+      timers: this.#ports.timers,
+      isForwarded: () => !this.#ports.isLeader(),
       send: (ids, isWanted) => this.#renewBatch({ ids, waitsForApply }, isWanted),
     });
   }

@@ -1,12 +1,24 @@
-/** Collects concurrent lease renewals into batches, so that they share one round trip. */
+/**
+ * Collects concurrent lease renewals into batches, so that they share one round trip.
+ *
+ * Under packet loss, a TCP connection can stall for seconds while others work. Forwarded renewals
+ * without a result are therefore sent again in an additional batch, and the first result is used.
+ */
 
+import type { TimerHandle, Timers } from "@kvorum/base";
 import { MAX_RENEWAL_BATCH } from "@kvorum/peer";
+
+/** With this many forwarded batches in flight, further renewals wait. Each occupies a connection. */
+const MAX_FORWARDED_BATCHES = 4;
+/** The interval between additional batches. */
+const HEDGE_INTERVAL_MS = 500;
 
 export interface RenewalBatcherOptions {
   /** Renews the leases. Resolves with one result for each ID, in the same order. */
   readonly send: (ids: readonly bigint[], isWanted: () => boolean) => Promise<readonly number[]>;
-  /** The number of batches in flight at which further renewals wait and join a later batch. */
-  readonly maxInFlight: () => number;
+  /** Whether batches go to another member. */
+  readonly isForwarded: () => boolean;
+  readonly timers: Timers;
 }
 
 interface Renewal {
@@ -16,10 +28,16 @@ interface Renewal {
   readonly reject: (error: unknown) => void;
 }
 
+interface Batch {
+  readonly renewals: readonly Renewal[];
+}
+
 export class RenewalBatcher {
   readonly #options: RenewalBatcherOptions;
   readonly #waiting: Renewal[] = [];
-  #inFlight = 0;
+  /** The batches that were sent and have no result yet, oldest first. */
+  readonly #unsettled = new Set<Batch>();
+  #hedgeTimer: TimerHandle | null = null;
 
   constructor(options: RenewalBatcherOptions) {
     this.#options = options;
@@ -35,21 +53,56 @@ export class RenewalBatcher {
   }
 
   #flush(): void {
-    while (this.#waiting.length > 0 && this.#inFlight < this.#options.maxInFlight()) {
-      void this.#send(this.#waiting.splice(0, MAX_RENEWAL_BATCH));
+    const { isForwarded, timers } = this.#options;
+    const limit = isForwarded() ? MAX_FORWARDED_BATCHES : Infinity;
+    while (this.#waiting.length > 0 && this.#unsettled.size < limit) {
+      void this.#send([this.#nextBatch(MAX_RENEWAL_BATCH)]);
+    }
+    const [oldest] = this.#unsettled;
+    if (oldest === undefined) {
+      this.#hedgeTimer?.cancel();
+      this.#hedgeTimer = null;
+    } else if (isForwarded()) {
+      this.#hedgeTimer ??= timers.after(HEDGE_INTERVAL_MS, () => {
+        this.#hedgeTimer = null;
+        if (this.#unsettled.has(oldest)) this.#hedge();
+        this.#flush();
+      });
     }
   }
 
-  async #send(batch: readonly Renewal[]): Promise<void> {
-    this.#inFlight++;
+  /** Sends as many of the oldest renewals as fit in one request. */
+  #hedge(): void {
+    let capacity = MAX_RENEWAL_BATCH;
+    const batches = [...this.#unsettled].filter(
+      ({ renewals }) => (capacity -= renewals.length) >= 0,
+    );
+    if (capacity > 0 && this.#waiting.length > 0) batches.push(this.#nextBatch(capacity));
+    void this.#send(batches);
+  }
+
+  #nextBatch(maxCount: number): Batch {
+    const batch = { renewals: this.#waiting.splice(0, maxCount) };
+    this.#unsettled.add(batch);
+    return batch;
+  }
+
+  async #send(batches: readonly Batch[]): Promise<void> {
+    const renewals = batches.flatMap((batch) => batch.renewals);
+    const isWanted = (): boolean =>
+      batches.some(
+        (batch) => this.#unsettled.has(batch) && batch.renewals.some((one) => one.isWanted()),
+      );
     try {
-      const ids = batch.map(({ id }) => id);
-      const results = await this.#options.send(ids, () => batch.some(({ isWanted }) => isWanted()));
-      for (const [index, { resolve }] of batch.entries()) resolve(results[index]!);
+      const results = await this.#options.send(
+        renewals.map(({ id }) => id),
+        isWanted,
+      );
+      for (const [index, { resolve }] of renewals.entries()) resolve(results[index]!);
     } catch (error) {
-      for (const { reject } of batch) reject(error);
+      for (const { reject } of renewals) reject(error);
     }
-    this.#inFlight--;
+    for (const batch of batches) this.#unsettled.delete(batch);
     this.#flush();
   }
 }

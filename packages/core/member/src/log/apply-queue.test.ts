@@ -59,6 +59,7 @@ function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: n
   });
   queue.attach({
     applied: (_outcome, { Index }) => void log.push(`applied ${Index}`),
+    admit: () => true,
     batchApplied: () => {},
   });
   const taken = (): string[] => log.splice(0);

@@ -4,19 +4,29 @@
  *
  * Applying is time-sliced. When a slice expires, the remaining entries and the rest of a long entry
  * (`Store.startApply`) are applied in later event-loop iterations. Reads between slices see what
- * has been applied so far. The first run applies everything without yielding, because no client is
- * served yet.
+ * has been applied so far. The first run has no time limit, because no client is served yet.
  */
 
 import { assert, type Clock, type Scheduler } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
-import type { RawNode } from "@kvorum/raft";
+import { payloadSizeBytes, type RawNode } from "@kvorum/raft";
 import type { ApplyOutcome, Store } from "@kvorum/store";
 import type { EntryTimes } from "../common/entry-times.ts";
 import { ApplySlice } from "./apply-slice.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 
+/** The committed entries that have not been applied. */
+export interface ApplyBacklog {
+  /** Includes the entries that the leader has not sent yet. */
+  readonly unappliedCount: number;
+  /** The size of the entries that are ready to be applied. */
+  readonly queuedBytes: number;
+  resume(): void;
+}
+
 export interface ApplyEvents {
+  /** Called before each entry. If it returns false, applying pauses until `backlog.resume`. */
+  admit(entry: raftpb.Entry, backlog: ApplyBacklog): boolean;
   /** Called after each entry is applied, before its waiter is settled. */
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void;
   /**
@@ -40,7 +50,10 @@ export interface ApplyQueueOptions {
   readonly run: (turn: () => void) => void;
 }
 
-export class ApplyQueue {
+export class ApplyQueue implements ApplyBacklog {
+  queuedBytes = 0;
+  isPaused = false;
+  #committedIndex = 0;
   readonly #options: ApplyQueueOptions;
   readonly #slice: ApplySlice;
   /** Set by `attach`, before the first entry. */
@@ -90,12 +103,27 @@ export class ApplyQueue {
     return this.#isEntryStarted;
   }
 
+  get unappliedCount(): number {
+    return this.#committedIndex - this.#appliedIndex;
+  }
+
+  /** Records that the cluster has committed the entries up to `index`. */
+  expect(index: number): void {
+    if (index > this.#committedIndex) this.#committedIndex = index;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.#options.scheduler.run("apply", this.#task);
+  }
+
   /**
    * Queues a MsgStorageApply from raft. Its responses are passed back to raft once all of its
    * entries are applied.
    */
   add(message: raftpb.Message): void {
     this.#waiting.push(message);
+    this.queuedBytes += payloadSizeBytes(message.entries);
     if (this.#waiting.length > 1) return;
     if (this.#isFirstRun) {
       this.#apply(Number.POSITIVE_INFINITY);
@@ -131,7 +159,7 @@ export class ApplyQueue {
     this.#options.scheduler.cancel(this.#task);
   }
 
-  /** Applies waiting entries until the deadline. Returns true if some remain. */
+  /** Applies waiting entries until the deadline. Returns true if another slice is needed. */
   #apply(deadlineMs: number): boolean {
     const { clock, entryTimes, node, store } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -150,11 +178,13 @@ export class ApplyQueue {
       }
       const entry = entries[this.#position]!;
       const shouldYield = this.#slice.shouldYieldBefore(entry.Data?.length ?? 0);
-      if (shouldYield || !this.#applyEntry(entry, nowMs)) break;
+      if (shouldYield) break;
+      this.isPaused = !this.#isEntryStarted && !this.#events.admit(entry, this);
+      if (this.isPaused || !this.#applyEntry(entry, nowMs)) break;
     }
     watchHub.release();
     this.#events.batchApplied(clock.monotonicMs() - nowMs);
-    if (this.#waiting.length > 0) return true;
+    if (this.#waiting.length > 0) return !this.isPaused;
     for (const action of this.#whenEmpty.splice(0)) action();
     return false;
   }
@@ -174,6 +204,7 @@ export class ApplyQueue {
     this.#isEntryStarted = outcome === null;
     if (outcome === null) return false;
     this.#position++;
+    this.queuedBytes -= entry.Data?.length ?? 0;
     this.#appliedIndex = entry.Index;
     if (outcome.confChange !== null) {
       this.#changesCount++;

@@ -139,6 +139,7 @@ export class EffectLoop {
     this.#entryTimes = options.entryTimes ?? null;
     this.#lastHardState = options.hardState;
     this.#committedIndex = options.hardState.commit;
+    this.#applying.expect(this.#committedIndex);
   }
 
   /**
@@ -190,8 +191,8 @@ export class EffectLoop {
   get isBusy(): boolean {
     return (
       this.#isSyncing ||
-      this.#heldAppends !== null ||
-      !this.#applying.isEmpty ||
+      // Paused entries are left to the next startup.
+      (!this.#applying.isPaused && (this.#heldAppends !== null || !this.#applying.isEmpty)) ||
       this.#awaitingSync.length > 0 ||
       // Ignore proposals that are waiting for a leader, because a leader may never be elected.
       this.#queue.isReady
@@ -250,6 +251,7 @@ export class EffectLoop {
     this.run(() => {
       for (const message of messages) {
         this.#queue.contact.received(message.from);
+        if (message.type === MessageType.MsgApp) this.#applying.expect(message.commit);
         if (message.type === MessageType.MsgProp && this.#queue.hold(message)) continue;
         const rejected = rejectedIds(message);
         if (rejected.length > 0) this.#events.rejected(rejected);

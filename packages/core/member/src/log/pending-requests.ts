@@ -51,6 +51,11 @@ export class PendingRequests {
     return pending !== undefined && pending.waiter.isWanted !== false;
   }
 
+  /** Reports to the caller that its proposal is being held. */
+  markDeferred(idLow: number): void {
+    this.#pending.get(idLow)?.waiter.origin?.markDeferred?.();
+  }
+
   /** Removes a proposal that raft rejected and returns its waiter. */
   withdraw(idLow: number): Waiter | null {
     return this.#pending.take(idLow)?.waiter ?? null;

@@ -55,8 +55,6 @@ export class RaftInbox {
   #changes: { readonly change: raftpb.ConfChange; readonly isWanted: () => boolean }[] = [];
   #forwarded: Forwarded[] = [];
   #forwardedBytes = 0;
-  /** Whether any proposal has been queued for more than one iteration. */
-  #hasWaited = false;
 
   constructor(options: RaftInboxOptions) {
     this.#options = options;
@@ -125,12 +123,11 @@ export class RaftInbox {
    */
   propose(): void {
     if (this.isEmpty) return;
+    this.#dropUnwanted();
     if (!this.isOpen) {
-      this.#hasWaited = true;
-      this.#dropUnwanted();
+      for (const id of this.#ids) this.#proposals.markDeferred(id);
       return;
     }
-    if (this.#hasWaited) this.#dropUnwanted();
     for (const forwarded of this.#forwarded.splice(0)) {
       if (this.#isBlockedChange(forwarded.message)) {
         this.#forwarded.push(forwarded);
@@ -155,7 +152,6 @@ export class RaftInbox {
     while (this.#changes.length > 0 && !this.#node.hasPendingChange) {
       this.#node.proposeConfChange(this.#changes.shift()!.change);
     }
-    this.#hasWaited = !this.isEmpty;
   }
 
   /** Withdraws the selected entries and fails them with Redirected. Raft has not seen them. */
@@ -184,8 +180,10 @@ export class RaftInbox {
 
   /** Drops canceled and timed-out proposals, since their clients may have retried. */
   #dropUnwanted(): void {
-    const oldestMs = this.#clock.monotonicMs() - FORWARDED_WAIT_MS;
-    while (this.#forwarded.length > 0 && this.#forwarded[0]!.sinceMs <= oldestMs) {
+    while (
+      this.#forwarded.length > 0 &&
+      this.#forwarded[0]!.sinceMs <= this.#clock.monotonicMs() - FORWARDED_WAIT_MS
+    ) {
       this.#forwardedBytes -= this.#forwarded.shift()!.bytes;
     }
     this.#changes = this.#changes.filter(({ isWanted }) => isWanted());

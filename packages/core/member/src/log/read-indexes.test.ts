@@ -135,16 +135,3 @@ test("rounds overlap on a slow link, and a response confirms only its own and ea
   assert.deepEqual(log, ["a ok", "b ok"]);
   assert.equal(reads.waitingCount, 1);
 });
-
-test("laggingTicks grows while the log lacks a read index, but not while it follows closely", () => {
-  const { reads, node, requested } = setUp();
-  const tick = (index: number, lastIndex: number): number => {
-    reads.probe(0);
-    reads.startRound(node, 0);
-    reads.confirmed({ index, context: requested.at(-1)! });
-    reads.tick(Object.assign(node, { lastIndex }), 0);
-    return reads.laggingTicks;
-  };
-  assert.deepEqual([tick(100, 1), tick(110, 50), tick(120, 99)], [0, 1, 2]);
-  assert.deepEqual([tick(130, 125), tick(140, 135), tick(150, 145)], [0, 0, 0]);
-});

@@ -50,10 +50,7 @@ export class ReadIndexes {
   #rounds: Round[] = [];
   #unconfirmedTicks = 0;
   readonly #confirmed: Confirmed[] = [];
-  /** The newest read index, and the earlier one for which `#laggingTicks` are counted. */
   #newestIndex = 0;
-  #awaitedIndex = 0;
-  #laggingTicks = 0;
 
   /** @param options.nextContext - returns a unique eight-byte context for each request to raft. */
   constructor(options: { nextContext: () => Uint8Array; timeoutMs: number }) {
@@ -73,9 +70,9 @@ export class ReadIndexes {
     return this.#unconfirmedTicks;
   }
 
-  /** The ticks for which the local log has lacked an entry that a read index showed to be committed. */
-  get laggingTicks(): number {
-    return this.#laggingTicks;
+  /** The last read index that was received. The entries up to it are committed. */
+  get newestIndex(): number {
+    return this.#newestIndex;
   }
 
   /** Whether readers are waiting and no round is in flight. */
@@ -108,10 +105,10 @@ export class ReadIndexes {
   tick(node: RawNode, nowMs: number): void {
     const oldest = nowMs - this.#timeoutMs;
     if (this.#rounds.length > 0) this.#unconfirmedTicks++;
-    if (node.lastIndex < this.#awaitedIndex) this.#laggingTicks++;
-    else {
-      this.#awaitedIndex = this.#newestIndex;
-      this.#laggingTicks = 0;
+    for (const { readers } of [...this.#rounds, ...this.#confirmed]) {
+      for (const { origin, sinceMs } of readers) {
+        if (nowMs - sinceMs >= READ_INDEX_RETRY_MS) origin?.markDeferred?.();
+      }
     }
     while (this.#rounds[0]?.readers.every(({ sinceMs }) => sinceMs < oldest)) {
       failAll(this.#rounds.shift()!.readers, new RequestError("Timeout"));

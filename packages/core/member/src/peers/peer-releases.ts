@@ -36,6 +36,8 @@ export class PeerReleases {
   readonly #recorded: Map<bigint, PeerRelease>;
   /** The peers that have been identified since startup. */
   readonly #identified = new Set<bigint>();
+  /** The identified peers that claim lock keys. Not stored, because it is safe to assume none. */
+  readonly #claiming = new Set<bigint>();
 
   constructor(options: PeerReleasesOptions) {
     this.#options = options;
@@ -90,6 +92,16 @@ export class PeerReleases {
     return version === PLACEHOLDER_VERSION ? this.mayHaveGo : version !== CLUSTER_VERSION;
   }
 
+  /** Whether every peer that can serve clients is known to claim the key of a retried Lock call. */
+  get allClaimLockKeys(): boolean {
+    const { localId, members } = this.#options;
+    return members.list.every((member) => {
+      if (member.id === localId || !hasStarted(member)) return true;
+      this.connected(member.id);
+      return this.#claiming.has(member.id);
+    });
+  }
+
   /** A peer that is known or presumed to have no v2 store, or null if there is none. */
   get peerWithoutV2(): bigint | null {
     const peer = this.#options.members.list.find(({ id }) => {
@@ -111,7 +123,10 @@ export class PeerReleases {
       : null;
   }
 
-  #record(id: bigint, { server, isKvorum = false, appliesV2 = false }: PeerRelease): void {
+  #record(id: bigint, release: PeerRelease): void {
+    const { server, isKvorum = false, appliesV2 = false } = release;
+    if (release.claimsLockKeys) this.#claiming.add(id);
+    else this.#claiming.delete(id);
     const { file, logger, members } = this.#options;
     const last = this.#recorded.get(id);
     const isSame =

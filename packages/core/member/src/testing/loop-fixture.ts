@@ -102,6 +102,8 @@ export function createLoopFixture() {
     asyncStorageWrites: true,
   });
   const readIndexes = new ReadIndexes({ nextContext: () => Uint8Array.of(1), timeoutMs: 7000 });
+  const proposals = new PendingRequests(0);
+  for (const id of [1, 2, 3]) proposals.add(id, { settled() {}, failed() {} }, 0);
   const loop = new EffectLoop({
     node,
     log,
@@ -119,7 +121,7 @@ export function createLoopFixture() {
         installs.push(done);
       },
     },
-    proposals: new PendingRequests(0),
+    proposals,
     readIndexes,
     clock: time,
     timers: time,
@@ -137,6 +139,7 @@ export function createLoopFixture() {
     applied: (_outcome, { Index }) => void trace.push(`apply ${Index}`),
     failed: (error) => void failures.push(error),
     mayChange: () => true,
+    admit: () => true,
     batchApplied: () => {},
     leaderChanged: () => {},
     rejected: () => {},

@@ -19,7 +19,7 @@ import {
   type RenewalBatch,
   type RequestLimits,
 } from "../requests-port.ts";
-import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
+import { APPLIES_V2, CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-response.ts";
 import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
@@ -277,7 +277,13 @@ function readVersions({ headers, body }: HttpResponse): PeerVersions | null {
     server,
     cluster: isDecided(cluster, "not_decided") ? cluster : null,
     storage: isDecided(storage, "unknown") ? storage : null,
-    ...(kind === undefined ? {} : { isKvorum: true, appliesV2: Number(kind) >= APPLIES_V2 }),
+    ...(kind === undefined
+      ? {}
+      : {
+          isKvorum: true,
+          appliesV2: Number(kind) >= APPLIES_V2,
+          claimsLockKeys: Number(kind) >= CLAIMS_LOCK_KEYS,
+        }),
   };
 }
 

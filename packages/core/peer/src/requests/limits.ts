@@ -15,8 +15,11 @@ export const MAX_HASH_REQUEST_BYTES = 4096;
  */
 export const MAX_RESPONSE_BYTES: number = 64 * 1024 * 1024;
 
-/** Maximum connections per address. Additional concurrent requests wait for a free connection. */
-export const MAX_CONNECTIONS_PER_ADDRESS = 16;
+/**
+ * Maximum connections per address. Additional concurrent requests wait for a free connection. Under
+ * packet loss, stalled renewals occupy many of them until they time out.
+ */
+export const MAX_CONNECTIONS_PER_ADDRESS = 64;
 
 /** Maximum idle connections per address, kept for reuse by polls that run every few seconds. */
 export const MAX_IDLE_CONNECTIONS_PER_ADDRESS = 4;

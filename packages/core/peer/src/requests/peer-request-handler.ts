@@ -18,7 +18,7 @@ import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto"
 import type { PeerServices } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
-import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
+import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
 import { encodeLeaseHead } from "./lease-response.ts";
 import { MAX_HASH_REQUEST_BYTES, MAX_LEASE_REQUEST_BYTES } from "./limits.ts";
 import { encodeMemberList } from "./member-list.ts";
@@ -110,7 +110,7 @@ export class PeerRequestHandler {
     const body =
       `{"etcdserver":${jsonString(server)},"etcdcluster":${jsonString(cluster ?? "not_decided")},` +
       `"storage":${jsonString(storage ?? "unknown")}}`;
-    response.setHeader(KVORUM_HEADER, String(APPLIES_V2));
+    response.setHeader(KVORUM_HEADER, String(CLAIMS_LOCK_KEYS));
     respond(response, 200, "application/json", body);
   }
 

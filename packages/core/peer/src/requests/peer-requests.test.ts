@@ -99,6 +99,7 @@ test("versions() distinguishes undecided or missing versions from known ones", a
     ...versions,
     isKvorum: true,
     appliesV2: true,
+    claimsLockKeys: true,
   });
   const raw = await rawRequest(loopback.port, { method: "GET", path: "/version" });
   assert.equal(raw.text, '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}');
@@ -108,6 +109,7 @@ test("versions() distinguishes undecided or missing versions from known ones", a
     ...versions,
     isKvorum: true,
     appliesV2: true,
+    claimsLockKeys: true,
   });
   await using old = await serve((_request, response) =>
     response.end('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}'),

@@ -37,6 +37,7 @@ test("StreamDialer requests both streams with all headers", async (t) => {
       "x-min-cluster-version": "3.0.0",
       "x-etcd-cluster-id": "ba727bc531d249a5",
       "x-peerurls": a.url,
+      "x-kvorum": "3",
       "x-kvorum-accept-commits": "1",
       "x-raft-to": "b2",
     });

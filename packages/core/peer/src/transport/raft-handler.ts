@@ -9,6 +9,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { readBoundedBody } from "../requests/bounded-body.ts";
+import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "../requests/kvorum-header.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   ACCEPTED_SNAPSHOT_HEADER,
@@ -185,6 +186,7 @@ export class RaftHandler {
       server: headerOf(request, "x-server-version") ?? "",
       isKvorum: takesCommits || peer.snapshotFormat !== null,
       appliesV2: takesCommits,
+      claimsLockKeys: Number(headerOf(request, KVORUM_HEADER.toLowerCase())) >= CLAIMS_LOCK_KEYS,
     };
     peer.attach(kind, socket, takesCommits);
   }

@@ -175,6 +175,10 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     return this.call.metadata(name);
   }
 
+  markDeferred(): void {
+    this.call.markDeferred?.();
+  }
+
   onCancel(callback: (reason: CancelReason) => void): void {
     this.canceled = callback;
     this.call.onCancel((reason) => {
@@ -295,6 +299,12 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
   sendJoined(head: Uint8Array, body: Uint8Array): boolean {
     this.sent(head, body);
     return this.call.sendJoined(head, body);
+  }
+
+  refuse(): void {
+    if (!this.isOpen) return;
+    this.call.refuse?.();
+    if (!this.call.isOpen) this.report(GrpcStatus.Unavailable);
   }
 
   markMessageCheap(): void {

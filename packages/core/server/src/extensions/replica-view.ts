@@ -182,6 +182,11 @@ export class ReplicaView {
     return this.#member.replica.isolation.whenLost(callback);
   }
 
+  /** Removes the key of a lock waiter that this member enqueued. See `Withdrawals.withdraw`. */
+  withdrawWaiter(...withdrawal: Parameters<GrpcMember["withdrawals"]["withdraw"]>): Promise<void> {
+    return this.#member.withdrawals.withdraw(...withdrawal);
+  }
+
   /**
    * Runs `read` on the key store. `read` can fail only if the data is corrupt. Like any other
    * failed read, such a failure stops the member.

@@ -20,6 +20,7 @@ import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
 import { TlsTerminator } from "../tls/terminator.ts";
+import { AbandonedConnections } from "./abandoned-connections.ts";
 import { drainBacklog } from "./backlog.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
@@ -188,10 +189,17 @@ export class ClientListener {
         onSecure: (socket) => this.#takeSecure(socket),
       });
     }
+    const abandoned = new AbandonedConnections(this.#timers);
     this.#held.release(this, (socket) => {
-      const resume = this.#peeked.get(socket);
-      if (resume === undefined) this.#take(socket);
-      else resume();
+      const forget = (): void => void this.#undecided.delete(socket);
+      this.#undecided.add(socket.once("close", forget));
+      abandoned.check(socket, () => {
+        forget();
+        socket.off("close", forget);
+        const resume = this.#peeked.get(socket);
+        if (resume === undefined) this.#take(socket);
+        else resume();
+      });
     });
   }
 

@@ -31,6 +31,7 @@ import { Redirects } from "../services/redirects.ts";
 import { RequestTiming } from "../services/request-timing.ts";
 import { ResponseHeaders } from "../services/response-header.ts";
 import type { ServedMember } from "../services/served-member.ts";
+import { Withdrawals } from "../services/withdrawals.ts";
 
 export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
@@ -80,6 +81,7 @@ export class GrpcMember implements ServedMember {
   readonly heap: HeapBudget;
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
+  readonly withdrawals: Withdrawals;
   readonly #clock: MemberEnvironment["clock"];
   readonly #wrapWaiter: WrapWaiter | null;
 
@@ -133,6 +135,7 @@ export class GrpcMember implements ServedMember {
       random: environment.random,
       count: (kind) => metrics.redirectedCalls.child(kind).increment(),
     });
+    this.withdrawals = new Withdrawals(replica, environment);
     this.#clock = clock;
     this.#wrapWaiter = environment.wrapWaiter ?? null;
   }

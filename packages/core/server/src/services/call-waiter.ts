@@ -41,7 +41,7 @@ export class CallWaiter implements Waiter {
   }
 
   get isWanted(): boolean {
-    return this.#call.isOpen;
+    return this.#call.isOpen && this.#call.isAbandoned !== true;
   }
 
   settled(outcome: ApplyOutcome): void {

@@ -48,6 +48,7 @@ export function registerCluster(
       else failCall(member, call, error);
     });
     call.onCancel(abort);
+    if (!member.hasLeader) call.markDeferred?.();
   };
 
   gated.unary("MemberAdd", etcdserverpb.decodeMemberAddRequest, (request, call) => {

@@ -10,6 +10,7 @@ import { type ErrorCode, GrpcStatus, etcdserverpb as pb, RequestError } from "@k
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls } from "./local-calls.ts";
+import { asksToMove, requiresLeader } from "./redirects.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes } from "./unary.ts";
 
@@ -37,20 +38,17 @@ export class ComposedCalls {
       // Inner calls are never redirected, because an earlier one may have had an effect.
       if (redirects.takes(call, bytes)) return;
       const calls = this.callsOf(call, { waitsForLeader });
+      const code = waitsForLeader ? errorWhenLost(call) : null;
       const work = handle(request, calls).then((response) => call.respond(response));
-      this.settle(
-        call,
-        waitsForLeader
-          ? work.finally(this.failWhenLost(call, calls, "TimeoutDueToConnectionLost"))
-          : work,
-      );
+      this.settle(call, code === null ? work : work.finally(this.failWhenLost(call, calls, code)));
     });
   }
 
   /** Fails a waiting call if this member stays isolated. Returns a function that cancels this. */
   failWhenLost(call: UnaryCall | StreamCall, calls: LocalCalls, code: ErrorCode): () => void {
     return this.#member.redirects.whenLost(() => {
-      failCall(this.#member, call, new RequestError(code));
+      if (code === "Redirected") this.#member.redirects.fail(call);
+      else failCall(this.#member, call, new RequestError(code));
       calls.end("canceled");
     });
   }
@@ -61,7 +59,7 @@ export class ComposedCalls {
       timers: this.#timers,
       waitsForLeader,
       trust,
-      isCutOff: () => this.#member.redirects.isCutOff,
+      member: this.#member,
     });
   }
 
@@ -75,6 +73,13 @@ export class ComposedCalls {
       failCall(this.#member, call, error);
     });
   }
+}
+
+/** The error that ends a Lock or Campaign on an isolated member. Null if it waits, as in etcd. */
+function errorWhenLost(call: CallContext): ErrorCode | null {
+  if (requiresLeader(call)) return "TimeoutDueToConnectionLost";
+  // The retry is safe, because it claims the waiter's key.
+  return asksToMove(call) ? "Redirected" : null;
 }
 
 function statusOf({ status }: LocalCallError | RequestError): number {

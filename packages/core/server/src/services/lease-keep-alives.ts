@@ -81,7 +81,7 @@ export class LeaseKeepAlives {
     if (this.#last === null) this.#first = renewal;
     else this.#last.next = renewal;
     this.#last = renewal;
-    this.#count++;
+    if (++this.#count === 1) this.#trackWait();
     this.#total.count++;
   }
 
@@ -94,6 +94,13 @@ export class LeaseKeepAlives {
     return renewal;
   }
 
+  /** Restarts the wait for the leader. A cut-off member redirects the stream only during this wait. */
+  #trackWait(): void {
+    const { redirects } = this.#member;
+    if (this.#count > 0) redirects.track(this.#call, { isForwarded: true });
+    else redirects.untrack(this.#call);
+  }
+
   #start(bytes: Uint8Array): void {
     if (!this.#member.callers.isTokenPending(this.#call)) {
       this.#renew(bytes);
@@ -101,7 +108,12 @@ export class LeaseKeepAlives {
     }
     const kept = bytes.slice();
     this.#isAwaitingToken = true;
+    const { redirects } = this.#member;
+    // The stream is served as soon as one of its retries finds the token applied.
+    if (redirects.takes(this.#call, null)) return;
+    redirects.track(this.#call);
     this.#member.afterReadIndex((error) => {
+      redirects.untrack(this.#call);
       if (!this.#call.isOpen) return;
       this.#isAwaitingToken = false;
       if (error === null) this.#renew(kept);
@@ -144,11 +156,13 @@ export class LeaseKeepAlives {
   /** Sends the responses that are ready and starts queued requests. */
   #advance(): void {
     const call = this.#call;
+    const count = this.#count;
     while (this.#first?.result != null) {
       const { ID, header, result } = this.#shift();
       if ("error" in result!) this.#fail(result.error);
       else this.#respond(ID, result!.TTL, header);
     }
+    if (this.#count < count) this.#trackWait();
     while (call.isOpen && this.#queued.length > 0 && this.#hasCapacity) {
       this.#start(this.#queued.shift()!);
     }

@@ -64,8 +64,6 @@ export function registerLease(
       failCall(member, call, rejection);
       return;
     }
-    if (member.redirects.takes(call, null)) return;
-    member.redirects.track(call);
     options.leaderMonitor.guard(call, () => {});
     new LeaseKeepAlives(member, call, renewals);
     options.longLived.add(call, () => {});
@@ -75,7 +73,7 @@ export function registerLease(
     "LeaseTimeToLive",
     etcdserverpb.decodeLeaseTimeToLiveRequest,
     (request, call, bytes) => {
-      if (member.redirects.takes(call, bytes)) return;
+      if (member.redirects.isCutOff && member.redirects.takes(call, bytes)) return;
       const caller = member.callers.known(call);
       const { ID, keys } = request;
       // If the lease has many keys, skip this check. Those keys are checked only once, in a
@@ -93,7 +91,7 @@ export function registerLease(
         const message = { head: concatBytes([header, fields]), body: packedKeys };
         respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
       };
-      member.redirects.track(call);
+      member.redirects.track(call, { isForwarded: true });
       member.leases
         .timeToLive({ id: ID, keys }, () => call.isOpen)
         .finally(() => member.redirects.untrack(call))

@@ -7,12 +7,8 @@ export const MAX_LOCAL_QUEUED_BYTES = 512 * 1024;
 /** Delay before retrying a local call that failed because no leader could serve it. */
 export const INNER_RETRY_PAUSE_MS = 100;
 
-/**
- * Maximum number of attempts to remove a waiter from a lock's queue while there is no leader. Each
- * attempt waits for a leader. If all attempts fail, the waiter's key is deleted when its lease
- * expires.
- */
-export const WITHDRAW_ATTEMPTS = 5;
+/** Maximum number of attempts to revoke the lease of a failed call. It otherwise expires. */
+export const REVOKE_ATTEMPTS = 5;
 
 /**
  * TTL of the lease that is granted if a lock or campaign request supplies no lease. This lease is

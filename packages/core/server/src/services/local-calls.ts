@@ -10,8 +10,9 @@ import { assert, type Timers } from "@kvorum/base";
 import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import type { RecipeCalls, WatchStart } from "@kvorum/locks";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import { INNER_RETRY_PAUSE_MS, WITHDRAW_ATTEMPTS } from "./limits.ts";
+import { INNER_RETRY_PAUSE_MS, REVOKE_ATTEMPTS } from "./limits.ts";
 import { LocalCall, LocalCallError, type LocalCallOrigin } from "./local-call.ts";
+import type { ServedMember } from "./served-member.ts";
 
 const KV = "/etcdserverpb.KV";
 /** The metadata that identifies the caller. */
@@ -23,7 +24,7 @@ export interface LocalCallsOptions {
   readonly waitsForLeader: boolean;
   /** Grants every permission to calls from the given peer. */
   readonly trust: (peer: Peer) => void;
-  readonly isCutOff: () => boolean;
+  readonly member: Pick<ServedMember, "nowMs" | "withdrawals">;
 }
 
 export class LocalCalls implements RecipeCalls {
@@ -34,6 +35,7 @@ export class LocalCalls implements RecipeCalls {
   readonly #identity = new Map<string, string>();
   readonly #open = new Set<InnerCall>();
   #ended: RequestError | null = null;
+  #endedMs: number | undefined;
   /** Called when the outer call is canceled. */
   onEnd: () => void = () => {};
 
@@ -50,13 +52,24 @@ export class LocalCalls implements RecipeCalls {
     outer.onCancel((reason) => this.end(reason));
   }
 
-  /** Cancels the calls in progress and rejects new ones. */
+  /**
+   * Cancels the calls in progress and rejects new ones. A transaction that Raft has already seen still
+   * returns its result, so that a key that it created can be withdrawn.
+   */
   end(reason: CancelReason): void {
     this.#ended ??= new RequestError(
       reason === "deadline" ? "ContextDeadlineExceeded" : "ContextCanceled",
     );
-    for (const call of this.#open) call.cancel(reason);
+    this.#endedMs ??= this.#options.member.nowMs;
+    for (const call of this.#open) {
+      if (call.path === `${KV}/Txn`) call.isAbandoned = true;
+      else call.cancel(reason);
+    }
     this.onEnd();
+  }
+
+  throwIfCanceled(): void {
+    if (this.#ended !== null) throw this.#ended;
   }
 
   async range(request: Init<pb.RangeRequest>): Promise<pb.RangeResponse> {
@@ -86,12 +99,12 @@ export class LocalCalls implements RecipeCalls {
     request: Uint8Array,
     decode: (bytes: Uint8Array) => Response,
   ): Promise<Response> {
-    if (this.#ended !== null) throw this.#ended;
+    this.throwIfCanceled();
     return await this.#run(path, request, decode, this.#open);
   }
 
   async *watch(start: WatchStart): AsyncGenerator<pb.WatchResponse, void, void> {
-    if (this.#ended !== null) throw this.#ended;
+    this.throwIfCanceled();
     const call = this.#createCall("/etcdserverpb.Watch/Watch", this.outer.peer);
     this.#open.add(call);
     try {
@@ -101,7 +114,7 @@ export class LocalCalls implements RecipeCalls {
         if (!response.created || response.canceled) yield response;
         if (response.canceled) return;
       }
-      if (this.#ended !== null) throw this.#ended;
+      this.throwIfCanceled();
     } finally {
       this.#open.delete(call);
       call.cancel("canceled");
@@ -109,25 +122,18 @@ export class LocalCalls implements RecipeCalls {
   }
 
   withdraw(request: Init<pb.TxnRequest>): Promise<void> {
-    // The client may retry on another member and acquire the lock with the same key. A deletion that
-    // waits for the partition to heal would then release that lock.
-    if (this.#options.isCutOff()) return Promise.resolve();
-    return this.#undo(`${KV}/Txn`, pb.encodeTxnRequest(request));
+    return this.#options.member.withdrawals.withdraw(request, this.#endedMs);
   }
 
   /**
    * Revokes a lease even if the outer call was canceled. If the revocation fails, the lease is left
    * to expire.
    */
-  revoke(leaseId: bigint): Promise<void> {
+  async revoke(leaseId: bigint): Promise<void> {
     const request = pb.encodeLeaseRevokeRequest({ ID: leaseId });
-    return this.#undo("/etcdserverpb.Lease/LeaseRevoke", request);
-  }
-
-  async #undo(path: string, request: Uint8Array): Promise<void> {
-    for (let attempt = 0; attempt < WITHDRAW_ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < REVOKE_ATTEMPTS; attempt++) {
       try {
-        await this.#run(path, request, () => {}, null);
+        await this.#run("/etcdserverpb.Lease/LeaseRevoke", request, () => {}, null);
         return;
       } catch (error) {
         if (!(error instanceof LocalCallError)) throw error;
@@ -190,9 +196,14 @@ function isRetryable(error: unknown): boolean {
  */
 export class InnerCall extends LocalCall {
   readonly outer: CallContext;
+  isAbandoned = false;
 
   constructor(route: Route, outer: CallContext, origin: LocalCallOrigin) {
     super(route, origin);
     this.outer = outer;
+  }
+
+  override markDeferred(): void {
+    if (this.outer.isOpen) this.outer.markDeferred?.();
   }
 }

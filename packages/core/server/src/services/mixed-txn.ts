@@ -39,6 +39,8 @@ export function proposeMixedTxn(
       }
       member.proposeCall(RequestField.TXN, kept, call, caller);
     }),
+    call,
+    kept,
   );
 }
 

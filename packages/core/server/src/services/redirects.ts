@@ -2,20 +2,27 @@
  * Sends the clients of an isolated member to other members, by failing their calls with an error
  * that they retry. docs/decisions/0017-isolated-members.md.
  *
- * Go's client makes at most 100 attempts, and the other members may be isolated too. Each call is
- * therefore held briefly before it fails, and longer if it keeps returning.
+ * A member cannot know whether a client has another endpoint, but it can see that a request keeps
+ * returning. A member that is only behind then serves the request. A member that is cut off holds it
+ * longer each time, because Go's client makes at most 100 attempts.
  */
 
 import { type Clock, EMPTY_BYTES, type Random, type TimerHandle, type Timers } from "@kvorum/base";
-import type { CallContext, StreamCall, UnaryCall } from "@kvorum/http2";
+import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
 import { errorTable, REDIRECT_METADATA } from "@kvorum/proto";
 import { RetryStreaks } from "./retry-streaks.ts";
 
 /** The minimum hold. It grows with the election timeout, so that 100 attempts outlast an election. */
 const MIN_HOLD_MS = 100;
+/** A member that is behind holds calls for less time, because no election has to be outlasted. */
+const BEHIND_HOLDS = 0.25;
 /** A request that has been returning for this many holds probably has nowhere else to go. */
-const STREAK_HOLDS = 10;
+const STREAK_HOLDS = 5;
+/** A cut-off member holds such a call for this share of the time since its first attempt. */
+const HELD_AGE_SHARE = 0.1;
+/** How many holds a cut-off member waits for the leader's response to a forwarded call. */
+const FORWARDED_HOLDS = 3;
 /** The longest hold of such a call, in normal holds. 100 attempts then last over three minutes. */
 const MAX_HOLDS = 30;
 /** The longest that such a watch stream is served before it is closed again, without jitter. */
@@ -28,6 +35,8 @@ const MIN_SWEPT = 64;
 
 /** An open call that has no effects, or whose client can resume it on another member. */
 export interface MovableCall {
+  /** Whether the call needs only the leader, so that a member that is behind can serve it. */
+  readonly isForwarded?: boolean;
   /** False if the client would resume at a compacted revision unless `prepare` notifies it. */
   readonly isResumable?: () => boolean;
   /** Called just before the call fails. */
@@ -50,6 +59,9 @@ export interface RedirectsOptions {
 }
 
 type Call = UnaryCall | StreamCall;
+type Mode = "serving" | "behind" | "cut off";
+
+const LOGIN_PATH = "/etcdserverpb.Auth/Authenticate";
 
 export class Redirects {
   readonly #options: RedirectsOptions;
@@ -59,7 +71,11 @@ export class Redirects {
   readonly #movable = new Map<Call, MovableCall>();
   /** The pending timers, each with the action to take if the isolation is over first. */
   readonly #timers = new Map<TimerHandle, (() => void) | null>();
-  #isActive = false;
+  /** The calls that this member serves although it is behind. */
+  readonly #admitted = new WeakSet<RequestOrigin>();
+  /** The connections whose login was admitted. Go's client logs in before it opens a stream. */
+  #loggedIn = new WeakSet<Peer>();
+  #mode: Mode = "serving";
   #sweepAt = MIN_SWEPT;
 
   constructor(options: RedirectsOptions) {
@@ -71,11 +87,11 @@ export class Redirects {
 
   /** Whether this member has been out of contact with a leader for longer than a normal election. */
   get isCutOff(): boolean {
-    return this.#isActive && this.#isolation.state !== "busy";
+    return this.#mode === "cut off";
   }
 
   get isLost(): boolean {
-    return this.#isActive && this.#isolation.state === "lost";
+    return this.isCutOff && this.#isolation.state === "lost";
   }
 
   /** Like `IsolationView.whenLost`, for waits that etcd never ends. The flag disables it. */
@@ -94,10 +110,14 @@ export class Redirects {
    * @param request - identifies the attempts of one call. Null if the client retries indefinitely.
    */
   takes(call: Call, request: Uint8Array | null = EMPTY_BYTES): boolean {
-    if (!this.#isActive || !followsRedirects(call)) return false;
-    const longHoldOf = (ageMs: number) => Math.min(ageMs / STREAK_HOLDS, MAX_HOLDS * this.#holdMs);
-    const holdMs = request === null ? this.#holdMs : this.#holdOf(call, request, longHoldOf);
-    this.hold(call, holdMs);
+    if (this.#mode === "serving" || !this.#isSelected(call)) return false;
+    const streakMs = request === null ? 0 : this.#streakMs(call, request, this.#holdOf);
+    if (streakMs > 0 && this.#mode === "behind") {
+      this.#admitted.add(call);
+      if (call.path === LOGIN_PATH) this.#loggedIn.add(call.peer);
+      return false;
+    }
+    this.hold(call, this.#holdOf(streakMs));
     return true;
   }
 
@@ -106,17 +126,29 @@ export class Redirects {
    * and closed at growing intervals.
    */
   takesWatch(call: StreamCall): boolean {
-    if (!this.#isActive || !followsRedirects(call)) return false;
-    const stayMs = this.#holdOf(call, EMPTY_BYTES, (ageMs) => Math.min(ageMs, MAX_STREAM_STAY_MS));
-    if (stayMs === this.#holdMs) this.hold(call);
-    else this.#moveAfter(call, stayMs + this.#jitter(stayMs / 2));
-    return stayMs === this.#holdMs;
+    if (this.#mode === "serving" || !followsRedirects(call)) return false;
+    if (this.#mode === "behind" && this.#loggedIn.has(call.peer)) return false;
+    const stayOf = (streakMs: number) => Math.min(streakMs, MAX_STREAM_STAY_MS);
+    const stayMs = stayOf(this.#streakMs(call, EMPTY_BYTES, stayOf));
+    if (stayMs === 0) this.hold(call);
+    else this.#after(stayMs, () => this.#moveAfter(call, this.#jitter(stayMs / 2)));
+    return stayMs === 0;
   }
 
   /** Fails a call that has had no effect with Redirected, after a delay. */
-  hold(call: Call, holdMs = this.#holdMs): void {
-    const fail = (): void => this.#fail(call);
+  hold(call: Call, holdMs = this.#holdOf(0)): void {
+    const fail = (): void => this.fail(call);
     this.#after(holdMs, fail, fail);
+  }
+
+  /** Like `hold`, without the delay. */
+  fail(call: Call): void {
+    if (call.isOpen) this.#options.count(call.path.slice(call.path.lastIndexOf("/") + 1));
+    // With two endpoints, the logins of Go's client would always go to the other member, and its
+    // streams to this one. gRPC retries a refused stream on the next endpoint without a login.
+    if ("refuse" in call && !asksToMove(call) && call.metadata("token") !== undefined)
+      call.refuse?.();
+    call.fail(errorTable.Redirected.status, errorTable.Redirected.text);
   }
 
   /** Redirects an open call if this member becomes isolated. `untrack` releases it early. */
@@ -127,6 +159,7 @@ export class Redirects {
       this.#sweepAt = 2 * this.#movable.size + MIN_SWEPT;
     }
     this.#movable.set(call, movable);
+    if (this.isCutOff && movable.isForwarded) this.#moveAfter(call, FORWARDED_HOLDS * this.#holdMs);
   }
 
   untrack(call: Call): void {
@@ -135,7 +168,8 @@ export class Redirects {
 
   /** Fails the held calls immediately, and leaves the tracked calls open. */
   release(): void {
-    this.#isActive = false;
+    this.#mode = "serving";
+    this.#loggedIn = new WeakSet();
     this.#streaks.clear();
     const pending = [...this.#timers];
     this.#timers.clear();
@@ -146,26 +180,50 @@ export class Redirects {
   }
 
   #update(): void {
-    if (this.#isolation.state === "connected") this.release();
-    else if (!this.#isActive) {
-      this.#isActive = true;
-      this.#options.replica.redirect(followsRedirects);
-      for (const call of this.#movable.keys())
+    const { state } = this.#isolation;
+    const mode = state === "connected" ? "serving" : state === "busy" ? "behind" : "cut off";
+    if (mode === this.#mode) return;
+    this.release();
+    this.#mode = mode;
+    if (mode === "serving") return;
+    this.#options.replica.redirect(this.#isSelected);
+    for (const [call, { isForwarded }] of this.#movable) {
+      if (this.isCutOff || (!isForwarded && this.#isSelected(call)))
         this.#moveAfter(call, this.#jitter(2 * this.#holdMs));
     }
   }
 
-  #holdOf(call: Call, request: Uint8Array, longHoldOf: (ageMs: number) => number): number {
+  readonly #isSelected: RedirectFilter = (call) =>
+    followsRedirects(call) && (this.isCutOff || !this.#admitted.has(call));
+
+  readonly #holdOf = (streakMs: number): number => {
+    if (this.#mode === "behind") return BEHIND_HOLDS * this.#holdMs;
+    return Math.min(Math.max(this.#holdMs, HELD_AGE_SHARE * streakMs), MAX_HOLDS * this.#holdMs);
+  };
+
+  /**
+   * Records an attempt. Returns the time since the first attempt if the request keeps returning, and
+   * otherwise 0.
+   * @param keptMsOf - computes from that time how long this member keeps the attempt.
+   */
+  #streakMs(call: Call, request: Uint8Array, keptMsOf: (streakMs: number) => number): number {
     // The call must find another member before this one starts to respond with NoLeader.
-    if (this.isCutOff && requiresLeader(call)) return this.#holdMs;
-    return this.#streaks.attempt(call, request, this.#options.clock.monotonicMs(), (ageMs) =>
-      ageMs < STREAK_HOLDS * this.#holdMs ? this.#holdMs : longHoldOf(ageMs),
+    if (this.isCutOff && requiresLeader(call)) return 0;
+    const streakOf = (ageMs: number) => (ageMs < STREAK_HOLDS * this.#holdMs ? 0 : ageMs);
+    const nowMs = this.#options.clock.monotonicMs();
+    return streakOf(
+      this.#streaks.attempt(call, request, nowMs, (ageMs) =>
+        Math.max(this.#holdOf(0), keptMsOf(streakOf(ageMs))),
+      ),
     );
   }
 
   #moveAfter(call: Call, delayMs: number): void {
+    const movable = this.#movable.get(call);
     this.#after(delayMs, () => {
-      if (this.#movable.get(call)?.isResumable?.() !== false) return this.#move(call);
+      // A call that was tracked again has made progress.
+      if (this.#movable.get(call) !== movable) return;
+      if (movable?.isResumable?.() !== false) return this.#move(call);
       const stayMs = requiresLeader(call)
         ? this.#options.electionTimeoutMs / 2
         : UNRESUMABLE_STAY_MS;
@@ -178,12 +236,7 @@ export class Redirects {
     if (movable === undefined) return;
     this.untrack(call);
     movable.prepare?.();
-    this.#fail(call);
-  }
-
-  #fail(call: Call): void {
-    if (call.isOpen) this.#options.count(call.path.slice(call.path.lastIndexOf("/") + 1));
-    call.fail(errorTable.Redirected.status, errorTable.Redirected.text);
+    this.fail(call);
   }
 
   #after(delayMs: number, action: () => void, onRelease: (() => void) | null = null): void {
@@ -207,6 +260,10 @@ function followsRedirects(call: RequestOrigin): boolean {
   return isGo && call.metadata("client-api-version") !== undefined;
 }
 
-function requiresLeader(call: RequestOrigin): boolean {
+export function asksToMove(call: RequestOrigin): boolean {
+  return call.metadata(REDIRECT_METADATA) === "true";
+}
+
+export function requiresLeader(call: RequestOrigin): boolean {
   return call.metadata("hasleader") === "true";
 }

@@ -9,7 +9,9 @@ import type { CallContext } from "@kvorum/http2";
 
 /** The size of each of the two generations of streaks. */
 const MAX_STREAKS = 20_000;
-/** The precision with which deadlines are compared, and the time allowed for a client's backoff. */
+/** The precision with which deadlines are compared. A new call has a later deadline than a retry. */
+const DEADLINE_PRECISION_MS = 100;
+/** The time allowed for a client's backoff and a round trip. */
 const TOLERANCE_MS = 400;
 /** Between two attempts here, each member of a five-member cluster may hold the request once. */
 const HOLDS_PER_CYCLE = 5;
@@ -20,8 +22,8 @@ export class RetryStreaks {
   #older = new Map(this.#recent);
 
   /**
-   * Records an attempt and returns how long to hold it.
-   * @param holdOf - computes that time from the time since the first attempt.
+   * Records an attempt and returns the time since the first attempt.
+   * @param holdOf - computes from that time how long this attempt is held.
    */
   attempt(
     call: CallContext,
@@ -30,7 +32,7 @@ export class RetryStreaks {
     holdOf: (ageMs: number) => number,
   ): number {
     const deadline =
-      call.deadlineMs === null ? "" : Math.round((nowMs + call.deadlineMs) / TOLERANCE_MS);
+      call.deadlineMs === null ? "" : Math.round((nowMs + call.deadlineMs) / DEADLINE_PRECISION_MS);
     const key = `${call.peer.address} ${call.path} ${crc32c(request.subarray(0, COMPARED_BYTES))} ${deadline}`;
     const last = this.#recent.get(key) ?? this.#older.get(key);
     const sinceMs = last !== undefined && nowMs <= last.untilMs ? last.sinceMs : nowMs;
@@ -40,7 +42,7 @@ export class RetryStreaks {
       this.#recent = new Map();
     }
     this.#recent.set(key, { sinceMs, untilMs: nowMs + HOLDS_PER_CYCLE * holdMs + TOLERANCE_MS });
-    return holdMs;
+    return nowMs - sinceMs;
   }
 
   clear(): void {

@@ -14,6 +14,7 @@ import type { ClientRequests } from "./client-requests.ts";
 import type { Redirects } from "./redirects.ts";
 import type { RequestTiming } from "./request-timing.ts";
 import type { ResponseHeaders } from "./response-header.ts";
+import type { Withdrawals } from "./withdrawals.ts";
 
 export interface ServedMember {
   readonly id: bigint;
@@ -21,6 +22,7 @@ export interface ServedMember {
   readonly headers: ResponseHeaders;
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
+  readonly withdrawals: Pick<Withdrawals, "withdraw">;
   readonly timing: RequestTiming;
   /** Serves ranges that are too large for `store.smallRange`. */
   readonly reads: Pick<LargeReads, "serve">;

@@ -16,10 +16,17 @@ import type {
 import type { LargeReadCaller } from "@kvorum/member";
 import { RequestIds } from "@kvorum/member";
 import { PeerLease } from "@kvorum/peer";
-import { type etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
+import { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
 import type { StoreResponse } from "@kvorum/store";
-import { type ApplyOutcome, type Caller, finishSteps, Store, wrapRequest } from "@kvorum/store";
+import {
+  type ApplyOutcome,
+  type Caller,
+  finishSteps,
+  RequestField,
+  Store,
+  wrapRequest,
+} from "@kvorum/store";
 import { LoopHolds, MetricsRegistry } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import { type PasswordAlgorithm, Passwords } from "../auth/passwords.ts";
@@ -67,6 +74,14 @@ export class ServedMemberAlone implements ServedMember {
     random: { below: () => 0 },
     count() {},
   });
+  readonly withdrawals: ServedMember["withdrawals"] = {
+    withdraw: async (request) =>
+      void this.apply(
+        RequestField.TXN,
+        etcdserverpb.encodeTxnRequest(request),
+        this.store.auth.rootCaller,
+      ),
+  };
   readonly isLeader = true;
   readonly expectsLeader = true;
   canReadNow = true;

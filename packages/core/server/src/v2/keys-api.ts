@@ -131,6 +131,12 @@ export class KeysApi {
           else if (outcome !== null) this.#respond(exchange, outcome, request);
         },
         () => isWanted,
+        {
+          metadata: () => undefined,
+          markDeferred() {
+            exchange.respondsAfterHalfClose = false;
+          },
+        },
       );
     } else if (request.isQuorum && !member.canReadNow) {
       member.afterReadIndex((error) =>

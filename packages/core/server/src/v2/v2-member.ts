@@ -1,5 +1,6 @@
 /** The member interface that the v2 API depends on. */
 
+import type { RequestOrigin } from "@kvorum/member";
 import type { RequestError } from "@kvorum/proto";
 import type { KeyspaceOutcome, KeyspaceRequest } from "@kvorum/store";
 import type { RunSliced } from "../services/maintenance.ts";
@@ -39,5 +40,6 @@ export interface V2Member
       ...outcome: [error: RequestError, outcome: null] | [error: null, outcome: KeyspaceOutcome]
     ) => void,
     isWanted?: () => boolean,
+    origin?: RequestOrigin,
   ): void;
 }

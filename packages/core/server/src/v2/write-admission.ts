@@ -26,10 +26,10 @@ export class WriteAdmission {
   }
 
   /** Proposes the request if it is within the limits. Otherwise calls `settled` with the error. */
-  readonly propose: V2Member["proposeKeyspace"] = (request, settled, isWanted) => {
+  readonly propose: V2Member["proposeKeyspace"] = (request, settled, ...caller) => {
     const member = this.#member;
     if (request.method === "DELETE" || request.isRefresh === true) {
-      member.proposeKeyspace(request, settled, isWanted);
+      member.proposeKeyspace(request, settled, ...caller);
       return;
     }
     const { path = "", value = "" } = request;
@@ -49,7 +49,7 @@ export class WriteAdmission {
         this.#pendingBytes -= growthBytes;
         settled(...outcome);
       },
-      isWanted,
+      ...caller,
     );
   };
 

@@ -99,6 +99,11 @@ export class Compactor {
     return this.#job !== null;
   }
 
+  /** Whether a reader still needs revisions that the current job would delete. */
+  get isHeld(): boolean {
+    return this.#job !== null && this.#mvcc.isHeld(this.#job.revision);
+  }
+
   /** Returns the hash stored by the compaction at `revision`, if it is one of the last ten. */
   storedHash(revision: number): StoredHash | undefined {
     return this.#hashes.find((hash) => hash.hashRevision === revision);
@@ -133,7 +138,7 @@ export class Compactor {
   runSlice(maxRevisions: number): boolean {
     const job = this.#job;
     if (job === null) return false;
-    if (this.#mvcc.isHeld(job.revision) || !this.#isPrepared(job)) return true;
+    if (this.isHeld || !this.#isPrepared(job)) return true;
     const isDone = job.deletion?.next(maxRevisions).done ?? this.#scanSlice(job, maxRevisions);
     if (isDone) this.#finish(job);
     return this.#job !== null;

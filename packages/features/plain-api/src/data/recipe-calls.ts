@@ -11,7 +11,14 @@ import { LOCK_RETRY_DELAY_MS } from "../limits.ts";
  *   waiter from the queue.
  */
 export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
+  let canceledMs: number | undefined;
+  waiting.signal.addEventListener("abort", () => {
+    canceledMs = calls.host.clock.monotonicMs();
+  });
   return {
+    throwIfCanceled() {
+      if (calls.caller.sender?.isGone) waiting.throwIfCanceled();
+    },
     txn: (request) => calls.call(kv.txn, request),
     deleteRange: (request) => calls.call(kv.deleteRange, request),
     async range(request) {
@@ -31,13 +38,6 @@ export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
       stream.write(watchMethod.encode({ createRequest }));
       yield* waiting.responses(stream, watchMethod.decode);
     },
-    async withdraw(request) {
-      try {
-        await calls.call(kv.txn, request);
-      } catch (error) {
-        // If this fails, the waiter's key is deleted when its lease expires.
-        if (!(error instanceof Problem)) throw error;
-      }
-    },
+    withdraw: (request) => calls.host.replica.withdrawWaiter(request, canceledMs),
   };
 }

@@ -115,7 +115,7 @@ async function waitForLock(
     waiting.cancel(new Problem("LockBusy", `the lock was not released within ${waitMs / 1000} s`)),
   );
   const unregister = writes.host.replica.whenLeaderLost(() =>
-    // The waiter's key cannot be deleted now. It remains until its lease expires.
+    // The waiter's key remains at least until the member has reconnected.
     waiting.cancel(
       new Problem("NoLeader", "the member lost its leader during the wait", {
         outcome: "may have happened",

@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Isolation } from "./isolation.ts";
+
+test("a follower stays busy while its log lags by more than two election timeouts", () => {
+  const isolation = new Isolation(10, { info() {}, warn() {} });
+  const changes: string[] = [];
+  let index = 0;
+  isolation.onChange(() => changes.push(`${isolation.state} at ${index}`));
+  for (const lagTicks of [20, 21, 20]) {
+    for (let tick = 0; tick < 100; tick++, index++) {
+      isolation.tick({
+        isInContact: true,
+        unconfirmedTicks: 0,
+        committedIndex: index,
+        lastIndex: Math.max(0, index - lagTicks),
+        isDiskStalled: false,
+        isRestoring: false,
+      });
+    }
+  }
+  assert.deepEqual(changes, ["busy at 100", "connected at 200"]);
+});
