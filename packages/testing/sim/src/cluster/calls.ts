@@ -49,7 +49,10 @@ export interface WireOptions {
 
 export type CallMetadata = Readonly<Record<string, string>>;
 
-const PEER: Peer = { address: "simulated:1", tlsCommonName: null };
+/** The message of a stream that the server has reset with REFUSED_STREAM. */
+export const REFUSED = "stream refused";
+
+let connectionsCount = 0;
 
 /**
  * A connection from one client to one member incarnation. Delivery is ordered in both directions.
@@ -57,6 +60,7 @@ const PEER: Peer = { address: "simulated:1", tlsCommonName: null };
 export class ClientConnection {
   readonly #life: ServingIncarnation;
   readonly #wire: WireOptions;
+  readonly #peer: Peer = { address: `simulated:${++connectionsCount}`, tlsCommonName: null };
   #lastRequestMs = 0;
   #lastResponseMs = 0;
   readonly #open = new Set<{ lost(reason: string): void; readonly server: () => ServerCall }>();
@@ -110,7 +114,7 @@ export class ClientConnection {
     };
     this.#open.add(entry);
     const { process } = this.#life;
-    const server = new ServerUnary(process, path, options.timeoutMs, options.metadata, {
+    const server = new ServerUnary(process, this.#peer, path, options.timeoutMs, options.metadata, {
       responded: (message) => this.#back(() => once(() => receiver.responded(message))),
       failed: (error) => this.#back(() => once(() => receiver.failed(error))),
     });
@@ -151,14 +155,21 @@ export class ClientConnection {
     };
     this.#open.add(entry);
     const { process } = this.#life;
-    const server = new ServerStream(process, path, this.#wire.streamWindowBytes, metadata, {
-      message: (message) =>
-        this.#back(() => {
-          this.#there(() => server.taken(message.length));
-          if (isOpen) receiver.message(message);
-        }),
-      ended: (how) => this.#back(() => end(how)),
-    });
+    const server = new ServerStream(
+      process,
+      this.#peer,
+      path,
+      this.#wire.streamWindowBytes,
+      metadata,
+      {
+        message: (message) =>
+          this.#back(() => {
+            this.#there(() => server.taken(message.length));
+            if (isOpen) receiver.message(message);
+          }),
+        ended: (how) => this.#back(() => end(how)),
+      },
+    );
     this.#there(() => {
       if (!server.isOpen) return;
       const route = this.#life.find(path);
@@ -209,7 +220,7 @@ export interface ClientStream {
 abstract class ServerCall {
   readonly path: string;
   readonly deadlineMs: number | null;
-  readonly peer = PEER;
+  readonly peer: Peer;
   isOpen = true;
   protected readonly process: Process;
   readonly #metadata: CallMetadata;
@@ -217,11 +228,13 @@ abstract class ServerCall {
 
   constructor(
     process: Process,
+    peer: Peer,
     path: string,
     deadlineMs: number | null,
     metadata: CallMetadata = {},
   ) {
     this.process = process;
+    this.peer = peer;
     this.#metadata = metadata;
     this.path = path;
     this.deadlineMs = deadlineMs;
@@ -264,12 +277,13 @@ class ServerUnary extends ServerCall implements UnaryCall {
 
   constructor(
     process: Process,
+    peer: Peer,
     path: string,
     timeoutMs: number | null,
     metadata: CallMetadata | undefined,
     client: { responded(message: Uint8Array): void; failed(error: CallFailure): void },
   ) {
-    super(process, path, timeoutMs, metadata);
+    super(process, peer, path, timeoutMs, metadata);
     this.#client = client;
   }
 
@@ -325,6 +339,7 @@ export class ServerStream extends ServerCall implements StreamCall {
     ended(end: { readonly status: number | null; readonly message: string }): void;
   };
   bufferedBytes = 0;
+  #hasSent = false;
   #isBlocked = false;
   #isReading = true;
   readonly #unread: Uint8Array[] = [];
@@ -334,6 +349,7 @@ export class ServerStream extends ServerCall implements StreamCall {
 
   constructor(
     process: Process,
+    peer: Peer,
     path: string,
     windowBytes: number,
     metadata: CallMetadata | undefined,
@@ -342,7 +358,7 @@ export class ServerStream extends ServerCall implements StreamCall {
       ended(end: { readonly status: number | null; readonly message: string }): void;
     },
   ) {
-    super(process, path, null, metadata);
+    super(process, peer, path, null, metadata);
     this.#windowBytes = windowBytes;
     this.#client = client;
   }
@@ -364,11 +380,16 @@ export class ServerStream extends ServerCall implements StreamCall {
   sendJoined(head: Uint8Array, body: Uint8Array): boolean {
     if (!this.isOpen || !this.process.isAlive) return true;
     const message = joined(head, body);
+    this.#hasSent = true;
     this.bufferedBytes += message.length;
     this.#client.message(message);
     if (this.bufferedBytes <= this.#windowBytes) return true;
     this.#isBlocked = true;
     return false;
+  }
+
+  refuse(): void {
+    if (!this.#hasSent) this.fail(GrpcStatus.Unavailable, REFUSED);
   }
 
   pauseReading(): void {

@@ -64,6 +64,7 @@ export class Host {
 class Link {
   isCut = false;
   cloggedUntilMs = 0;
+  appendDelayMs = 0;
   lastDeliveryMs = 0;
   /** The time at which the link last became usable. */
   healedMs = 0;
@@ -76,6 +77,8 @@ export class Network {
   readonly counts = { delivered: 0, lost: 0, doubled: 0, snapshots: 0, snapshotsCut: 0 };
   /** Probability, per thousand, that a snapshot transfer is interrupted. */
   snapshotCutPermille = 0;
+  /** Whether the connection of the next non-Raft request stalls, as TCP does under packet loss. */
+  stallsRequest: () => boolean = () => false;
   /** Called for each message that a member sends. */
   onSend: (message: raftpb.Message) => void = () => {};
   readonly scheduler: Scheduler;
@@ -122,11 +125,17 @@ export class Network {
       if (link.isCut) link.healedMs = this.scheduler.nowMs;
       link.isCut = false;
       link.cloggedUntilMs = 0;
+      link.appendDelayMs = 0;
     }
   }
 
   clog(from: string, to: string, durationMs: number): void {
     this.#link(from, to).cloggedUntilMs = this.scheduler.nowMs + durationMs;
+  }
+
+  /** Simulates a backlog on the stream that carries entries. Other messages overtake them. */
+  delayAppends(from: string, to: string, delayMs: number): void {
+    this.#link(from, to).appendDelayMs = delayMs;
   }
 
   /** Simulates the streams between two hosts breaking and reconnecting. */
@@ -210,7 +219,9 @@ export class Network {
         continue;
       }
       const bytes = raftpb.encodeMessage(message);
-      if (settings.reorders) this.#deliver(from, to, [bytes], sentMs + this.delayMs(), null);
+      if (link.appendDelayMs > 0 && message.type === MessageType.MsgApp) {
+        this.#deliver(from, to, [bytes], sentMs + link.appendDelayMs, null);
+      } else if (settings.reorders) this.#deliver(from, to, [bytes], sentMs + this.delayMs(), null);
       else group.push(bytes);
       // A transport must never duplicate a proposal, because the proposal would be applied twice.
       // The same is true in etcd.

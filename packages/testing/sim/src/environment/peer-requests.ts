@@ -39,7 +39,12 @@ export class SimulatedPeerRequests implements PeerRequests {
 
   versions(urls: readonly string[], limits: RequestLimits): Promise<PeerVersions> {
     return this.#request(urls, limits, (services) =>
-      Promise.resolve({ ...services.versions(), isKvorum: true, appliesV2: true }),
+      Promise.resolve({
+        ...services.versions(),
+        isKvorum: true,
+        appliesV2: true,
+        claimsLockKeys: true,
+      }),
     );
   }
 
@@ -120,6 +125,7 @@ export class SimulatedPeerRequests implements PeerRequests {
         );
         return;
       }
+      if (network.stallsRequest()) return;
       const isLost = (): boolean =>
         network.isCut(this.#host.name, target.name) || network.isCut(target.name, this.#host.name);
       const respond = (action: () => void): void => {

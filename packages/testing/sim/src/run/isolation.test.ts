@@ -9,6 +9,9 @@ import { PUT, RANGE, REQUIRE_LEADER, start } from "../testing/scripted-cluster.t
 
 const GO = { "client-api-version": "3.7", "user-agent": "grpc-go/1.70.0" };
 const REDIRECTED = errorTable.Redirected.text;
+const LOCK = "/v3lockpb.Lock/Lock";
+const lockRequest = (lease: bigint) =>
+  v3lockpb.encodeLockRequest({ name: Uint8Array.of(7), lease });
 
 after(setWalDefaults(65_536));
 
@@ -31,7 +34,7 @@ async function setUp(role: "leader" | "follower" = "follower", changes = {}) {
     },
     watch(metadata: Record<string, string>, progressNotify = false) {
       const result = { progress: [] as number[], isCreated: false, error: "" };
-      const stream = cluster.connect(victim)!.stream(
+      const stream = fixture.connection(victim).stream(
         WATCH_PATH,
         {
           message(bytes) {
@@ -181,34 +184,67 @@ test("an idle watch on a compacted store moves with a revision at which it can r
   assert.equal(foreign.error, "");
 });
 
-test("a Lock fails on an isolated member, which never deletes the key of its retry", async () => {
-  const { leader, victim, isolate, heal, call, run } = await setUp();
-  const lock = (member: typeof leader, lease: bigint) =>
-    call(
-      member,
-      "/v3lockpb.Lock/Lock",
-      v3lockpb.encodeLockRequest({ name: Uint8Array.of(7), lease }),
-      GO,
-    );
+/** Lease 1 holds a lock, and lease 2 is ready to wait for it. */
+async function setUpLock() {
+  const fixture = await setUp();
+  const { leader, call, run } = fixture;
   for (const ID of [1n, 2n])
     call(leader, "Lease/LeaseGrant", pb.encodeLeaseGrantRequest({ ID, TTL: 100 }));
   await run(100);
-  lock(leader, 1n);
+  call(leader, LOCK, lockRequest(1n));
   await run(100);
-  const waiter = lock(victim, 2n);
-  await run(100);
-  isolate();
-  await run(5500);
-  assert.equal(waiter.error, errorTable.TimeoutDueToConnectionLost.text);
-  const retry = lock(leader, 2n);
-  call(leader, "Lease/LeaseRevoke", pb.encodeLeaseRevokeRequest({ ID: 1n }));
-  await run(200);
-  heal();
-  await run(3000);
-  const { key } = v3lockpb.decodeLockResponse(retry.response);
-  const read = call(leader, "KV/Range", pb.encodeRangeRequest({ key }));
-  await run(100);
-  assert.equal(pb.decodeRangeResponse(read.response).kvs.length, 1);
+  return fixture;
+}
+
+for (const [caller, metadata, error] of [
+  ["Go's client", GO, ""],
+  ["a caller that requires a leader", REQUIRE_LEADER, errorTable.TimeoutDueToConnectionLost.text],
+  ["a caller that asks to be moved", { "kvorum-redirect": "true" }, REDIRECTED],
+] as const) {
+  test(`the Lock call of ${caller} ${error ? "fails in" : "outlasts"} a partition`, async () => {
+    const { leader, victim, isolate, heal, call, run } = await setUpLock();
+    const waiter = call(victim, LOCK, lockRequest(2n), metadata);
+    await run(100);
+    isolate();
+    await run(20_000);
+    call(leader, "Lease/LeaseRevoke", pb.encodeLeaseRevokeRequest({ ID: 1n }));
+    heal();
+    await run(3000);
+    assert.deepEqual([waiter.error, waiter.elapsedMs < Infinity], [error, true]);
+    assert.equal(leader.life!.member!.store.lessor.keysCount(2n), error ? 0 : 1);
+  });
+}
+
+for (const isLate of [false, true]) {
+  test(`next to an earlier release, a ${isLate ? "late" : "prompt"} withdrawal is ${isLate ? "dropped" : "applied"}`, async () => {
+    const { cluster, network, leader, victim, run } = await setUpLock();
+    Object.defineProperty(victim.life!.member!.replica, "peersClaimLockKeys", { value: false });
+    const receiver = { responded() {}, failed() {}, lost() {} };
+    const cancel = cluster
+      .connect(victim)!
+      .unary(LOCK, lockRequest(2n), { timeoutMs: null }, receiver);
+    await run(100);
+    if (isLate) network.clog(victim.name, leader.name, 900);
+    cancel();
+    await run(10_000);
+    assert.equal(leader.life!.member!.store.lessor.keysCount(2n), isLate ? 1 : 0);
+  });
+}
+
+test("slow disks on all members cause no redirects", async () => {
+  const { cluster, call, run } = await setUp();
+  const setSyncMs = (syncMs: number) => {
+    for (const [index, { disk }] of cluster.members.entries())
+      disk.settings = { ...disk.settings, slowSyncEvery: 1, slowSyncMs: syncMs * (1 + index / 10) };
+  };
+  const results = [];
+  for (let step = 0; step < 200; step++) {
+    setSyncMs(step < 10 ? 100 : 2500);
+    for (const member of cluster.members)
+      results.push(call(member, "KV/Put", PUT, GO), call(member, "KV/Range", RANGE, GO));
+    await run(200);
+  }
+  assert.equal(results.filter(({ error }) => error === REDIRECTED).length, 0);
 });
 
 for (const membersCount of [3, 5]) {

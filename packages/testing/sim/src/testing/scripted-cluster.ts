@@ -8,6 +8,8 @@ export const REQUIRE_LEADER = { hasleader: "true" };
 export const RANGE = etcdserverpb.encodeRangeRequest({ key: Uint8Array.of(1) });
 export const PUT = etcdserverpb.encodePutRequest({ key: Uint8Array.of(1) });
 
+export type ScriptedCluster = Awaited<ReturnType<typeof start>>;
+
 export async function start(membersCount = 3, changes = {}) {
   const { cluster, scheduler, network } = makeCluster(membersCount, {
     heartbeatIntervalMs: 100,
@@ -24,13 +26,17 @@ export async function start(membersCount = 3, changes = {}) {
   const run = (durationMs: number) => scheduler.run(scheduler.nowMs + durationMs);
   const term = () => Math.max(...cluster.members.map(({ life }) => life?.node?.term ?? 0));
 
+  /** Returns the connection that all scripted calls to the member share. */
+  const connection = (member: typeof leader) =>
+    [...member.connections][0] ?? cluster.connect(member)!;
+
   /** Starts a call. The result is filled in when it completes. */
   function call(member: typeof leader, method: string, request: Uint8Array, metadata = {}) {
     const startMs = scheduler.nowMs;
     const result = { elapsedMs: Infinity, error: "", response: new Uint8Array() as Uint8Array };
     const end = (fields: Partial<typeof result>) =>
       void Object.assign(result, fields, { elapsedMs: scheduler.nowMs - startMs });
-    cluster.connect(member)!.unary(
+    connection(member).unary(
       method.startsWith("/") ? method : `/etcdserverpb.${method}`,
       request,
       { timeoutMs: null, metadata },
@@ -49,5 +55,17 @@ export async function start(membersCount = 3, changes = {}) {
   };
   const reportLeaderDown = (observer: typeof leader) =>
     network.reportDown(observer.host, leader.host.station!);
-  return { cluster, network, leader, followers, run, term, call, put, cut, reportLeaderDown };
+  return {
+    cluster,
+    network,
+    leader,
+    followers,
+    run,
+    term,
+    connection,
+    call,
+    put,
+    cut,
+    reportLeaderDown,
+  };
 }

@@ -1,0 +1,148 @@
+/**
+ * Models how etcd's Go client chooses endpoints and retries: calls go round-robin, a redirected call
+ * is retried up to 100 times, and each new stream is preceded by a login.
+ */
+
+import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
+import { type ClientConnection, type ClientStream, REFUSED } from "../cluster/calls.ts";
+import { WATCH_PATH } from "../cluster/rpc.ts";
+import type { Scheduler } from "../environment/scheduler.ts";
+
+export const ROOT = { name: "root", password: "secret" };
+
+const MAX_ATTEMPTS = 100;
+const BACKOFF_MS = 25;
+/** The delay before a keep-alive stream is reopened, and the interval for sending due renewals. */
+const RENEWAL_RETRY_MS = 500;
+
+interface StreamUser {
+  readonly backoffMs: number;
+  opened(stream: ClientStream): void;
+  message(bytes: Uint8Array): void;
+}
+
+export class GoClient {
+  readonly #scheduler: Scheduler;
+  readonly #connections: readonly ClientConnection[];
+  readonly #hasPassword: boolean;
+  #metadata: Record<string, string> = { "client-api-version": "3.7", "user-agent": "grpc-go/1" };
+  #picksCount = 0;
+
+  constructor(
+    scheduler: Scheduler,
+    connections: readonly ClientConnection[],
+    hasPassword: boolean,
+  ) {
+    this.#scheduler = scheduler;
+    this.#connections = connections;
+    this.#hasPassword = hasPassword;
+  }
+
+  /** Resolves with the response, or with the message of the last error. */
+  async call(
+    method: string,
+    request: Uint8Array,
+    timeoutMs = Infinity,
+  ): Promise<Uint8Array | string> {
+    const path = method.startsWith("/") ? method : `/etcdserverpb.${method}`;
+    const deadlineMs = this.#scheduler.nowMs + timeoutMs;
+    for (let attempt = 1; ; attempt++) {
+      const result = await this.#attempt(path, request, deadlineMs - this.#scheduler.nowMs);
+      if (result !== errorTable.Redirected.text || attempt === MAX_ATTEMPTS) return result;
+      await this.sleep(BACKOFF_MS);
+    }
+  }
+
+  async logIn(): Promise<void> {
+    while (this.#hasPassword) {
+      const result = await this.call("Auth/Authenticate", pb.encodeAuthenticateRequest(ROOT));
+      if (typeof result !== "string") {
+        this.#metadata = { ...this.#metadata, token: pb.decodeAuthenticateResponse(result).token };
+        return;
+      }
+      await this.sleep(BACKOFF_MS);
+    }
+  }
+
+  /** Renews a lease after each third of its TTL, for the rest of the run. */
+  async keepAlive(ID: bigint): Promise<void> {
+    const state = { stream: null as ClientStream | null, dueMs: 0 };
+    const sendIfDue = (): void => {
+      if (this.#scheduler.nowMs >= state.dueMs)
+        state.stream?.send(pb.encodeLeaseKeepAliveRequest({ ID }));
+    };
+    void this.#keepOpen("/etcdserverpb.Lease/LeaseKeepAlive", {
+      backoffMs: RENEWAL_RETRY_MS,
+      opened(stream) {
+        state.stream = stream;
+        sendIfDue();
+      },
+      message: (bytes) => {
+        state.dueMs =
+          this.#scheduler.nowMs + (1000 * pb.decodeLeaseKeepAliveResponse(bytes).TTL) / 3;
+      },
+    });
+    for (;;) {
+      await this.sleep(RENEWAL_RETRY_MS);
+      sendIfDue();
+    }
+  }
+
+  /** Watches a key for the rest of the run. The result holds the revision of the last event. */
+  watch(key: Uint8Array): { readonly revision: number } {
+    const seen = { revision: 0 };
+    void this.#keepOpen(WATCH_PATH, {
+      backoffMs: BACKOFF_MS,
+      opened: (stream) =>
+        stream.send(
+          pb.encodeWatchRequest({ createRequest: { key, startRevision: seen.revision + 1 } }),
+        ),
+      message(bytes) {
+        for (const { kv } of pb.decodeWatchResponse(bytes).events) seen.revision = kv!.modRevision;
+      },
+    });
+    return seen;
+  }
+
+  sleep(durationMs: number): Promise<void> {
+    return new Promise((resolve) => void this.#scheduler.after(durationMs, resolve));
+  }
+
+  async #keepOpen(path: string, { backoffMs, opened, message }: StreamUser): Promise<void> {
+    const run = () =>
+      new Promise<string>((resolve) => {
+        opened(
+          this.#pick().stream(
+            path,
+            { message, ended: (end) => resolve(end.message) },
+            this.#metadata,
+          ),
+        );
+      });
+    for (;;) {
+      await this.logIn();
+      // gRPC itself retries a refused stream once.
+      if ((await run()) === REFUSED) await run();
+      await this.sleep(backoffMs);
+    }
+  }
+
+  #attempt(path: string, request: Uint8Array, leftMs: number): Promise<Uint8Array | string> {
+    const timeoutMs = leftMs === Infinity ? null : Math.max(0, leftMs);
+    return new Promise((resolve) => {
+      if (timeoutMs !== null) this.#scheduler.after(timeoutMs, () => resolve("deadline exceeded"));
+      this.#pick().unary(
+        path,
+        request,
+        { timeoutMs, metadata: this.#metadata },
+        { responded: resolve, failed: ({ message }) => resolve(message), lost: resolve },
+      );
+    });
+  }
+
+  #pick(): ClientConnection {
+    const open = this.#connections.filter(({ life }) => life.isServing);
+    const candidates = open.length > 0 ? open : this.#connections;
+    return candidates[this.#picksCount++ % candidates.length]!;
+  }
+}
