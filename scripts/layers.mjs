@@ -67,7 +67,9 @@ export const layers = {
 
   [COMMAND_KIT]: { imports: core("base", "proto") },
   "tooling/connection": { imports: [...core("base", "net"), "client/transport", COMMAND_KIT] },
-  "tooling/offline": { imports: [...core("base", "proto", "store", "storage"), COMMAND_KIT] },
+  "tooling/offline": {
+    imports: [...core("base", "proto", "store", "storage", "telemetry"), COMMAND_KIT],
+  },
 
   [KUBERNETES_OBJECTS]: { imports: [] },
   "features/kit": { imports: [...wholeCore, ...clients, COMMAND_KIT, "tooling/connection"] },

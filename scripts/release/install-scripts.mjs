@@ -35,8 +35,10 @@ function bundleKoffi(manifest, stage) {
   const stripped = { name, version, license, main: "index.cjs" };
   writeFileSync(join(copy, "package.json"), JSON.stringify(stripped));
   manifest.bundleDependencies = [name];
-  // Kvorum calls the C library only on Linux.
-  const binaries = Object.entries(optionalDependencies).filter(([one]) => one.includes("-linux-"));
+  // Kvorum calls the C library only on Linux and macOS.
+  const binaries = Object.entries(optionalDependencies).filter(([one]) =>
+    /-(linux|darwin)-/.test(one),
+  );
   Object.assign(manifest.optionalDependencies, Object.fromEntries(binaries));
 }
 

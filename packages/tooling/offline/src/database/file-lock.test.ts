@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import {
   closeSync,
+  existsSync,
   linkSync,
-  mkdirSync,
   mkdtempSync,
   openSync,
   readFileSync,
@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, test } from "node:test";
 import { CapturedTerminal } from "@kvorum/command-kit/testing";
 import { lockDatabase } from "./file-lock.ts";
+import { tryFlock } from "./flock.ts";
 
 const hasFlock = spawnSync("flock", ["--version"]).error === undefined;
 const skip = hasFlock ? false : "not on PATH: flock";
@@ -80,22 +81,15 @@ test("lockDatabase() waits for the new file if the file is replaced while it wai
 
 test("lockDatabase() notices that the file was replaced just before it was locked", {
   skip,
-}, async (t) => {
-  // On its first call, this `flock` wrapper simulates a member that replaces the database file just
-  // before the lock is acquired.
+}, async () => {
   const next = join(root, "next");
-  const programs = join(root, "bin");
-  const before = process.env["PATH"]!;
-  mkdirSync(programs);
   writeFileSync(next, "new");
-  const script = `#!/bin/sh\n[ -e '${next}' ] && mv '${next}' '${path}'\nPATH='${before}' exec flock "$@"\n`;
-  writeFileSync(join(programs, "flock"), script, { mode: 0o700 });
-  process.env["PATH"] = `${programs}:${before}`;
-  t.after(() => {
-    process.env["PATH"] = before;
-  });
+  const flock: typeof tryFlock = (descriptor, kind) => {
+    if (existsSync(next)) renameSync(next, path);
+    return tryFlock(descriptor, kind);
+  };
   const terminal = new CapturedTerminal();
-  const lock = await lockDatabase({ path, kind: "exclusive", timeoutNs, terminal });
+  const lock = await lockDatabase({ path, kind: "exclusive", timeoutNs, terminal, flock });
   assert.equal(readFileSync(path, "utf8"), "new");
   assert.equal(lock?.isCurrent(), true);
   lock.release();
@@ -116,5 +110,28 @@ test("invalidateReplaced() zeroes a file only if it has no links left", { skip }
   lock.invalidateReplaced();
   assert.deepEqual(readFileSync(waiting), Buffer.alloc(content.length));
   closeSync(waiting);
+  lock.release();
+});
+
+test("lockDatabase() needs either koffi or the flock command, and fails without both", {
+  skip,
+}, async (t) => {
+  const member = lockedByMember(path);
+  const { PATH } = process.env;
+  t.after(() => Object.assign(process.env, { PATH }));
+  const wanted = { path, kind: "exclusive", timeoutNs, terminal: new CapturedTerminal() } as const;
+  const flock: typeof tryFlock = (descriptor, kind) =>
+    tryFlock(descriptor, kind, new Error("no koffi"));
+  assert.equal(await lockDatabase({ ...wanted, flock }), null);
+
+  process.env["PATH"] = root;
+  assert.equal(await lockDatabase(wanted), null);
+  await assert.rejects(lockDatabase({ ...wanted, flock }), /cannot check .* no koffi.*ENOENT/);
+
+  process.env["PATH"] = PATH;
+  closeSync(member);
+  const lock = await lockDatabase({ ...wanted, flock });
+  assert.ok(lock !== null);
+  assert.equal(await lockDatabase({ ...wanted, kind: "shared" }), null);
   lock.release();
 });

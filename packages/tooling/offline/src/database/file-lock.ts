@@ -1,18 +1,13 @@
 /**
  * Acquires the lock that a Go member holds on its database. Unlike the locks that Kvorum takes on
- * other files, this lock uses `flock`. Node has no API for `flock`, so the system's `flock` command
- * is run on an inherited descriptor. The lock belongs to the open file description and lasts until
- * this process closes the descriptor.
- *
- * If the command is missing, nothing is locked and the operator must ensure that no member is
- * running.
+ * other files, this lock uses `flock`.
  */
 
-import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, statSync, writeSync } from "node:fs";
 import { messageOf } from "@kvorum/base";
 import type { Terminal } from "@kvorum/command-kit";
-import { writeLog } from "@kvorum/command-kit";
+import { CommandError, ExitCode, writeLog } from "@kvorum/command-kit";
+import { type LockKind, tryFlock } from "./flock.ts";
 
 const RETRY_MS = 50;
 const NOTICE_NS = 1_000_000_000n;
@@ -39,12 +34,13 @@ export interface FileLock {
 
 interface Wanted {
   readonly path: string;
-  readonly kind: "shared" | "exclusive";
+  readonly kind: LockKind;
   readonly terminal: Terminal;
   /**
    * Whether a member is running without this lock, as happens briefly during an online `defrag`.
    */
   readonly isMemberRunning?: () => boolean;
+  readonly flock?: typeof tryFlock;
 }
 
 /** Locks the database. Returns null if another process still holds the lock at the timeout. */
@@ -77,15 +73,14 @@ export async function lockDatabase(
 
 /** Reopens the path on every attempt, because online defragmentation replaces the file. */
 function tryLock(wanted: Wanted): FileLock | null {
-  const { path, kind, terminal, isMemberRunning } = wanted;
+  const { path, kind, terminal, isMemberRunning, flock = tryFlock } = wanted;
   const descriptor = openSync(path, kind === "shared" ? "r" : "r+");
   let isHeld = false;
   try {
-    const { status, error } = spawnSync("flock", [kind === "shared" ? "-s" : "-x", "-n", "3"], {
-      stdio: ["ignore", "ignore", "ignore", descriptor],
-    });
-    const isLocked = status === 0 || error !== undefined;
-    isHeld = isLocked && isFileAt(path, descriptor) && isMemberRunning?.() !== true;
+    isHeld = flock(descriptor, kind) && isFileAt(path, descriptor) && isMemberRunning?.() !== true;
+  } catch (error) {
+    const message = `cannot check whether a member is using ${path}: ${messageOf(error)}`;
+    throw new CommandError(ExitCode.Error, message, error);
   } finally {
     if (!isHeld) closeSync(descriptor);
   }
