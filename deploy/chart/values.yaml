@@ -119,7 +119,7 @@ auth:
   # does not enable authentication.
   rootPasswordSecret: ""
 
-# Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug.
+# Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug. They override those that the chart sets.
 environment: {}
 
 # A secret with tls.crt, tls.key and ca.crt, used for both client and peer connections. If empty, TLS is off.

@@ -9,6 +9,16 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{/* Formats a value as it was typed. Helm reads numbers as floats, and would print 1.048576e+07. */}}
+{{- define "kvorum.text" -}}
+{{- if kindIs "float64" . }}
+{{- if or (ge . 9007199254740992.0) (le . -9007199254740992.0) }}
+{{- fail (printf "the number %v is too large to be read exactly; put it in quotes" .) }}
+{{- end }}
+{{- toJson . }}
+{{- else if not (kindIs "invalid" .) }}{{ . }}{{ end }}
+{{- end }}
+
 {{- define "kvorum.scheme" -}}
 {{ if .Values.tlsSecret }}https{{ else }}http{{ end }}
 {{- end }}
@@ -53,7 +63,7 @@ securityContext:
 {{- end }}
 
 {{- define "kvorum.containerSettings" -}}
-image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion | include "kvorum.text" }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false

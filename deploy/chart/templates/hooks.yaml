@@ -11,7 +11,7 @@ spec:
   {{- with .Values.tlsSecret }}
   volumes:
     - name: tls
-      secret: { secretName: {{ . }}, defaultMode: 0440 }
+      secret: { secretName: {{ . | quote }}, defaultMode: 0440 }
   {{- end }}
   containers:
     - name: hook
@@ -31,7 +31,7 @@ spec:
         {{- with (.Values.auth).rootPasswordSecret }}
         - { name: ETCDCTL_USER, value: root }
         - name: ETCDCTL_PASSWORD
-          valueFrom: { secretKeyRef: { name: {{ . }}, key: password } }
+          valueFrom: { secretKeyRef: { name: {{ . | quote }}, key: password } }
         {{- end }}
 {{- end -}}
 

@@ -76,11 +76,11 @@ spec:
       volumes:
         {{- with .Values.tlsSecret }}
         - name: tls
-          secret: { secretName: {{ . }}, defaultMode: 0440 }
+          secret: { secretName: {{ . | quote }}, defaultMode: 0440 }
         {{- end }}
         {{- with $passwordSecret }}
         - name: auth
-          secret: { secretName: {{ . }}, defaultMode: 0440 }
+          secret: { secretName: {{ . | quote }}, defaultMode: 0440 }
         {{- end }}
         {{- if $hasAuditPolicy }}
         - name: audit
@@ -88,12 +88,12 @@ spec:
         {{- end }}
         {{- with $backupClaim }}
         - name: backup
-          persistentVolumeClaim: { claimName: {{ . }} }
+          persistentVolumeClaim: { claimName: {{ . | quote }} }
         {{- end }}
         {{- with $ageSecret }}
         # Optional, so that the private key can be deleted after the restore.
         - name: age
-          secret: { secretName: {{ . }}, defaultMode: 0440, optional: true }
+          secret: { secretName: {{ . | quote }}, defaultMode: 0440, optional: true }
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
@@ -105,11 +105,11 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ include "kvorum.text" .Values.storage.size | quote }}
 ---
 # A node drain evicts one member at a time.
 apiVersion: policy/v1

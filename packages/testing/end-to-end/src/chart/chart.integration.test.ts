@@ -61,6 +61,34 @@ test("the chart passes helm lint, and sets only variables that etcd has", { skip
   assert.throws(() => renderChart(CHART, { members: 0 }), /members must be between 1 and 15/);
 });
 
+test("the chart passes values as they were typed, and each variable once", { skip }, () => {
+  const environment = {
+    ETCD_MAX_REQUEST_BYTES: 10485760,
+    ETCD_QUOTA_BACKEND_BYTES: 8589934592,
+    ETCD_CLIENT_CERT_AUTH: false,
+    ETCD_AUTO_DEFRAG: "false",
+    FRACTION: 0.25,
+    ZERO: 0,
+    EMPTY: "",
+    NO: '007, "a": {b} #\n',
+  };
+  const numbers = { autoCompactionRetention: 1000000, image: { tag: 20261228 } };
+  const set = statefulSetOf(
+    renderChart(CHART, { ...FEATURES, ...numbers, environment, tlsSecret: "123" }),
+  );
+  const { env } = set.template.spec.containers[0];
+  const expected = { ...environment, ETCD_AUTO_COMPACTION_RETENTION: 1000000 };
+  for (const [name, value] of Object.entries(expected)) {
+    assert.deepEqual(
+      env.filter((one) => one.name === name),
+      [{ name, value: String(value) }],
+    );
+  }
+  assert.match(JSON.stringify(set), /"image":"kvorum:20261228".*"secretName":"123"/);
+  assert.throws(() => renderChart(CHART, { environment: { A: 2 ** 60 } }), /put it in quotes/);
+  assert.throws(() => renderChart(CHART, { environment: { ETCD_NAME: "a" } }), /name of its pod/);
+});
+
 test("the chart rejects unknown values and an incomplete restore", { skip }, () => {
   for (const [values, message] of [
     [{ replicas: 3 }, /replicas/],
