@@ -54,11 +54,12 @@ const addons = [
       });`,
   },
   {
+    // There is no musl build. The glibc build uses only functions that have the same ABI in musl.
     filter: /^\.\/binding$/,
     importer: /\/fs-native-extensions\//,
     text: `
       const path = \`fs-native-extensions/prebuilds/linux-\${arch}/fs-native-extensions.node\`;
-      module.exports = requireFirst(isGlibc ? [path] : [], () => requireWrapper("fs-native-extensions/binding"));`,
+      module.exports = requireFirst(platform === "linux" ? [path] : [], () => requireWrapper("fs-native-extensions/binding"));`,
   },
   {
     filter: /^@node-rs\/crc32$/,
@@ -97,6 +98,33 @@ export const directAddons = {
       contents: prelude + addons[Number(path)].text,
       loader: "js",
     }));
+  },
+};
+
+/** The exports of the addons that only a member with a data directory uses. */
+const DISK_ADDONS = { lmdb: ["open", "allDbs"], "fs-native-extensions": ["tryLock", "unlock"] };
+
+/**
+ * An esbuild plugin for the test server, which loads these addons on first use. Other members load
+ * them at startup, so that they fail before they touch their data.
+ */
+export const lazyDiskAddons = {
+  name: "lazy-disk-addons",
+  setup(build) {
+    const filter = new RegExp(`^(${Object.keys(DISK_ADDONS).join("|")})$`);
+    build.onResolve({ filter, namespace: "file" }, ({ path }) => ({ path, namespace: "lazy" }));
+    build.onLoad({ filter, namespace: "lazy" }, ({ path }) => {
+      const getter = (name) => `get ${name}() { return require("eager:${path}").${name}; }`;
+      return { contents: `module.exports = { ${DISK_ADDONS[path].map(getter)} };` };
+    });
+    // Resolves to the same entry point as the import statement that was replaced.
+    build.onResolve({ filter: /^eager:/ }, ({ path }) =>
+      build.resolve(path.replace("eager:", ""), {
+        kind: "import-statement",
+        namespace: "lazy",
+        resolveDir: build.initialOptions.absWorkingDir,
+      }),
+    );
   },
 };
 

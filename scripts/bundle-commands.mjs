@@ -6,8 +6,8 @@
 // - etcd.code.lines: source locations for log lines and stack traces (bundle-source-map.cjs)
 // - etcd.<build>.<V8>.cache: V8's code cache, written at the first startup if dist is writable
 //
-// Releases contain only the first three files, because a code cache is valid only on the host that
-// wrote it. Code that most runs do not need is in a second set of files, etcd-optional.*, which shares
+// A code cache is valid only for one Node.js binary, so only the container image ships one.
+// Code that most runs do not need is in a second set of files, etcd-optional.*, which shares
 // the modules of the first.
 
 import { createHash } from "node:crypto";
@@ -15,6 +15,7 @@ import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join, relative, resolve } from "node:path";
 import { build } from "esbuild";
+import { lazyDiskAddons } from "./bundle-addons.mjs";
 import { linkChunk, loaderCode, requiredExternals } from "./bundle-linker.mjs";
 import { BUNDLE_URL, commonOptions, readScript, target } from "./bundle-options.mjs";
 import { SourceTable } from "./bundle-source-table.mjs";
@@ -85,7 +86,7 @@ function writeBundle(name, chunks, epilogue) {
 }
 
 async function bundleCommand(name) {
-  const options = commonOptions([]);
+  const options = commonOptions(name === "test-server" ? [lazyDiskAddons] : []);
   const { outputFiles, metafile } = await build({
     ...options,
     plugins: [...options.plugins, requiredExternals(options.external)],

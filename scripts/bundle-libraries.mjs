@@ -10,6 +10,7 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
+import { lazyDiskAddons } from "./bundle-addons.mjs";
 import { CLIENT_MODULE } from "./bundle-client.mjs";
 import { BUNDLE_URL, commonOptions, readScript, target } from "./bundle-options.mjs";
 import { writeDeclarations } from "./declarations.mjs";
@@ -54,13 +55,12 @@ function writeLibrary({ path, text }) {
   writeFileSync(path.replace(/\.code\.cjs$/, ".cjs"), entry.join("\n") + text.slice(exportsStart));
 }
 
-export async function bundleLibraries() {
+export const bundleLibraries = () => Promise.all(libraryNames.map(bundleLibrary));
+
+async function bundleLibrary(name) {
   const { outputFiles } = await build({
-    ...commonOptions([sharedClient]),
-    entryPoints: Object.entries(libraries).map(([out, path]) => ({
-      in: join(packagesFolder, path),
-      out,
-    })),
+    ...commonOptions(name === "testing" ? [sharedClient, lazyDiskAddons] : []),
+    entryPoints: [{ in: join(packagesFolder, libraries[name]), out: name }],
     format: "cjs",
     outExtension: { ".js": ".code.cjs" },
     // Code that is restored from V8's code cache can call require(), but not import().

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import {
   freePorts,
+  MemberProcess,
   PeerProcess,
   repositoryRoot,
   skipWithout,
@@ -117,8 +118,8 @@ test("--memory-mlock without /proc fails and reports the cause", { skip }, async
 });
 
 /**
- * Runs a command in which every addon whose path contains `addon` fails to load, as it would on
- * musl.
+ * Runs a command in which every addon whose path contains `addon` fails to load, as it would with
+ * an unsupported C library.
  */
 function runWithBrokenAddon(t: TestContext, addon: string, [command, ...args]: readonly string[]) {
   const directory = temporaryPath(t);
@@ -155,6 +156,49 @@ for (const [addon, ...words] of [
     assert.equal(status, 1);
   });
 }
+
+test("the test server loads neither lmdb nor the file lock addon", () => {
+  const program = `require("kvorum/testing").startEtcd().then(async (server) => {
+    await server.client().put("key", "x".repeat(1000));
+    await server.stop();
+    console.log(Object.keys(require.cache).filter((path) => path.endsWith(".node")).join());
+  })`;
+  const options = { cwd: repositoryRoot, encoding: "utf8" } as const;
+  const { stdout, stderr } = spawnSync(process.execPath, ["-e", program], options);
+  assert.match(stdout, /crc32/, stderr);
+  assert.doesNotMatch(stdout, /lmdb|fs-native-extensions/);
+});
+
+/** Makes the host look like Alpine. The glibc build of an addon stands in for its musl build. */
+const AS_ALPINE = `
+const fs = require("node:fs"), { existsSync } = fs, { dlopen } = process;
+fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);
+process.dlopen = (module, path) => dlopen(module, path.replace(".musl.", ".glibc."));`;
+
+test("a member on simulated Alpine locks its data directory", {
+  skip: process.platform !== "linux" && "needs Linux",
+}, async (t) => {
+  const preloaded = join(temporaryPath(t), "alpine.cjs");
+  writeFileSync(preloaded, AS_ALPINE);
+  const argv = [process.execPath, "--require", preloaded, bin("etcd")] as const;
+  await using member = await MemberProcess.start({
+    command: { label: "alpine", argv, isKvorum: true },
+  });
+  const args = ["defrag", "--data-dir", member.dataDirectory, "--timeout=1ms"];
+  assert.match(spawnSync(bin("etcdutl"), args, { encoding: "utf8" }).stderr, /is locked/);
+});
+
+test("musl provides every C function that the file lock addon imports", {
+  skip: skipWithout("musl-ldd"),
+}, () => {
+  const addon = `fs-native-extensions/prebuilds/linux-${process.arch}/fs-native-extensions.node`;
+  const { stderr } = spawnSync("musl-ldd", [join(repositoryRoot, "node_modules", addon)], {
+    encoding: "utf8",
+  });
+  // Node.js provides the symbols of Node-API and libuv.
+  for (const line of stderr.trim().split("\n"))
+    assert.match(line, /: (napi|uv)_\w+: symbol not found$/);
+});
 
 test("etcdctl starts without native addons", (t) => {
   const { status, stderr } = runWithBrokenAddon(t, ".node", ["etcdctl", "version"]);
