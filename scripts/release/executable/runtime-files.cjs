@@ -39,10 +39,16 @@ function adjacentRuntime({ manifest, executable }) {
  * Returns the candidate directories for extraction. The home directory has a low priority, because
  * a service account's home is often its data directory.
  */
-function candidates({ KVORUM_CACHE_DIR: chosen, TMPDIR: temporary, HOME: home }) {
+function candidates({
+  KVORUM_CACHE_DIR: chosen,
+  CACHE_DIRECTORY: service,
+  TMPDIR: temporary,
+  HOME: home,
+}) {
   if (chosen) return [chosen];
-  const usable = ["/var/tmp", temporary, "/tmp", home, "/dev/shm"].filter((path) =>
-    isAbsolute(path ?? ""),
+  // systemd lists the directories of CacheDirectory=. Unlike a private /var/tmp, they survive a restart.
+  const usable = [service?.split(":")[0], "/var/tmp", temporary, "/tmp", home, "/dev/shm"].filter(
+    (path) => isAbsolute(path ?? ""),
   );
   return [...new Set(usable)];
 }

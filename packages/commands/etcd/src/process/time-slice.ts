@@ -7,7 +7,7 @@
 
 import { readFileSync } from "node:fs";
 import type { Timers } from "@kvorum/base";
-import { currentNiceness } from "@kvorum/base/host";
+import { currentNiceness, mayFilterKill } from "@kvorum/base/host";
 import { systemTimers } from "@kvorum/http2";
 import { shortenTimeSlice } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
@@ -54,7 +54,8 @@ export function shortenSlicesWhenBusy(
 ): void {
   // A member without raised priority gains nothing, and a seccomp filter may kill the process for
   // this system call.
-  if (ports.niceness() >= 0 || !/^Seccomp:\s+0$/m.test(ports.read("status") ?? "")) return;
+  const status = ports.read("status");
+  if (ports.niceness() >= 0 || status === null || mayFilterKill(status)) return;
   const check = (before: { ranNs: number; waitedNs: number }): void => {
     const [ranNs = 0, waitedNs = 0] = (ports.read("schedstat") ?? "").split(" ").map(Number);
     if (waitedNs - before.waitedNs < Math.max(NOTABLE_WAIT_NS, ranNs - before.ranNs)) {

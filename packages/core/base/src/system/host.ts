@@ -18,7 +18,15 @@ export function currentNiceness(): number {
  */
 export function isSetPriorityUnsafe(): boolean {
   const status = orElse(() => readFileSync("/proc/self/status", "latin1"), "");
-  return process.pid !== 1 && /^Seccomp:\s+[12]$/m.test(status);
+  return process.pid !== 1 && mayFilterKill(status);
+}
+
+/**
+ * Whether /proc/self/status shows a system call filter that may be fatal. A process cannot inspect
+ * its filter, so a unit whose filter only returns errors declares that in the environment.
+ */
+export function mayFilterKill(status: string, environment = process.env): boolean {
+  return /^Seccomp:\s+[12]$/m.test(status) && environment["KVORUM_SECCOMP_NONFATAL"] !== "1";
 }
 
 function orElse<Value>(query: () => Value, fallback: Value): Value {
