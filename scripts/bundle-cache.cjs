@@ -34,6 +34,8 @@ class CompiledCode {
     const build = /^.*\/\/ build (\w+)/.exec(code)?.[1];
     this.prefix = `${basename(__filename, ".cjs")}.${build}.`;
     this.path = join(folder, `${this.prefix}${v8.cachedDataVersionTag()}.cache`);
+    /** A cache from the build of the container image. V8 checks its version and flags. */
+    this.shippedPath = join(folder, `${this.prefix}shipped.cache`);
   }
 
   compile(cachedData) {
@@ -42,7 +44,7 @@ class CompiledCode {
 
   /** Returns the script with its cached bytecode, or undefined if there is no usable cache. */
   restore() {
-    const compiled = this.#read();
+    const compiled = this.#read(this.path) ?? this.#read(this.shippedPath);
     if (compiled === undefined) return undefined;
     const script = this.compile(compiled);
     return script.cachedDataRejected ? undefined : script;
@@ -52,10 +54,10 @@ class CompiledCode {
    * Reads the cache file. Returns undefined if the file is missing or corrupt, because corrupt data
    * could crash V8.
    */
-  #read() {
+  #read(path) {
     if (crc32 === undefined) return undefined;
     try {
-      const file = fs.readFileSync(this.path);
+      const file = fs.readFileSync(path);
       const compiled = file.subarray(0, -CHECKSUM_BYTES);
       return file.readUInt32LE(compiled.length) === crc32(compiled) ? compiled : undefined;
     } catch {

@@ -19,5 +19,11 @@ function compileAhead() {
   return script;
 }
 
-const script = compiledCode.restore() ?? compileAhead();
-script.runInThisContext()(exports, require, module, codePath, folder);
+// The build of the container image sets this variable to write the cache without running the command.
+if (process.env.KVORUM_PRECOMPILE === "1") {
+  compileAhead();
+  fs.renameSync(compiledCode.path, compiledCode.shippedPath);
+} else {
+  const script = compiledCode.restore() ?? compileAhead();
+  script.runInThisContext()(exports, require, module, codePath, folder);
+}

@@ -17,7 +17,7 @@ if (environment["npm_config_global"] === "true" && url) {
   // npm also installs its temporary clone globally, without the build tools.
   const { npm_package_name: name, npm_package_version: version } = environment;
   console.error("kvorum: npm cannot build a git URL for -g; run instead");
-  console.error(`  npm pack ${url} && npm install -g ${name}-${version}.tgz`);
+  console.error(`  npm pack --allow-git=all ${url} && npm install -g ${name}-${version}.tgz`);
   process.exitCode = 1;
 } else if (isPacked || !isInstall || !isNpm) {
   // Type checking is skipped to keep the installation fast.

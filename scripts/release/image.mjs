@@ -17,6 +17,7 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import { output } from "../setup.mjs";
+import { writeCodeCaches } from "./code-cache.mjs";
 import { architectures, commands } from "./installation.mjs";
 import { gzip, releaseTime, writeTar } from "./tar.mjs";
 
@@ -41,7 +42,7 @@ const settings = {
   ExposedPorts: { "2379/tcp": {}, "2380/tcp": {} },
 };
 
-export function packImage({ installation, folder, arch, work, version }) {
+export function packImage({ installation, folder, arch, work, runtimes, version }) {
   const rootfs = join(work, "rootfs");
   mkdirSync(rootfs);
   writeDebian(rootfs, architectures[arch], work);
@@ -49,6 +50,7 @@ export function packImage({ installation, folder, arch, work, version }) {
   mkdirSync(join(rootfs, "opt"), { recursive: true });
   // Unlike fs.cpSync(), this preserves the hard links.
   output("cp", ["-a", installation, join(rootfs, PREFIX)]);
+  writeCodeCaches({ dist: join(rootfs, PREFIX, "lib/dist"), rootfs, arch, runtimes });
   // The commands resolve relative paths against this directory (executable/main.cjs).
   writeFileSync(join(rootfs, PREFIX, "lib/workdir"), `/${DATA}\n`);
   mkdirSync(join(rootfs, "usr/local/bin"), { recursive: true });

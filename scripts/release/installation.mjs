@@ -15,9 +15,10 @@ import {
 } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { fetchNode } from "../node-runtimes.mjs";
 import { output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
-import { fetchNode, writeExecutable } from "./single-executable.mjs";
+import { writeExecutable } from "./single-executable.mjs";
 
 const launcher = createRequire(import.meta.url)("../../bin/launch.cjs");
 /** The names of the executable. */

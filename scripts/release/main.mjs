@@ -150,7 +150,7 @@ for (const arch of perArchitecture.length === 0 ? [] : new Set(archs)) {
     for (const [part, pack] of perArchitecture) {
       const scratch = mkdtempSync(join(work, `${part}-`));
       attempt(`${part} for ${arch}`, () =>
-        pack({ installation, folder, arch, work: scratch, version }),
+        pack({ installation, folder, arch, work: scratch, runtimes: work, version }),
       );
       rmSync(scratch, { recursive: true });
     }

@@ -18,12 +18,15 @@ import { removeInstallScripts } from "./install-scripts.mjs";
 
 const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
+/** Parses the output of `npm pack --json`: an array, or since npm 12 an object keyed by name. */
+const packReport = (json) => Object.values(JSON.parse(json))[0];
+
 /** Packs the directory `stage` into `folder` and returns the path. The output is reproducible. */
 function pack({ stage, manifest, folder }) {
   writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
   const packed = output("npm", ["pack", "--json", "--pack-destination", folder], { cwd: stage });
   rmSync(stage, { recursive: true });
-  return join(folder, JSON.parse(packed)[0].filename);
+  return join(folder, packReport(packed).filename);
 }
 
 /**
@@ -33,7 +36,7 @@ function pack({ stage, manifest, folder }) {
 export function packNpm({ folder, work }) {
   const stage = mkdtempSync(join(work, "npm-"));
   const listed = output("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"]);
-  for (const { path } of JSON.parse(listed)[0].files) {
+  for (const { path } of packReport(listed).files) {
     cpSync(join(root, path), join(stage, path), { recursive: true });
   }
   const manifest = readManifest();

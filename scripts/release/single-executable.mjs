@@ -2,9 +2,10 @@
 // runs inside it is in executable/.
 
 import { createHash } from "node:crypto";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { fetchNode } from "../node-runtimes.mjs";
 import { output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
 
@@ -15,29 +16,14 @@ const { BUILD_FILE } = require("./executable/runtime-files.cjs");
 const SEA_FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
 
 /**
- * Downloads Node.js from the npm registry and verifies it against the digest in runtime.json.
- * Returns a directory that contains bin/node and LICENSE.
+ * The V8 flags of bin/etcd. They apply to all commands, which share the executable. Built-in flags
+ * cannot be overridden, so the size limit of the young generation is omitted. V8's default is the
+ * same except on small hosts, and etcd lowers it under a memory limit.
  */
-export function fetchNode(arch, work) {
-  const { version, integrity } = require("./runtime.json");
-  const wanted = `node-linux-${arch}@${version}`;
-  const folder = join(work, `node-${arch}`);
-  if (statSync(folder, { throwIfNoEntry: false }) !== undefined) return folder;
-  const options = ["--silent", "--prefer-offline", "--pack-destination", work];
-  const tarball = join(work, output("npm", ["pack", ...options, wanted]).trim());
-  const digest = createHash("sha512").update(readFileSync(tarball)).digest("base64");
-  if (`sha512-${digest}` !== integrity[arch]) throw new Error(`${wanted}: checksum mismatch`);
-  mkdirSync(folder);
-  const files = ["package/bin/node", "package/LICENSE"];
-  output("tar", ["-xzf", tarball, "-C", folder, "--strip-components=1", ...files]);
-  return folder;
-}
-
-/** The V8 flags of bin/etcd. They apply to all commands, which share the executable. */
-function nodeFlags() {
+export function nodeFlags() {
   const flags = /exec node (.*) "\$0"/.exec(readFileSync(join(root, "bin/etcd"), "utf8"))?.[1];
   if (flags === undefined) throw new Error("bin/etcd: no `exec node FLAGS` line");
-  return flags.split(" ");
+  return flags.split(" ").filter((flag) => !flag.startsWith("--max-semi-space-size="));
 }
 
 /** Lists the files that the commands need, and derives the build ID from their contents. */

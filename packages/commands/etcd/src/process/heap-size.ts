@@ -77,9 +77,9 @@ export function sizeHeap(): void {
   );
   if (old.length + young.length === 0 || usesInheritedDescriptors()) return;
   // A single executable takes no Node.js flags on its command line.
-  const flags = process.getBuiltinModule("node:sea").isSea() ? [] : young;
-  if (old.length + flags.length === 0) return;
-  const options = [process.env["NODE_OPTIONS"] ?? "", ...old].join(" ").trim();
+  const isSea = process.getBuiltinModule("node:sea").isSea();
+  const [flags, inherited] = isSea ? [[], [...old, ...young]] : [young, old];
+  const options = [process.env["NODE_OPTIONS"] ?? "", ...inherited].join(" ").trim();
   replaceProcess([process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)], {
     ...process.env,
     NODE_OPTIONS: options,

@@ -78,4 +78,6 @@ test("oldGenerationBytes() excludes the young generation from V8's limit", () =>
   assert.equal(old(4144, "--max-semi-space-size=16"), 4096);
   assert.equal(old(4288, "--max-old-space-size=9000"), 4096);
   assert.equal(old(260), 130);
+  // On a host with 1 GiB, the old generation has 512 MiB.
+  assert.equal(Math.round(oldGenerationBytes(560 * MIB, [], true) / MIB), 472);
 });
