@@ -46,6 +46,7 @@ export const QUICK = [
 export const BACKGROUND = [
   "testing/sim/src/run/many-seeds",
   "testing/end-to-end/src/release/npm-package",
+  "testing/end-to-end/src/release/npm-versions",
   "testing/end-to-end/src/faults/bad-requests",
   "testing/end-to-end/src/v2/differential",
   "commands/etcdctl/src/v2/commands",

@@ -17,6 +17,7 @@ Without arguments, runs the checks, all unit tests and one end-to-end test of ea
   --all           every test. If CI is set, a missing third-party program is a failure
   --changed       only the packages that unpushed or uncommitted changes affect
   --unit          skip the integration tests
+  --skip-checks   skip formatting, lint and the other checks of npm run check
   --name PATTERN  only the tests whose names match this regular expression`;
 
 export class SelectionError extends Error {}
@@ -26,6 +27,7 @@ function parse(args) {
     all: { type: "boolean" },
     changed: { type: "boolean" },
     unit: { type: "boolean" },
+    "skip-checks": { type: "boolean" },
     name: { type: "string" },
     help: { type: "boolean", short: "h" },
   };
@@ -94,7 +96,7 @@ export function selectTests(args, { cwd = root, listChanges = changedFiles } = {
   return {
     files,
     namePattern: values.name,
-    runsChecks: !isNarrowed,
+    runsChecks: !isNarrowed && !values["skip-checks"],
     wantsAll: values.all === true,
     wantsHelp: values.help === true,
   };

@@ -6,11 +6,21 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { MemberProcess, repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { commandForm, tourFeatures, tourJoin } from "./feature-tour.ts";
+import { REGISTRY_ACCESS, run } from "./user-commands.ts";
 
 const NOBODY = "65534";
 
@@ -47,8 +57,13 @@ before(() => {
   chmodSync(directory.path, 0o755);
   const release = join(repositoryRoot, "scripts/release/main.mjs");
   const target = ["--arch", process.arch, "--out", directory.path];
-  const made = execFileSync(process.execPath, [release, "archive", "image", ...target]);
-  [archive = "", image = ""] = made.toString().trim().split("\n");
+  const made = run(
+    process.execPath,
+    [release, "archive", "image", ...target],
+    "/",
+    REGISTRY_ACCESS,
+  );
+  [archive = "", image = ""] = made.trim().split("\n");
 });
 after(() => {
   if (skip === false) directory.remove();
@@ -98,6 +113,31 @@ exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
   assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
 });
 
+test("a moved etcd uses systemd's cache directory, and shrinks its young generation", {
+  skip,
+}, async () => {
+  const folder = unpack(archive, "service");
+  const etcd = join(folder, "etcd");
+  renameSync(join(folder, readdirSync(folder)[0]!, "etcd"), etcd);
+  const argv = [
+    "env",
+    `CACHE_DIRECTORY=${folder}`,
+    "NODE_OPTIONS=--max-old-space-size=160",
+    etcd,
+  ] as const;
+  await using member = await MemberProcess.start({
+    command: { label: "service", argv, isKvorum: true },
+  });
+  assert.ok(existsSync(join(folder, ".kvorum-0")));
+  const variables = readFileSync(`/proc/${member.pid}/environ`, "utf8").split("\0");
+  const options = variables.find((text) => text.startsWith("NODE_OPTIONS="))!;
+  // The executable's built-in flags must not override these options.
+  const script = join(folder, "limit.cjs");
+  writeFileSync(script, 'console.log(require("v8").getHeapStatistics().heap_size_limit / 2 ** 20)');
+  linkSync(etcd, join(folder, "node"));
+  assert.equal(Number(execFileSync("env", [options, join(folder, "node"), script])), 160 + 3 * 8);
+});
+
 test("the archive's examples run with the included Node.js", { skip }, () => {
   const script = `
 mount -t tmpfs none "$1" && cd "$2"/kvorum-*
@@ -131,4 +171,13 @@ exec chroot --userspec ${NOBODY}:${NOBODY} "$1" /usr/bin/env "$2" OUT=/var/lib/e
     existsSync(join(rootfs, "var/lib/etcd/default.etcd/member")),
     "the data is not in the expected directory",
   );
+
+  // As root, a command would write a code cache if V8 rejected the shipped one.
+  const listCaches = () =>
+    readdirSync(join(rootfs, "opt/kvorum/lib/dist")).filter((name) => name.endsWith(".cache"));
+  const shipped = listCaches();
+  assert.ok(shipped.some((name) => name.startsWith("etcd.")));
+  const env = { NODE_OPTIONS: "--max-old-space-size=160" };
+  execFileSync(join(rootfs, "opt/kvorum/etcd"), ["--version"], { env });
+  assert.deepEqual(listCaches(), shipped);
 });

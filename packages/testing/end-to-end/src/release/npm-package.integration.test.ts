@@ -6,7 +6,7 @@
  */
 
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import {
   copyFileSync,
   cpSync,
@@ -21,6 +21,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory, withCluster } from "@kvorum/testkit";
 import { commandForm, tourFeatures } from "./feature-tour.ts";
+import { npmInstall, REGISTRY_ACCESS, run } from "./user-commands.ts";
 
 /**
  * Package linters, test runners and package managers. Versions are pinned so that a new lint rule
@@ -47,42 +48,11 @@ before(() => {
 });
 after(() => directory.remove());
 
-/**
- * Runs a command as a user would, without the environment variables inherited from the npm process
- * that runs the tests.
- */
-function run(
-  program: string,
-  args: readonly string[],
-  folder: string,
-  environment: Readonly<Record<string, string>> = {},
-): string {
-  const own = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_)/.test(name));
-  return execFileSync(program, args, {
-    cwd: folder,
-    env: { ...Object.fromEntries(own), ...environment },
-    encoding: "utf8",
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-}
-
 function emptyProject(name: string): string {
   const folder = join(directory.path, name);
   mkdirSync(folder);
   writeFileSync(join(folder, "package.json"), '{ "private": true }\n');
   return folder;
-}
-
-/**
- * Runs `npm install` with the host's extra CA certificates, which may be needed to reach the
- * registry. Other commands run without these certificates, because loading them more than doubles
- * Node's startup time (scripts/setup.mjs).
- */
-function npmInstall(folder: string, ...args: readonly string[]): void {
-  const authorities = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
-  const environment = authorities === undefined ? {} : { NODE_EXTRA_CA_CERTS: authorities };
-  const options = ["--prefer-offline", "--no-audit", "--no-fund"];
-  run("npm", ["install", ...options, ...args], folder, environment);
 }
 
 /** Runs `npm install -g` with a private prefix and returns the prefix. */
@@ -281,12 +251,10 @@ for (const manager of ["pnpm", "yarn"]) {
   test(`${manager} installs both packages, and the test server works with kvorum-client`, () => {
     const project = emptyProject(manager);
     const registry = run("npm", ["config", "get", "registry"], project).trim();
-    const ca = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
-    const environment = ca === undefined ? {} : { NODE_EXTRA_CA_CERTS: ca };
     // Use a private cache for yarn, which caches a local tarball by its name and version only.
     const cache = manager === "yarn" ? ["--cache-folder", join(project, ".cache")] : [];
     const args = ["add", "--registry", registry, ...cache, tarball(), clientTarball()];
-    run(commandOf(projectWithTools(), manager), args, project, environment);
+    run(commandOf(projectWithTools(), manager), args, project, REGISTRY_ACCESS);
     assert.match(
       run(commandOf(project, "etcd"), ["--version"], project),
       /^etcd Version: .*\nGit SHA: /,
@@ -343,7 +311,7 @@ test("a git URL installs the same package", { skip: skipWithout("git") || noRepo
   const shallow = ["--quiet", "--bare", "--depth=1"];
   run("git", ["clone", ...shallow, `file://${repositoryRoot}`, repository], "/");
   const project = emptyProject("from-git");
-  npmInstall(project, `git+file://${repository}`);
+  npmInstall(project, "--allow-git=all", `git+file://${repository}`);
   const installed = join(project, "node_modules/kvorum");
   assert.match(run(join(installed, "bin/etcd"), ["--version"], project), /^etcd Version: /);
   assert.match(run("npx", ["etcdctl", "version"], project), /^etcdctl version: /);
@@ -371,6 +339,7 @@ test("npm install -g of a git URL prints the command to run instead", () => {
     encoding: "utf8",
   });
   assert.equal(status, 1);
-  const command = "npm pack git+ssh://host/kvorum#2 && npm install -g kvorum-1.2.3.tgz";
+  const command =
+    "npm pack --allow-git=all git+ssh://host/kvorum#2 && npm install -g kvorum-1.2.3.tgz";
   assert.ok(stderr.endsWith(`run instead\n  ${command}\n`), stderr);
 });
