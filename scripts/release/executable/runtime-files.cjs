@@ -15,6 +15,9 @@ const BUILD_FILE = "build-id";
  * systemd-tmpfiles and tmpwatch delete temporary files.
  */
 const REFRESH_INTERVAL_MS = 10 * 60_000;
+/** Written after all files were compared with the embedded ones. Contains the kernel's boot ID. */
+const VERIFIED_FILE = "verified";
+const VERIFIED_TTL_MS = 24 * 3_600_000;
 
 /** Thrown if no directory can hold the runtime files. */
 class RuntimeError extends Error {}
@@ -83,9 +86,38 @@ function ensureFile(path, content, mode) {
   }
 }
 
+function readOrNull(path) {
+  try {
+    return fs.readFileSync(path, "utf8");
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the files were verified recently, during this boot, and have not changed since. */
+function isVerified({ manifest, contentOf }, root, bootId) {
+  const stamp = join(root, VERIFIED_FILE);
+  if (bootId === null || readOrNull(stamp) !== bootId) return false;
+  const verifiedMs = fs.statSync(stamp).ctimeMs;
+  if (Math.abs(Date.now() - verifiedMs) > VERIFIED_TTL_MS) return false;
+  return manifest.files.every((path) => {
+    const stats = fs.statSync(`${root}/${path}`, { throwIfNoEntry: false });
+    return stats?.size === contentOf(path).length && stats.ctimeMs <= verifiedMs;
+  });
+}
+
+function markVerified(root, bootId) {
+  try {
+    fs.writeFileSync(join(root, VERIFIED_FILE), bootId ?? "");
+  } catch {
+    // The files are usable on a full or read-only file system. The next start compares them again.
+  }
+}
+
 /**
- * Extracts the embedded files. Every existing file is compared with the embedded version, which
- * repairs any corruption left by a crash or a cleanup job.
+ * Extracts the embedded files. Existing files are compared with the embedded ones, which repairs
+ * any corruption left by a crash or a cleanup job. The comparison takes as long as the rest of a
+ * member's startup, so it is skipped if neither can have happened.
  */
 function extract({ manifest, contentOf }, parent, { allowsNoexec }) {
   const base = join(fs.realpathSync(parent), `.kvorum-${process.geteuid()}`);
@@ -97,7 +129,10 @@ function extract({ manifest, contentOf }, parent, { allowsNoexec }) {
   } catch (cause) {
     throw new Error("mounted noexec", { cause });
   }
+  const bootId = readOrNull("/proc/sys/kernel/random/boot_id");
+  if (isVerified({ manifest, contentOf }, root, bootId)) return root;
   for (const path of manifest.files) ensureFile(join(root, path), contentOf(path), 0o600);
+  markVerified(root, bootId);
   return root;
 }
 
@@ -134,7 +169,7 @@ function locateRuntime(options) {
       try {
         const run = () => extract(options, parent, { allowsNoexec });
         const root = run();
-        keepFresh(root, options.manifest.files, run);
+        keepFresh(root, [...options.manifest.files, VERIFIED_FILE], run);
         return root;
       } catch (error) {
         failures.set(parent, `${parent}: ${error.code ?? error.message}`);
