@@ -66,6 +66,10 @@ process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 
 const importOf = (file) => `import ${JSON.stringify(pathToFileURL(outputOf(file)).href)};\n`;
 
+/** Code that fails a file that never exits. Since Node.js 24, --test-timeout applies only to tests. */
+const deadline = (ms) =>
+  `setTimeout(() => { console.error("the file timed out"); process.exit(1); }, ${ms}).unref();\n`;
+
 /** Writes entry files that each import up to FILES_PER_GROUP test files of one package. */
 function grouped(files) {
   const groups = [];
@@ -80,13 +84,13 @@ function grouped(files) {
   }
   return groups.map(({ name, count, lines }) => {
     const path = join(folder, `${name}-${count}.mjs`);
-    writeFileSync(path, lines.join(""));
+    writeFileSync(path, lines.join("") + deadline(TEST_TIMEOUT_MS));
     return path;
   });
 }
 
 /** Writes one numbered entry file per test file, because the runner sorts files by name. */
-function ordered(files, lane) {
+function ordered(files, lane, timeoutMs) {
   const rank = (file) => {
     const at = LONGEST.map(testFile).indexOf(file);
     return at === -1 ? LONGEST.length : at;
@@ -94,7 +98,7 @@ function ordered(files, lane) {
   const sorted = files.toSorted((a, b) => rank(a) - rank(b));
   return sorted.map((file, i) => {
     const path = join(folder, `${lane}-${String(i).padStart(3, "0")}.mjs`);
-    writeFileSync(path, importOf(file));
+    writeFileSync(path, importOf(file) + deadline(timeoutMs));
     return path;
   });
 }
@@ -139,13 +143,16 @@ async function runTests(files, concurrency, { inBackground = false } = {}) {
 }
 
 const foreground = integration.filter((file) => !background.includes(file));
-const backgroundRun = runTests(ordered(background, "background"), 1, {
+const backgroundRun = runTests(ordered(background, "background", BACKGROUND_TIMEOUT_MS), 1, {
   inBackground: foreground.length + unit.length > 0,
 });
 console.log(`unit tests: ${unit.length} files`);
 const statuses = [await runTests(grouped(unit), 2)];
 console.log(`integration tests: ${integration.length} files`);
-statuses.push(await runTests(ordered(foreground, "integration"), 2), await backgroundRun);
+statuses.push(
+  await runTests(ordered(foreground, "integration", TEST_TIMEOUT_MS), 2),
+  await backgroundRun,
+);
 
 console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
 if (total.passed + total.failed + total.skipped === 0) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "@kvorum/base/testing";
+import { until } from "@kvorum/testkit";
 import { decide, startTestMember } from "@kvorum/testkit/features";
 
 test("the example extension counts requests and changes", async (t) => {

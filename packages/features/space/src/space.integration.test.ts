@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { until } from "@kvorum/base/testing";
 import { Etcd } from "@kvorum/library";
 import type { Extension } from "@kvorum/server-core/extension";
+import { until } from "@kvorum/testkit";
 import { decide, enableAuth, startTestMember } from "@kvorum/testkit/features";
 import { space } from "./extension.ts";
 
