@@ -96,3 +96,11 @@ export function requestHeaders(
     "X-PeerURLs": Buffer.from(peerUrls.join(",")).toString("latin1"),
   };
 }
+
+/**
+ * Whether a response says that the local member was removed. The status alone proves nothing, because
+ * a proxy can send it too.
+ */
+export function reportsRemoval({ status, text }: { status: number; text: string }): boolean {
+  return (status === 403 || status === 410) && text.includes("removed member");
+}

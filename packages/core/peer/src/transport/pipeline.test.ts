@@ -172,11 +172,16 @@ test("Pipeline reports rejected and timed-out POSTs, and continues", async (t) =
   assert.equal(a.receiver.removals, 0);
 });
 
-test("Pipeline notifies the member of its removal when a POST gets 403", async (t) => {
+test("Pipeline reports a removal after a member's 403, but not after a proxy's", async (t) => {
   const a = await startMember(t, { id: A });
-  const peer = await ScriptedPeer.listen(t, () => plainResponse(403, "{}"), a);
+  let body = "RBAC: access denied";
+  const peer = await ScriptedPeer.listen(t, () => plainResponse(403, body), a);
   a.transport.addRemote(B, [peer.url]);
   a.transport.send([vote(1)]);
+  await a.until("the POST has failed", () => a.receiver.unreachable.length === 1);
+  assert.equal(a.receiver.removals, 0);
+  body = '{"message":"cannot process message from removed member"}';
+  a.transport.send([vote(2)]);
   await a.until("it knows", () => a.receiver.removals === 1);
 });
 

@@ -5,7 +5,7 @@
 
 import { messageOf } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
-import { CLUSTER_ID_MISMATCH, INCOMPATIBLE_VERSION, idText } from "./identity.ts";
+import { CLUSTER_ID_MISMATCH, INCOMPATIBLE_VERSION, idText, reportsRemoval } from "./identity.ts";
 import { writeMessage } from "./message-codec.ts";
 import { OutputBuffer } from "./output-buffer.ts";
 import { PeerClient, type PeerResponse } from "./peer-client.ts";
@@ -106,7 +106,7 @@ export class Pipeline {
       this.#context.observer.sentBytes(this.#peerId, sentBytes);
     } else {
       this.#failed(rejectionOf(this.#context, this.#peerId, response));
-      if (response.status === 403) this.#context.removedFromCluster();
+      if (reportsRemoval(response)) this.#context.removedFromCluster();
     }
   }
 
@@ -125,7 +125,7 @@ export function rejectionOf(
 ): string {
   const text = response.text.trim().slice(0, 200);
   const fields = { "remote-peer-id": idText(peerId), error: text };
-  if (response.status === 403) {
+  if (reportsRemoval(response)) {
     context.logger.error("the member has been permanently removed from the cluster", fields);
   } else if (response.status === 412 && text === INCOMPATIBLE_VERSION) {
     context.logger.error(

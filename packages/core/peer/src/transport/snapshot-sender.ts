@@ -11,7 +11,7 @@ import type { Writable } from "node:stream";
 import { messageOf, type TimerHandle } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { SnapshotBody } from "../transport-port.ts";
-import { idText, SNAPSHOT_HEADER } from "./identity.ts";
+import { idText, reportsRemoval, SNAPSHOT_HEADER } from "./identity.ts";
 import { writeMessageFrame } from "./message-frames.ts";
 import { OutputBuffer } from "./output-buffer.ts";
 import { PeerClient, type PeerResponse } from "./peer-client.ts";
@@ -134,7 +134,7 @@ export class SnapshotSender {
     if (this.#isEnded) return;
     if (response.status !== 204) {
       const reason = rejectionOf(this.#context, this.#options.peerId, response);
-      if (response.status === 403) this.#context.removedFromCluster();
+      if (reportsRemoval(response)) this.#context.removedFromCluster();
       this.#fail(reason);
       return;
     }

@@ -19,6 +19,7 @@ import {
   CLUSTER_ID_MISMATCH,
   INCOMPATIBLE_VERSION,
   idText,
+  reportsRemoval,
   speaksStreams,
 } from "./identity.ts";
 import { isLocalType } from "./message-codec.ts";
@@ -319,7 +320,7 @@ export class StreamDialer implements ResponseSink {
     this.#leaveUrl();
     const { logger } = this.#context;
     const text = rejection.text.trim().slice(0, 200);
-    if (rejection.status === 410) {
+    if (reportsRemoval(rejection)) {
       logger.error("the member has been permanently removed from the cluster", this.#fields());
       this.#isStopped = true;
       this.#status.deactivate("dial", "removed from the cluster");
