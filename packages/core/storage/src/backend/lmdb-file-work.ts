@@ -153,24 +153,23 @@ export class LmdbFileWork {
     const { files, lifetime } = store;
     const path = files.nextCopyPath();
     let engine: LmdbEngine | null = null;
-    let oldFile: OpenFile | null = null;
+    let oldFile: OpenFile;
     try {
       await store.records.engine.copyCompact(path);
       await files.sync(path);
       await store.returned();
       engine = store.openOther(path);
       oldFile = store.holdFile();
-      files.takeName(path);
     } catch (error) {
-      oldFile?.close();
       await engine?.close();
       files.removeCopy(path);
       throw engineFailure("copy", files.path, error);
     }
     try {
+      files.takeName(path);
       files.syncNames();
     } catch (error) {
-      // After a crash, the path could refer to either the old or the new file, so it is not safe to
+      // Now or after a crash, the path could refer to the old or the new file, so it is not safe to
       // commit to either one.
       const failure = engineFailure("replace", files.path, error);
       lifetime.fail(failure);
