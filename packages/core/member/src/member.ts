@@ -31,6 +31,7 @@ import {
   type MemberEnvironment,
   type MemberSettings,
 } from "./common/member-options.ts";
+import { rememberCorruption } from "./disk/corruption-mark.ts";
 import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
 import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
@@ -156,6 +157,7 @@ export class Member {
     parts.loop.attach(this.#eventHandler);
     failure.listen((error) => {
       this.#halt();
+      rememberCorruption(error, disk.directory, environment);
       ended(error);
       events.failed(error);
     });

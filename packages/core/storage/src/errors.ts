@@ -8,6 +8,8 @@
  * Corrupt data is reported with CorruptionError from `base`, not with StorageError.
  */
 
+import { CorruptionError } from "@kvorum/base";
+
 export type StorageErrorCode =
   /** The path does not exist. */
   | "not-found"
@@ -76,4 +78,17 @@ export function systemCodeOf(error: unknown): string | null {
 export function isOutOfSpace(error: unknown): boolean {
   const code = systemCodeOf(error);
   return code === "ENOSPC" || code === "EDQUOT";
+}
+
+/** Returns the corruption that caused an error, or null. An unreadable sector is corruption too. */
+export function corruptionOf(error: unknown): CorruptionError | null {
+  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (cause instanceof CorruptionError) return cause;
+    if (!(cause instanceof StorageError)) continue;
+    const isUnreadable = cause.code === "read-failed" && cause.systemCode === "EIO";
+    if (isUnreadable || /MDB_(CORRUPTED|PAGE_NOTFOUND)/.test(cause.message)) {
+      return new CorruptionError(cause.message, { file: cause.path, offset: -1 });
+    }
+  }
+  return null;
 }

@@ -38,7 +38,7 @@ export {
   openDataDirectory,
   RESTORED_PART,
 } from "./data-directory.ts";
-export { StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
+export { corruptionOf, StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
 export { pinnedGrowthLimit, requireFreeSpace, spoolReserveBytes } from "./free-space.ts";
 export { BboltStream, exportBbolt } from "./import-export/bbolt-export.ts";

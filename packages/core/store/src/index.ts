@@ -94,11 +94,13 @@ export {
   type MembershipState,
   type SnapshotTree,
 } from "./membership/snapshot-tree.ts";
+export { isCheckpointRecord } from "./mvcc/index-checkpoint.ts";
 export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";
 export { type IndexSource, loadKeyIndex, type StoredIndex } from "./mvcc/restore.ts";
 export { writeRevisionBump } from "./mvcc/revision-bump.ts";
+export { scrubRecords } from "./mvcc/scrub.ts";
 export type { ReadSizes } from "./read-limits.ts";
 export type { ApplyOutcome, StoreResponse } from "./response.ts";
 export { Store, type StoreOptions } from "./store.ts";

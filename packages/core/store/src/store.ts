@@ -39,8 +39,7 @@ import { hashKv, type StoredHash } from "./mvcc/kv-hash.ts";
 import { COMPACTION_SLICE_REVISIONS, LARGE_STORE_BYTES } from "./mvcc/limits.ts";
 import { MvccCounters, MvccStore, type SizeObserver } from "./mvcc/mvcc-store.ts";
 import { loadKeyIndex, restoreMvcc, type StoredIndex } from "./mvcc/restore.ts";
-import { checkRevisionKey, decodeUint64, encodeRevisionKey } from "./mvcc/revision-key.ts";
-import { scanSlice } from "./mvcc/sliced-scan.ts";
+import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
 import type { ApplyOutcome, StoreResponse } from "./response.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
@@ -407,16 +406,6 @@ export class Store {
     const minBytes = this.#options.largeStoreBytes ?? LARGE_STORE_BYTES;
     // The allocated size is an upper bound, and much cheaper to read.
     return this.#backend.sizeBytes >= minBytes && this.#backend.sizeInUseBytes >= minBytes;
-  }
-
-  /**
-   * Reads a slice of the revision records, so that the backend verifies them. Returns the start of
-   * the next slice, or null after the records of `lastRevision`.
-   * @throws CorruptionError
-   */
-  verifyRecords(start: Uint8Array, lastRevision: number): Uint8Array | null {
-    const end = encodeRevisionKey(lastRevision + 1, 0);
-    return scanSlice(this.#backend, "key", { start, end }, checkRevisionKey);
   }
 
   /** Whether a compaction still has revisions to delete. */

@@ -5,7 +5,7 @@
 
 import type { TimerHandle } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
-import { RequestField } from "@kvorum/store";
+import { RequestField, scrubRecords } from "@kvorum/store";
 import type { Failure } from "../common/failure.ts";
 import type { Leading } from "../common/interfaces.ts";
 import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
@@ -116,7 +116,13 @@ export class BackgroundTasks {
       guarded,
       commit: () => this.commits.commitNow(),
     });
-    this.#scrub = new RecordScrub({ store, timers, guarded });
+    this.#scrub = new RecordScrub({
+      store,
+      timers,
+      guarded,
+      newPass: () =>
+        scrubRecords(disk.backend, Math.min(store.revision, disk.backend.firstPendingRevision - 1)),
+    });
     this.#autoCompaction =
       settings.autoCompaction === null
         ? null
@@ -183,6 +189,7 @@ export class BackgroundTasks {
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
     this.#confIndex = snapshot.index;
     this.snapshots.installed(snapshot);
+    this.#scrub.restart();
     this.compactions.wake();
     this.catchUp.wake();
   }

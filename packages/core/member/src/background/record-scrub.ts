@@ -3,7 +3,7 @@
  * In a smaller store, every compaction reads them. A corrupt record stops the member.
  */
 
-import { EMPTY_BYTES, type TimerHandle, type Timers } from "@kvorum/base";
+import type { TimerHandle, Timers } from "@kvorum/base";
 import type { Store } from "@kvorum/store";
 
 /** The delay before the first pass, and between checks of whether the store has become large. */
@@ -13,7 +13,9 @@ const PASS_DELAY_MS = 3_600_000;
 const SLICE_DELAY_MS = 10;
 
 export interface RecordScrubOptions {
-  readonly store: Pick<Store, "isLarge" | "revision" | "verifyRecords">;
+  readonly store: Pick<Store, "isLarge">;
+  /** Starts a pass, which yields after each slice. */
+  readonly newPass: () => Iterator<void, void>;
   readonly timers: Timers;
   readonly guarded: (action: () => void) => void;
 }
@@ -28,21 +30,27 @@ export class RecordScrub {
 
   start(delayMs: number = START_DELAY_MS): void {
     this.#after(delayMs, () => {
-      const { isLarge, revision } = this.#options.store;
-      if (isLarge) this.#verify(EMPTY_BYTES, revision);
+      const { store, newPass } = this.#options;
+      if (store.isLarge) this.#verify(newPass());
       else this.start();
     });
   }
 
   stop(): void {
     this.#timer?.cancel();
+    this.#timer = null;
   }
 
-  /** A pass omits later revisions, because writes could outpace it indefinitely. */
-  #verify(start: Uint8Array, lastRevision: number): void {
-    const next = this.#options.store.verifyRecords(start, lastRevision);
-    if (next === null) this.start(PASS_DELAY_MS);
-    else this.#after(SLICE_DELAY_MS, () => this.#verify(next, lastRevision));
+  /** Abandons the current pass. Call after the store has been replaced. */
+  restart(): void {
+    if (this.#timer === null) return;
+    this.stop();
+    this.start();
+  }
+
+  #verify(pass: Iterator<void, void>): void {
+    if (pass.next().done === true) this.start(PASS_DELAY_MS);
+    else this.#after(SLICE_DELAY_MS, () => this.#verify(pass));
   }
 
   #after(delayMs: number, action: () => void): void {

@@ -167,7 +167,7 @@ export async function openDisk(
       },
     };
   } catch (error) {
-    closeAll(open).catch(() => {
+    await closeAll(open).catch(() => {
       // Report the original error, not the failure to close.
     });
     throw error;

@@ -75,6 +75,10 @@ export async function verifyLog(
     directory,
     fileSystem,
     onRepair: repairReport(logger),
+    onObsoleteCorruption: ({ message }) =>
+      logger.warn("ignored a corrupt WAL segment that is no longer needed; check the disk", {
+        error: message,
+      }),
   });
   const log = await runLongStep("verifying the WAL", work, environment);
   log.close();

@@ -182,6 +182,7 @@ export class ExtensionRuntime {
       log,
       failures: failures.child(name),
       stopped: this.#options.stopped.child(name),
+      onCorruption: (error) => this.#attached?.member.fail(error),
       ready,
       shuttingDown,
     });

@@ -1,5 +1,6 @@
 /** The state of the local member that extensions may read directly, without consensus or permission checks. */
 
+import { CorruptionError } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
@@ -247,8 +248,21 @@ export class ReplicaView {
    * caller must read the snapshot sequentially and close it. Aborting `signal` also closes the
    * snapshot.
    */
-  exportSnapshot(signal: AbortSignal): Promise<StreamedDatabase> {
-    return this.#member.replica.maintenance.exportDatabase(signal);
+  async exportSnapshot(signal: AbortSignal): Promise<StreamedDatabase> {
+    // An extension would only log the error, and the member would keep serving a corrupt store.
+    const rethrow = (error: unknown): never => {
+      if (error instanceof CorruptionError) this.#member.fail(error);
+      throw error;
+    };
+    const database = await this.#member.replica.maintenance.exportDatabase(signal).catch(rethrow);
+    const read: StreamedDatabase["read"] = (offset, length, target) => {
+      try {
+        return database.read(offset, length, target);
+      } catch (error) {
+        return rethrow(error);
+      }
+    };
+    return { ...database, read };
   }
 
   /** Resolves with null once this member has applied everything that was committed before the call. */

@@ -7,6 +7,7 @@
 import { setMaxListeners } from "node:events";
 import {
   type Clock,
+  CorruptionError,
   FeatureAssertionError,
   Scheduler,
   type TimerHandle,
@@ -26,6 +27,8 @@ export interface SupervisorOptions {
   readonly log: Logger;
   readonly failures: Pick<Counter, "add">;
   readonly stopped: Pick<Gauge, "set">;
+  /** Stops the member, because the extension has read a corrupt part of the store. */
+  readonly onCorruption?: (error: CorruptionError) => void;
   /** Tasks start when this resolves. */
   readonly ready: Promise<void>;
   readonly shuttingDown: AbortSignal;
@@ -67,6 +70,7 @@ export class Supervisor {
   report(source: string, error: unknown): void {
     const { clock, failures, log, stopped } = this.#options;
     failures.add(1);
+    if (error instanceof CorruptionError) queueMicrotask(() => this.#options.onCorruption?.(error));
     if (error instanceof FeatureAssertionError && this.failure === null) {
       this.failure = `the feature stopped on this member after a failed assertion: ${error.message}`;
       stopped.set(1);

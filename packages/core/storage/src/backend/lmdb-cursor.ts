@@ -1,18 +1,24 @@
 /**
- * Scans the `key` bucket by reading the pages of an LMDB file directly. LMDB's cursor needs one
+ * Scans a bucket by reading the pages of an LMDB file directly. LMDB's cursor needs one
  * native call to read each record and another to verify its checksum. This cursor makes those calls
  * once per page. See lmdb-format.ts for the layout.
+ *
+ * Unlike LMDB's cursor, it detects corruption that would hide records: it checks the layout of each
+ * page, and verifies the records on both sides of the range, whose keys decided where it starts and stops.
  */
 
-import { EMPTY_BYTES } from "@kvorum/base";
+import { EMPTY_BYTES, equalBytes } from "@kvorum/base";
+import { type BucketName, isCheckpointRecord } from "@kvorum/store";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES } from "../limits.ts";
 import type { ScanRange } from "./backend-port.ts";
 import { checkLeaf } from "./leaf-checksums.ts";
 import {
   BRANCH_PAGE,
+  isPacked,
   LARGE_VALUE,
   LEAF_PAGE,
+  MAX_DEPTH,
   NODE_HEADER_BYTES,
   nodeOffset,
   OVERFLOW_PAGE,
@@ -21,7 +27,7 @@ import {
 } from "./lmdb-format.ts";
 import { type Block, childOf, compareAt, isPage, lastUpTo, type PagesFile } from "./lmdb-pages.ts";
 import type { StoredPair } from "./merge.ts";
-import { bucketSeeds } from "./stored-value.ts";
+import { bucketSeeds, checkedKey } from "./stored-value.ts";
 
 /** A record in its stored format. The value is valid until the cursor moves. */
 export interface ScannedPair extends StoredPair {
@@ -40,13 +46,12 @@ interface Level {
 }
 
 const DONE = { done: true, value: undefined } as const;
-const MAX_DEPTH = 32;
 
 /**
- * A cursor over the `key` bucket. It is valid only while a read transaction pins the tree's pages.
+ * A cursor over one bucket. It is valid only while a read transaction pins the tree's pages.
  * The caller must call `return` when finished.
  */
-export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined> {
+export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
   /**
    * The current record, set by `advance` and valid until the cursor moves. Its key is at
    * `keyStart..keyEnd` in the buffer of leaves, and its stored value at `bytes[start..end]`.
@@ -57,6 +62,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   start = 0;
   end = 0;
   readonly #file: PagesFile;
+  readonly #bucket: BucketName;
   readonly #pageBytes: number;
   readonly #range: ScanRange;
   readonly #depth: number;
@@ -81,6 +87,8 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   #nodesEnd = 0;
   #isLastLeaf: boolean;
   #isLeafVerified = false;
+  /** Whether node `#nodesEnd` is the first record after the range, and has not been verified. */
+  #hasSuccessor = false;
   #overflow: Uint8Array = EMPTY_BYTES;
 
   /**
@@ -91,6 +99,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   constructor(
     file: PagesFile,
     options: {
+      bucket: BucketName;
       pageBytes: number;
       tree: Uint8Array;
       range: ScanRange;
@@ -98,6 +107,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     },
   ) {
     this.#file = file;
+    this.#bucket = options.bucket;
     this.#pageBytes = options.pageBytes;
     this.#range = options.range;
     this.#depth = readUint16(options.tree, 6);
@@ -116,7 +126,8 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       this.bytes === this.#leaves ? this.#isLeafVerified : this.#range.needsOnlyLengths === true;
     const key = new Uint8Array(this.keyEnd - keyStart);
     for (let i = 0; i < key.length; i++) key[i] = this.#leaves[keyStart + i]!;
-    const value = this.bytes.subarray(this.start, this.end);
+    const view = this.bytes.subarray(this.start, this.end);
+    const value = this.#bucket === "key" ? view : view.slice();
     return { done: false, value: { key, value, isVerified } };
   }
 
@@ -125,9 +136,18 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
    * @throws CorruptionError if a page is malformed.
    */
   advance(): boolean {
-    while (this.#node >= this.#nodesEnd) if (this.#isLastLeaf || !this.#nextLeaf()) return false;
+    while (this.#node >= this.#nodesEnd) {
+      if (this.#hasSuccessor) this.#verify(this.#nodesEnd);
+      this.#hasSuccessor = false;
+      if (this.#isLastLeaf || !this.#nextLeaf()) return false;
+    }
+    this.#load(this.#node++);
+    return true;
+  }
+
+  #load(node: number): void {
     const bytes = this.#leaves;
-    const at = nodeOffset(bytes, this.#leafStart, this.#node++);
+    const at = nodeOffset(bytes, this.#leafStart, node);
     const length = readUint32(bytes, at);
     const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
     this.keyStart = at + NODE_HEADER_BYTES;
@@ -138,7 +158,20 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.bytes = isLarge ? this.#readLargeValue(readUint64(bytes, this.keyEnd), length) : bytes;
     this.start = isLarge ? 0 : this.keyEnd;
     this.end = this.start + length;
-    return true;
+  }
+
+  /** Verifies a record outside the range. */
+  #verify(node: number): void {
+    const key = this.#keyOf(node);
+    if (this.#range.needsOnlyLengths === true || isCheckpointRecord(this.#bucket, key)) return;
+    this.#load(node);
+    checkedKey(this.#file.path, this.#bucket, key, this.bytes.subarray(this.start, this.end));
+  }
+
+  #keyOf(node: number): Uint8Array {
+    const at = nodeOffset(this.#leaves, this.#leafStart, node);
+    const start = at + NODE_HEADER_BYTES;
+    return this.#leaves.subarray(start, start + readUint16(this.#leaves, at + 6));
   }
 
   return(): IteratorResult<ScannedPair> {
@@ -148,6 +181,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     if (this.#overflow.length > 0) this.#file.spareOverflow = this.#overflow;
     this.#overflow = EMPTY_BYTES;
     this.#nodesEnd = 0;
+    this.#hasSuccessor = false;
     this.#isLastLeaf = true;
     return DONE;
   }
@@ -157,7 +191,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     const root = this.#root;
     if (root !== null) {
       this.#root = null;
-      this.#descend(0, root, this.#range.start);
+      this.#seek(root);
       return true;
     }
     for (let height = this.#levels.length - 1; height >= 0; height--) {
@@ -168,6 +202,24 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     }
     this.#isLastLeaf = true;
     return false;
+  }
+
+  /** Moves to the start of the range, and proves that no record of the range precedes that position. */
+  #seek(root: number): void {
+    const { start } = this.#range;
+    this.#descend(0, root, start);
+    if (this.#node < this.#nodesEnd && equalBytes(this.#keyOf(this.#node), start)) return;
+    // A corrupt key in a branch page may have led past earlier leaves of the range.
+    while (this.#node === 0) {
+      const height = this.#levels.findLastIndex(({ node }) => node > 0);
+      const level = this.#levels[height];
+      if (level === undefined) return;
+      this.#descend(height + 1, childOf(level.block.bytes, --level.node), start);
+    }
+    // A sliced scan resumes right after a record that it has already verified.
+    const isResumed =
+      start.at(-1) === 0 && equalBytes(this.#keyOf(this.#node - 1), start.subarray(0, -1));
+    if (!isResumed) this.#verify(this.#node - 1);
   }
 
   /**
@@ -200,7 +252,10 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       return node >= 0 && compareAt(bytes, leafStart, node, key) === 0 ? node : node + 1;
     };
     const { end } = this.#range;
+    if (start === null && compareAt(bytes, leafStart, 0, this.#range.start) < 0)
+      throw this.#corrupt(page);
     this.#isLastLeaf = end !== null && compareAt(bytes, leafStart, count - 1, end) >= 0;
+    this.#hasSuccessor = this.#isLastLeaf;
     this.#leafStart = leafStart;
     this.#node = start === null ? 0 : firstFrom(start);
     this.#nodesEnd = this.#isLastLeaf ? firstFrom(end!) : count;
@@ -210,7 +265,7 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
       end: leafStart + this.#pageBytes,
       from: this.#node,
       to: this.#nodesEnd,
-      seed: bucketSeeds.key,
+      seed: bucketSeeds[this.#bucket],
     });
     if (result === "malformed") throw this.#corrupt(page);
     this.#isLeafVerified = result === "verified";
@@ -256,16 +311,15 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     return bytes.subarray(PAGE_HEADER_BYTES);
   }
 
-  /** Checks the header of the page at `bytes[start...]` and returns its node count. */
+  /** Checks the layout of the page at `bytes[start...]` and returns its node count. */
   #nodesCountOf(bytes: Uint8Array, start: number, page: number, kind: number): number {
-    const tableBytes = readUint16(bytes, start + 20);
-    const fits = tableBytes >= 2 && PAGE_HEADER_BYTES + tableBytes <= this.#pageBytes;
-    if (!fits || !isPage(bytes, start, page, kind)) throw this.#corrupt(page);
-    return tableBytes >>> 1;
+    if (!isPage(bytes, start, page, kind) || !isPacked(bytes, start, this.#pageBytes))
+      throw this.#corrupt(page);
+    return readUint16(bytes, start + 20) >>> 1;
   }
 
   #corrupt(page: number): Error {
-    const what = `invalid page ${page} in bucket key`;
+    const what = `invalid page ${page} in bucket ${this.#bucket}`;
     return storeCorruption(this.#file.path, what, page * this.#pageBytes);
   }
 }

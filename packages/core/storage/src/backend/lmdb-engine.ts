@@ -21,8 +21,8 @@ import {
 import type { ScanRange } from "./backend-port.ts";
 import type { Batch } from "./batch.ts";
 import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
-import { RevisionCursor, type ScannedPair } from "./lmdb-cursor.ts";
-import { REVISIONS_TREE_NAME } from "./lmdb-format.ts";
+import { BucketCursor, type ScannedPair } from "./lmdb-cursor.ts";
+import { REVISIONS_TREE_NAME, storeCorruption } from "./lmdb-format.ts";
 import { LmdbPages, PagesFile } from "./lmdb-pages.ts";
 import { RevisionChecksums } from "./revision-checksums.ts";
 import type { RevisionRecords } from "./revision-records.ts";
@@ -63,7 +63,7 @@ export class LmdbEngine {
   readonly path: string;
   /** Reads the last commit without a transaction, like `revisionPages`. */
   readonly revisionChecksums: RevisionChecksums = new RevisionChecksums((range, buffer) =>
-    this.#revisionCursor(range, null, buffer),
+    this.#cursor("key", range, null, buffer),
   );
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
@@ -155,22 +155,17 @@ export class LmdbEngine {
     range: ScanRange,
     transaction: ReadTransaction | null,
   ): Iterator<ScannedPair, unknown, undefined> {
-    if (bucket === "key") return this.#revisionCursor(range, transaction);
-    const iterable = this.#buckets[bucket].getRange({
-      start: range.start.length > 0 ? range.start : FIRST_KEY,
-      ...(range.end === null ? {} : { end: range.end }),
-      ...(transaction === null ? {} : { transaction }),
-    });
-    return iterable[Symbol.iterator]();
+    return this.#cursor(bucket, range, transaction);
   }
 
-  #revisionCursor(
+  #cursor(
+    bucket: BucketName,
     range: ScanRange,
     transaction: ReadTransaction | null,
     buffer?: Uint8Array,
-  ): RevisionCursor {
-    const { pageBytes, tree } = this.#revisionsTree(transaction);
-    return new RevisionCursor(this.#pages, { pageBytes, tree, range, buffer });
+  ): BucketCursor {
+    const { pageBytes, tree } = this.#tree(bucket, transaction);
+    return new BucketCursor(this.#pages, { bucket, pageBytes, tree, range, buffer });
   }
 
   /**
@@ -179,16 +174,21 @@ export class LmdbEngine {
    * next one. This relies on `renewReads` being called after each commit and before the next starts.
    */
   revisionPages(): LmdbPages {
-    this.#revisionPages ??= new LmdbPages(this.#pages, this.#revisionsTree(null));
+    this.#revisionPages ??= new LmdbPages(this.#pages, this.#tree("key", null));
     return this.#revisionPages;
   }
 
   /**
-   * Looks up the tree of the `key` bucket. If necessary, this starts the shared read transaction,
+   * Looks up the tree of a bucket. If necessary, this starts the shared read transaction,
    * which pins the tree's pages.
    */
-  #revisionsTree(transaction: ReadTransaction | null): { pageBytes: number; tree: Uint8Array } {
-    const tree = getView(this.#root, REVISIONS_TREE_NAME, transaction)!;
+  #tree(
+    bucket: BucketName,
+    transaction: ReadTransaction | null,
+  ): { pageBytes: number; tree: Uint8Array } {
+    const name = bucket === "key" ? REVISIONS_TREE_NAME : Buffer.from(`${bucket}\0`);
+    const tree = getView(this.#root, name, transaction);
+    if (tree === undefined) throw storeCorruption(this.path, `bucket ${bucket} is missing`, -1);
     return { pageBytes: this.#pageBytes, tree };
   }
 
@@ -264,7 +264,7 @@ export class LmdbEngine {
     const start = records.key(0);
     // Another thread may have made the last commit.
     this.renewReads();
-    const later = this.pairs("key", { start, end: null }, null);
+    const later = this.pairs("key", { start, end: null, needsOnlyLengths: true }, null);
     try {
       return later.next().done === true;
     } finally {
@@ -338,12 +338,6 @@ export class LmdbEngine {
     return this.#root.close();
   }
 }
-
-/**
- * The lowest possible key, since keys are never empty. It is passed explicitly because the `lmdb`
- * package's default start key depends on the encoding.
- */
-const FIRST_KEY = new Uint8Array([0]);
 
 interface FastReader {
   getBinaryFast(key: Uint8Array, options: { transaction: ReadTransaction }): Buffer | undefined;

@@ -2,13 +2,13 @@
 
 import { CorruptionError } from "@kvorum/base";
 import { finishSteps } from "@kvorum/store";
-import type { FileSystem, OpenFile } from "../file-system.ts";
+import type { FileSystem } from "../file-system.ts";
 import { ALWAYS_VERIFIED_BYTES } from "../limits.ts";
-import { type ReadableFile, readMeta } from "./lmdb-format.ts";
+import { type LmdbMeta, type ReadableFile, readMeta } from "./lmdb-format.ts";
 import { type VerificationLevel, verifyLmdbFile } from "./lmdb-verifier.ts";
 
 /**
- * Verifies a file without writing to it. If `level` is `directory`, the stricter `pages` level is
+ * Verifies a file without writing to it. If `level` is lower, the stricter `pages` level is
  * used in two cases: if the extra checks are cheap, or if the file ends before its last allocated
  * page. Such a truncated file is valid only if the missing pages are free.
  *
@@ -36,7 +36,7 @@ export function* checkLmdbFileIncrementally(
     const { pagesCount, pageBytes, transactionId } = readMeta(file);
     const sizeBytes = file.sizeBytes();
     const isRaised =
-      level === "directory" &&
+      (level === "directory" || level === "branches") &&
       (sizeBytes <= ALWAYS_VERIFIED_BYTES || sizeBytes < pagesCount * pageBytes);
     try {
       yield* verifyLmdbFile(file, isRaised ? "pages" : level);
@@ -57,8 +57,8 @@ export function* checkLmdbFileIncrementally(
  * and returns it for both meta pages.
  * @throws CorruptionError with file and offset; StorageError
  */
-export function readLmdbFile(file: OpenFile): ReadableFile {
-  const { page: meta, pageBytes, pagesCount } = readMeta(file);
+export function readLmdbFile(file: ReadableFile, commit: LmdbMeta = readMeta(file)): ReadableFile {
+  const { page: meta, pageBytes, pagesCount } = commit;
   const sizeBytes = Math.min(pagesCount * pageBytes, file.sizeBytes());
   const metaPages = new Uint8Array(2 * pageBytes);
   for (const page of [0, 1]) {

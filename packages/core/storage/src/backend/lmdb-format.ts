@@ -23,6 +23,8 @@ import type { OpenFile } from "../file-system.ts";
 export const PAGE_HEADER_BYTES = 24;
 export const NODE_HEADER_BYTES = 8;
 export const TREE_BYTES = 48;
+export const OVERFLOW_REFERENCE_BYTES = 24;
+export const MAX_DEPTH = 32;
 
 /** Page kinds. */
 export const BRANCH_PAGE = 0x01;
@@ -65,12 +67,7 @@ export interface LmdbMeta {
 export function readMeta(file: ReadableFile): LmdbMeta {
   const transactionIdAt = (offset: number): number => {
     const page = file.read(offset, META_BYTES);
-    const isMeta =
-      page.length === META_BYTES &&
-      (readUint16(page, 18) & META_PAGE) !== 0 &&
-      readUint32(page, 24) === MAGIC &&
-      (readUint32(page, 28) & 0xffff) === VERSION;
-    if (!isMeta) throw storeCorruption(file.path, "not a meta page", offset);
+    if (!isMetaPage(page)) throw storeCorruption(file.path, "not a meta page", offset);
     return readUint64(page, 152);
   };
   const firstId = transactionIdAt(0);
@@ -91,6 +88,15 @@ export function readMeta(file: ReadableFile): LmdbMeta {
   return { page, offset, pageBytes, pagesCount, transactionId };
 }
 
+export function isMetaPage(page: Uint8Array): boolean {
+  return (
+    page.length >= META_BYTES &&
+    (readUint16(page, 18) & META_PAGE) !== 0 &&
+    readUint32(page, 24) === MAGIC &&
+    (readUint32(page, 28) & 0xffff) === VERSION
+  );
+}
+
 /** Offset of a node in `bytes`, given the offset of its page. */
 export function nodeOffset(bytes: Uint8Array, pageStart: number, node: number): number {
   const nodes = pageStart + PAGE_HEADER_BYTES;
@@ -104,4 +110,31 @@ export function childPage(bytes: Uint8Array, at: number): number {
 
 export function storeCorruption(file: string, what: string, offset: number): CorruptionError {
   return new CorruptionError(`the store is corrupt: ${what}`, { file, offset });
+}
+
+/**
+ * Whether the nodes of the page at `start` cover its used space exactly. LMDB leaves no gaps between
+ * nodes, so a corrupt node count, offset or length fails this check, although pages have no checksum.
+ */
+export function isPacked(bytes: Uint8Array, start: number, pageBytes: number): boolean {
+  const isLeaf = readUint16(bytes, start + 18) === LEAF_PAGE;
+  const tableBytes = readUint16(bytes, start + 20);
+  const lowest = PAGE_HEADER_BYTES + readUint16(bytes, start + 22);
+  if (tableBytes === 0 || tableBytes % 2 !== 0) return false;
+  if (PAGE_HEADER_BYTES + tableBytes > lowest || lowest > pageBytes) return false;
+  // The sum telescopes if each node ends where another starts. Unlike a sum of sizes, it also
+  // detects an offset that points to another node of the same size.
+  let sum = 0;
+  for (let node = 0; node < tableBytes / 2; node++) {
+    const at = nodeOffset(bytes, start, node);
+    let size = NODE_HEADER_BYTES + readUint16(bytes, at + 6);
+    if (isLeaf) {
+      const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
+      size += isLarge ? OVERFLOW_REFERENCE_BYTES : readUint32(bytes, at);
+    }
+    const from = at - start;
+    const to = from + size + (size & 1);
+    sum += to * to - from * from;
+  }
+  return sum === pageBytes * pageBytes - lowest * lowest;
 }

@@ -61,7 +61,10 @@ export class PagesFile {
 
   /** Fills `target`, padding with zeros past the end of the file. */
   read(target: Uint8Array, offset: number): void {
-    const count = readSync(this.#descriptor, target, 0, target.length, offset);
+    // A corrupt page number can exceed the offsets that Node.js accepts.
+    const count = Number.isSafeInteger(offset)
+      ? readSync(this.#descriptor, target, 0, target.length, offset)
+      : 0;
     if (count < target.length) target.fill(0, count);
   }
 

@@ -12,6 +12,7 @@ import { mergeScan, type StoredPair } from "./merge.ts";
 import { metaKeys } from "./meta-keys.ts";
 import {
   checkedContent,
+  checkedKey,
   engineKey,
   isLongKey,
   LONG_KEY_PREFIX_BYTES,
@@ -158,9 +159,7 @@ export class LmdbRecords {
   #wholePair(bucket: BucketName, pair: StoredPair): StoredPair {
     // Copy the value, because the pair is retained after the cursor moves.
     const value = Uint8Array.from(pair.value);
-    const key = isLongKey(pair.key) ? unwrapLongKey(value).key : pair.key;
-    checkedContent(this.#file, bucket, key, value);
-    return { key, value };
+    return { key: checkedKey(this.#file, bucket, pair.key, value), value };
   }
 }
 

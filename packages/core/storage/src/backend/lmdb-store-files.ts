@@ -5,6 +5,8 @@
  * - `kvorum.mdb.<n>.tmp`: a compacting copy in progress.
  * - `kvorum.mdb.open`: exists until the store is closed cleanly. A corrupt page can kill the process
  *   without a message, so a startup that finds this file verifies every page first.
+ * - `kvorum.mdb.damaged`: the member has found corruption. Every startup verifies all records, and
+ *   fails, until the store passes.
  * - `kvorum.mdb.suspect`: makes the next startup rewrite the store, because a failed sync may leave
  *   pages in the cache that never reached the disk.
  */
@@ -19,6 +21,7 @@ export const LMDB_FILE = "kvorum.mdb";
 const LOCK_SUFFIX = "-lock";
 const OPEN_SUFFIX = ".open";
 const SUSPECT_SUFFIX = ".suspect";
+const DAMAGED_SUFFIX = ".damaged";
 const COPY_SUFFIX = ".tmp";
 
 export class LmdbStoreFiles {
@@ -42,7 +45,18 @@ export class LmdbStoreFiles {
     const { path, fileSystem } = this;
     // LMDB initializes a missing or empty file.
     if ((fileSystem.status(path)?.sizeBytes ?? 0) === 0) return;
-    yield* checkLmdbFileIncrementally(fileSystem, path, this.#wasLeftOpen ? "pages" : "directory");
+    const usual = this.#wasLeftOpen ? "pages" : "branches";
+    yield* checkLmdbFileIncrementally(fileSystem, path, this.#isMarkedDamaged ? "data" : usual);
+  }
+
+  get #isMarkedDamaged(): boolean {
+    return this.fileSystem.status(this.path + DAMAGED_SUFFIX) !== null;
+  }
+
+  /** Durably records that corruption was found. @throws StorageError */
+  markDamaged(): void {
+    if (!this.#isMarkedDamaged) this.fileSystem.open(this.path + DAMAGED_SUFFIX, "create").close();
+    this.syncNames();
   }
 
   get #wasLeftOpen(): boolean {
@@ -57,6 +71,7 @@ export class LmdbStoreFiles {
   prepare({ isVerified = false }: { readonly isVerified?: boolean } = {}): void {
     const { path, fileSystem } = this;
     if (!isVerified) finishSteps(this.verify());
+    if (this.#isMarkedDamaged) fileSystem.remove(path + DAMAGED_SUFFIX);
     const directory = dirname(path);
     // Remove nothing else: an operator may keep a copy as `kvorum.mdb.bak`.
     const leftovers = [COPY_SUFFIX, COPY_SUFFIX + LOCK_SUFFIX];

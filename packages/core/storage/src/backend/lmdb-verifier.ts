@@ -9,6 +9,7 @@
  */
 
 import type { CorruptionError } from "@kvorum/base";
+import { isCheckpointRecord } from "@kvorum/store";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { VERIFY_SLICE_BYTES } from "../limits.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
@@ -18,12 +19,15 @@ import {
   childPage,
   DIRECTORY_OFFSET,
   FREE_LIST_OFFSET,
+  isPacked,
   LARGE_VALUE,
   LEAF_PAGE,
   type LmdbMeta,
+  MAX_DEPTH,
   NODE_HEADER_BYTES,
   nodeOffset,
   OVERFLOW_PAGE,
+  OVERFLOW_REFERENCE_BYTES,
   PAGE_HEADER_BYTES,
   type ReadableFile,
   readMeta,
@@ -32,17 +36,20 @@ import {
   TREE_BYTES,
 } from "./lmdb-format.ts";
 import { ReadWindow } from "./read-window.ts";
-import { bucketSeeds, checkedContent, isLongKey, unwrapLongKey } from "./stored-value.ts";
+import { bucketSeeds, checkedKey } from "./stored-value.ts";
 
 /**
  * How much to verify. Each level includes the previous one.
  * - `directory`: the meta pages and the directory of buckets. Takes constant time.
- * - `pages`: every page in use, the order of keys and the free list.
+ * - `branches`: the free list, the branch pages of bucket `key`, and the other buckets with their
+ *   records. A lookup in those buckets could not distinguish a hidden record from an absent one.
+ * - `pages`: every page in use, and the order of keys.
+ * - `data`: the checksum of every record, except for the index checkpoint, which is only a cache.
  * - `records`: the checksum of every record.
  */
-export type VerificationLevel = "directory" | "pages" | "records";
+export type VerificationLevel = "directory" | "branches" | "pages" | "data" | "records";
 
-/** Page counts of a file, by use. The counts are meaningless at level `directory`. */
+/** Page counts of a file, by use. The counts are meaningless below level `pages`. */
 export interface PageAccounts {
   readonly used: number;
   readonly free: number;
@@ -68,8 +75,6 @@ export function* verifyLmdbFile(
 
 const USED = 1;
 const FREE = 2;
-const MAX_DEPTH = 32;
-const OVERFLOW_REFERENCE_BYTES = 24;
 /**
  * TREE_FLAGS is the mask for the flags that select a tree's key order and duplicate handling. For
  * the free list, the masked flags equal INTEGER_KEYS.
@@ -90,6 +95,9 @@ interface Tree {
    * `visit` is skipped for leaves that are already verified.
    */
   readonly seed: number | null;
+  /** Selects the records whose values are neither read nor visited. */
+  readonly skips: ((key: Uint8Array) => boolean) | null;
+  readonly readsLeaves: boolean;
   recordsCount: number;
   /** The previous key in tree order, stored at `previous[previousStart..previousEnd]`. */
   previous: Uint8Array | null;
@@ -135,9 +143,7 @@ class Verifier {
     const buckets = yield* this.#readDirectory();
     if (this.#level !== "directory") {
       for (const [bucket, { record, offset: recordOffset }] of buckets) {
-        const visit = this.#level === "records" ? this.#checksumVisitor(bucket) : null;
-        const seed = visit === null ? null : bucketSeeds[bucket];
-        yield* this.#walkTree(record, recordOffset, newTree(`bucket ${bucket}`, { visit, seed }));
+        yield* this.#walkTree(record, recordOffset, this.#bucketTree(bucket));
       }
       const visit: Tree["visit"] = (_key, list, at) => this.#markFree(list, at);
       const freeList = newTree("the free list", { visit, hasIntegerKeys: true });
@@ -173,11 +179,17 @@ class Verifier {
     return buckets;
   }
 
-  #checksumVisitor(bucket: BucketName): Tree["visit"] {
-    return (key, stored) => {
-      const wholeKey = isLongKey(key) ? unwrapLongKey(stored).key : key;
-      checkedContent(this.#file.path, bucket, wholeKey, stored);
-    };
+  #bucketTree(bucket: BucketName): Tree {
+    const level = this.#level;
+    const name = `bucket ${bucket}`;
+    if (bucket === "key" && (level === "branches" || level === "pages")) {
+      return newTree(name, { visit: null, readsLeaves: level === "pages" });
+    }
+    return newTree(name, {
+      visit: (key, stored) => checkedKey(this.#file.path, bucket, key, stored),
+      seed: bucketSeeds[bucket],
+      skips: level === "records" ? null : (key) => isCheckpointRecord(bucket, key),
+    });
   }
 
   /** @param offset - the offset of the page that holds `record` */
@@ -191,7 +203,7 @@ class Verifier {
     }
     if (hasRoot) yield* this.#walkPage(readUint64(record, 40), { tree, depth, parent: offset });
     const expected = readUint64(record, 32);
-    if (tree.recordsCount !== expected) {
+    if (tree.readsLeaves && tree.recordsCount !== expected) {
       const what = `${tree.name} has ${tree.recordsCount} records instead of ${expected}`;
       throw this.#corrupt(what, offset);
     }
@@ -212,6 +224,9 @@ class Verifier {
     if (!isValid || PAGE_HEADER_BYTES + lower > nodesStart || nodesStart > pageBytes) {
       throw this.#corrupt(`invalid header in page ${number} of ${tree.name}`, offset);
     }
+    if (!tree.hasIntegerKeys && !isPacked(page, 0, pageBytes)) {
+      throw this.#corrupt(`invalid layout of page ${number} of ${tree.name}`, offset);
+    }
     const isVerified =
       isLeaf &&
       tree.seed !== null &&
@@ -230,7 +245,8 @@ class Verifier {
         }
         tree.isAfterBranchKey = !isLeaf;
       }
-      if (!isLeaf) {
+      if (depth === 2 && !tree.readsLeaves) this.#claim(childPage(page, at), 1, offset);
+      else if (!isLeaf) {
         yield* this.#walkPage(childPage(page, at), { tree, depth: depth - 1, parent: offset });
       } else if (!this.#checkRecord(tree, page, at, offset, isVerified)) {
         throw this.#invalidNode(tree, offset, node);
@@ -257,6 +273,9 @@ class Verifier {
     const end = start + (isLarge ? OVERFLOW_REFERENCE_BYTES : length);
     if ((flags & ~LARGE_VALUE) !== tree.nodeFlags || end > page.length) return false;
     tree.recordsCount++;
+    if (!isLarge && (isVerified || tree.visit === null)) return true;
+    const key = page.subarray(at + NODE_HEADER_BYTES, start);
+    const visit = tree.skips?.(key) === true ? null : tree.visit;
     let value: Uint8Array | null = null;
     if (isLarge) {
       const number = readUint64(page, start);
@@ -264,16 +283,12 @@ class Verifier {
       const fits = PAGE_HEADER_BYTES + length <= count * this.#meta.pageBytes;
       if (!fits || readUint64(page, start + 8) > this.#meta.transactionId) return false;
       this.#claim(number, count, offset);
-      const readBytes = PAGE_HEADER_BYTES + (tree.visit === null ? 0 : length);
+      const readBytes = PAGE_HEADER_BYTES + (visit === null ? 0 : length);
       const overflow = this.#readPage(number, OVERFLOW_PAGE, readBytes);
       if (readUint32(overflow, 20) !== count) return false;
       value = overflow.subarray(PAGE_HEADER_BYTES);
-    } else if (isVerified) return true;
-    tree.visit?.(
-      page.subarray(at + NODE_HEADER_BYTES, start),
-      value ?? page.subarray(start, end),
-      offset,
-    );
+    }
+    visit?.(key, value ?? page.subarray(start, end), offset);
     return true;
   }
 
@@ -351,7 +366,8 @@ class Verifier {
 
 function newTree(
   name: string,
-  options: Pick<Tree, "visit"> & Partial<Pick<Tree, "seed" | "nodeFlags" | "hasIntegerKeys">>,
+  options: Pick<Tree, "visit"> &
+    Partial<Pick<Tree, "seed" | "skips" | "readsLeaves" | "nodeFlags" | "hasIntegerKeys">>,
 ): Tree {
   return {
     name,
@@ -359,6 +375,8 @@ function newTree(
     hasIntegerKeys: options.hasIntegerKeys ?? false,
     visit: options.visit,
     seed: options.seed ?? null,
+    skips: options.skips ?? null,
+    readsLeaves: options.readsLeaves ?? true,
     recordsCount: 0,
     previous: null,
     previousStart: 0,

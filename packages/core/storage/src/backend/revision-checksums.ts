@@ -11,7 +11,7 @@ import { fastCrc32cRange } from "../checksum.ts";
 import { PAGES_BLOCK_BYTES } from "../limits.ts";
 import type { ScanRange } from "./backend-port.ts";
 import { REVISION_KEY_BYTES, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
-import type { RevisionCursor } from "./lmdb-cursor.ts";
+import type { BucketCursor } from "./lmdb-cursor.ts";
 import { bucketSeeds, CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
 
 /** The cursor's leaves and the run share one buffer, so that a copy needs no view. */
@@ -20,12 +20,12 @@ const BUFFER_BYTES = 2 * PAGES_BLOCK_BYTES;
 
 /** A scan that has stopped at the limit of a slice. The cursor is at the record `next`. */
 interface PausedScan {
-  readonly cursor: RevisionCursor;
+  readonly cursor: BucketCursor;
   readonly next: Uint8Array;
   readonly end: Uint8Array;
 }
 
-type OpenCursor = (range: ScanRange, buffer: Uint8Array) => RevisionCursor;
+type OpenCursor = (range: ScanRange, buffer: Uint8Array) => BucketCursor;
 
 export class RevisionChecksums {
   readonly #openCursor: OpenCursor;
@@ -70,7 +70,7 @@ export class RevisionChecksums {
   }
 
   /** Starts at the cursor's current record. */
-  #scan(cursor: RevisionCursor, slice: ChecksumSlice): SliceChecksum | null {
+  #scan(cursor: BucketCursor, slice: ChecksumSlice): SliceChecksum | null {
     const buffer = this.#buffer;
     const value = () => cursor.bytes.subarray(cursor.start, cursor.end - CHECKSUM_BYTES);
     // `expected` and `actual` also cover the excluded records. `actual` lacks the current run.

@@ -8,7 +8,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { bytesToHex, CorruptionError, crc32cRange, utf8ToBytes } from "@kvorum/base";
+import { bytesToHex, CorruptionError, crc32cRange, equalBytes, utf8ToBytes } from "@kvorum/base";
 import { fastCrc32c } from "../checksum.ts";
 import { ENGINE_KEY_BYTES } from "../limits.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
@@ -83,6 +83,24 @@ export function checkedContent(
   )
     throw recordCorruption({ file, bucket, key });
   return content;
+}
+
+/**
+ * Like `checkedContent`, given the key under which LMDB stores the record. Returns the whole key.
+ * @throws CorruptionError
+ */
+export function checkedKey(
+  file: string,
+  bucket: BucketName,
+  storedKey: Uint8Array,
+  stored: Uint8Array,
+): Uint8Array {
+  const key = isLongKey(storedKey) ? unwrapLongKey(stored).key : storedKey;
+  checkedContent(file, bucket, key, stored);
+  // The checksum does not cover the shortened form of a long key.
+  if (key !== storedKey && !equalBytes(engineKey(key), storedKey))
+    throw recordCorruption({ file, bucket, key });
+  return key;
 }
 
 /** Extracts the value from a stored record whose checksum has already been verified. */

@@ -6,6 +6,7 @@
 import {
   assert,
   bytesToUtf8,
+  CorruptionError,
   concatBytes,
   EMPTY_BYTES,
   type Timers,
@@ -25,7 +26,8 @@ import { exportedView } from "./exported-view.ts";
 const BYTES_PER_SYNC = 16 << 20;
 
 interface ExportOptions {
-  readonly view: Pick<BackendView, "scan">;
+  /** If the view has record counts, the export must match them. */
+  readonly view: Pick<BackendView, "scan"> & Partial<Pick<BackendView, "count">>;
   /** The path of the file to create. A stream uses the path only in error messages. */
   readonly path: string;
   readonly timers: Timers;
@@ -135,7 +137,9 @@ function* addBuckets(
   for (const bucket of exportedBuckets) {
     encoder.beginBucket(utf8ToBytes(bucket));
     let start: Uint8Array | null = EMPTY_BYTES;
-    while (start !== null) {
+    const expected = options.view.count?.(bucket);
+    let total = 0;
+    while (start !== null && total <= (expected ?? total)) {
       let count = 0;
       let bytes = 0;
       let next: Uint8Array | null = null;
@@ -149,8 +153,16 @@ function* addBuckets(
         next = concatBytes([key, new Uint8Array(1)]);
         return false;
       });
+      total += count;
       start = next;
       if (start !== null) yield;
+    }
+    if (expected !== undefined && total !== expected) {
+      const where = { file: `bucket ${bucket}`, offset: -1 };
+      throw new CorruptionError(
+        `the store is corrupt: ${total} records instead of ${expected}`,
+        where,
+      );
     }
     encoder.endBucket();
   }

@@ -34,6 +34,8 @@ export interface BackendEngine {
   }): Backend;
   /** Incrementally runs the checks that `open` would otherwise run without yielding. */
   verify?(directory: string): Generator<void, void>;
+  /** Makes `verify` and `open` check every record, until the store passes. */
+  markDamaged?(directory: string): void;
   /** Opens a built store for reading before it is installed. */
   inspect?(built: BuiltStore): Promise<CopyView>;
   /**
@@ -101,6 +103,8 @@ export function lmdbEngine(ports: {
     },
     verify: (directory) =>
       new LmdbStoreFiles(ports.fileSystem, join(directory, LMDB_FILE)).verify(),
+    markDamaged: (directory) =>
+      new LmdbStoreFiles(ports.fileSystem, join(directory, LMDB_FILE)).markDamaged(),
     inspect: ({ content }) => {
       assert(typeof content === "string", "the store was built by a different storage engine");
       return openCopyView(ports.fileSystem, content);

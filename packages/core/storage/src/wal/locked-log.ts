@@ -5,7 +5,9 @@
  */
 
 import { join } from "node:path";
+import type { CorruptionError } from "@kvorum/base";
 import { finishSteps } from "@kvorum/store";
+import { corruptionOf } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import {
   type LogContents,
@@ -16,7 +18,8 @@ import {
 } from "./log-reader.ts";
 import { type Repair, readWithRepair } from "./repair.ts";
 import { lockOrThrow } from "./segment-lock.ts";
-import { listSegments, newestRun, segmentsFrom } from "./segment-name.ts";
+import { listSegments, newestRun, type SegmentName, segmentsFrom } from "./segment-name.ts";
+import { TornRecordError } from "./segment-reader.ts";
 
 export class LockedLog {
   /** The snapshot records at or below the last commit index, and the identity of the log. */
@@ -31,6 +34,8 @@ export class LockedLog {
     /** If false, a torn tail is an error and nothing is written. */
     mayRepair?: boolean;
     onRepair?: (repair: Repair) => void;
+    /** Called if a segment is corrupt, but precedes the snapshot from which the log is read. */
+    onObsoleteCorruption?: (error: CorruptionError) => void;
   }): LockedLog {
     return finishSteps(LockedLog.openIncrementally(options));
   }
@@ -45,7 +50,7 @@ export class LockedLog {
     const lastSegment = fileSystem.open(path, "write");
     try {
       lockOrThrow(lastSegment);
-      const read = () => readSnapshotRecords({ fileSystem, directory, segments });
+      const read = () => readNeededRecords(options, segments);
       const onRepair = options.onRepair ?? null;
       const records =
         options.mayRepair === false
@@ -83,6 +88,29 @@ export class LockedLog {
   /** Releases the lock. */
   close(): void {
     this.#lastSegment.close();
+  }
+}
+
+/** Like `readSnapshotRecords`, but skips corrupt segments if a later snapshot makes them obsolete. */
+function* readNeededRecords(
+  options: Parameters<typeof LockedLog.open>[0],
+  segments: readonly SegmentName[],
+): Generator<void, SnapshotRecords> {
+  const { fileSystem, directory } = options;
+  try {
+    return yield* readSnapshotRecords({ fileSystem, directory, segments });
+  } catch (error) {
+    const corruption = corruptionOf(error);
+    if (corruption === null || error instanceof TornRecordError) throw error;
+    // If a segment has lost its end, the error names the next one, so that one gets a second attempt.
+    const named = segments.findIndex(({ name }) => join(directory, name) === corruption.file);
+    const later = segments.slice(Math.max(1, named));
+    if (later.length === 0) throw error;
+    const records = yield* readNeededRecords({ fileSystem, directory }, later);
+    const snapshots = records.snapshots.filter(({ index }) => index >= later[0]!.index);
+    if (snapshots.length === 0) throw error;
+    options.onObsoleteCorruption?.(corruption);
+    return { ...records, snapshots };
   }
 }
 

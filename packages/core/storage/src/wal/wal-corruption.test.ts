@@ -20,24 +20,28 @@ import {
   shape,
   state,
 } from "../testing/wal-fixture.ts";
-import { readWalSnapshots } from "./locked-log.ts";
+import { readWalSnapshots, LockedLog } from "./locked-log.ts";
 import type { Repair } from "./repair.ts";
 import { listSegments } from "./segment-name.ts";
 import { Wal } from "./wal.ts";
 
-test("one corrupt byte in an earlier segment is detected", () => {
+test("a corrupt segment is rejected if it is needed, and only reported if it is obsolete", () => {
   const disk = freshDisk();
   longLog(disk).close();
+  const needed = records(disk.fileSystem()).findLast(({ type }) => type === 5)!.file;
   disk.damage(`${directory}/${firstSegment}`, { offset: 400, mask: 1 });
-  for (const read of [
-    () => open(disk),
-    () => readWalSnapshots({ fileSystem: disk.fileSystem(), directory }),
-  ]) {
-    assert.throws(
-      read,
-      (error: unknown) => error instanceof CorruptionError && error.file.endsWith(firstSegment),
-    );
-  }
+  const at = { fileSystem: disk.fileSystem(), directory };
+  const isFirst = (error: unknown) => error instanceof CorruptionError && error.file.endsWith(firstSegment);
+  assert.throws(() => open(disk), isFirst);
+
+  const reported: unknown[] = [];
+  const log = LockedLog.open({ ...at, onObsoleteCorruption: (error) => reported.push(error) });
+  assert.deepEqual(reported.map(isFirst), [true]);
+  assert.equal(log.readFrom(log.records.snapshots.at(-1)!).lastIndex, 100);
+  log.close();
+
+  disk.damage(needed, { offset: 400, mask: 1 });
+  assert.throws(() => readWalSnapshots(at), CorruptionError);
 });
 
 test("a record truncated at any byte is repaired once, with a backup of the file", () => {

@@ -40,7 +40,7 @@ import {
   writeUint32,
 } from "@kvorum/base";
 import { DecodeError, Reader, writeCounter, writePair } from "@kvorum/proto";
-import type { Backend } from "../backend-port.ts";
+import type { Backend, BucketName } from "../backend-port.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CHECKPOINT_PAGE_BYTES } from "./limits.ts";
 import { decodeUint64, encodeUint64 } from "./revision-key.ts";
@@ -503,4 +503,9 @@ function readHeader(backend: Pick<Backend, "get">, crc32c: Crc32c): Header | nul
     pagesCount: readUint32(bytes, 24),
     slot: readUint32(bytes, 28),
   };
+}
+
+/** Whether a record belongs to a checkpoint, so that its corruption loses no data. */
+export function isCheckpointRecord(bucket: BucketName, key: Uint8Array): boolean {
+  return bucket === "kvorum" && HEADER_KEY.every((byte, i) => key[i] === byte);
 }
