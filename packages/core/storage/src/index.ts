@@ -12,9 +12,11 @@ export type {
 } from "./backend/backend-port.ts";
 export {
   type BucketName,
+  bucketNames,
   isRevisionKey,
   readUint64,
   revisionKey,
+  TOMBSTONE_KEY_BYTES,
   uint64Bytes,
 } from "./backend/buckets.ts";
 export { type CommitPart, type CommitThread, ReceivedBatch } from "./backend/commit-parts.ts";
@@ -22,6 +24,7 @@ export { EditedView } from "./backend/edited-view.ts";
 export { RunningStore } from "./backend/live-store-reader.ts";
 export { LmdbBackend } from "./backend/lmdb-backend.ts";
 export { checkLmdbFile } from "./backend/lmdb-file.ts";
+export type { ReadableFile } from "./backend/lmdb-format.ts";
 export { LmdbRevisions } from "./backend/lmdb-revisions.ts";
 export { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";
@@ -41,6 +44,7 @@ export {
 export { corruptionOf, StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
 export { pinnedGrowthLimit, requireFreeSpace, spoolReserveBytes } from "./free-space.ts";
+export { type MemberIdentity, readIdentity, writeIdentity } from "./identity-file.ts";
 export { BboltStream, exportBbolt } from "./import-export/bbolt-export.ts";
 export { BboltView } from "./import-export/bbolt-view.ts";
 export {
@@ -60,8 +64,11 @@ export { memoryEngine } from "./import-export/memory-engine.ts";
 export { finishTakeOver, takeOverDatabase } from "./import-export/take-over.ts";
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
+export { LogSurvey } from "./salvage/log-survey.ts";
+export { type BucketLoss, isInGap, ReadableRecords } from "./salvage/readable-records.ts";
+export { findIntactCommit } from "./salvage/store-commits.ts";
 export { BlockChecksums } from "./snapshot/block-checksums.ts";
-export { SnapshotFiles, type StartSnapshot } from "./snapshot/snapshot-files.ts";
+export { readSnapshotFile, SnapshotFiles, type StartSnapshot } from "./snapshot/snapshot-files.ts";
 export { CommittedLogReader, MissingEntryError } from "./wal/committed-log-reader.ts";
 export { lastIndexOfRunningLog } from "./wal/live-wal-reader.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";

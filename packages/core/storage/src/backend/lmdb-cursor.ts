@@ -109,7 +109,9 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     this.#file = file;
     this.#bucket = options.bucket;
     this.#pageBytes = options.pageBytes;
-    this.#range = options.range;
+    // Other buckets can have long keys, which are stored in the values.
+    this.#range =
+      options.bucket === "key" ? options.range : { ...options.range, needsOnlyLengths: false };
     this.#depth = readUint16(options.tree, 6);
     this.#root = readUint64(options.tree, 40);
     if (this.#depth > MAX_DEPTH) throw this.#corrupt(this.#root);

@@ -76,10 +76,10 @@ export function* verifyLmdbFile(
 const USED = 1;
 const FREE = 2;
 /**
- * TREE_FLAGS is the mask for the flags that select a tree's key order and duplicate handling. For
- * the free list, the masked flags equal INTEGER_KEYS.
+ * The free list's flags also record how the file was opened. This mask selects those for key order,
+ * duplicates and encryption, which must equal INTEGER_KEYS. The other trees have no flags.
  */
-const TREE_FLAGS = 0x7e;
+const FREE_LIST_FLAGS = 0x207e;
 const INTEGER_KEYS = 0x08;
 
 /** The state of the walk through one tree. */
@@ -196,7 +196,7 @@ class Verifier {
   *#walkTree(record: Uint8Array, offset: number, tree: Tree): Generator<void, void> {
     const depth = readUint16(record, 6);
     const hasRoot = !record.subarray(40, TREE_BYTES).every((byte) => byte === 0xff);
-    const flags = readUint16(record, 4) & TREE_FLAGS;
+    const flags = readUint16(record, 4) & (tree.hasIntegerKeys ? FREE_LIST_FLAGS : 0xffff);
     const expectedFlags = tree.hasIntegerKeys ? INTEGER_KEYS : 0;
     if (depth > MAX_DEPTH || hasRoot !== depth > 0 || flags !== expectedFlags) {
       throw this.#corrupt(`invalid root of ${tree.name}`, offset);

@@ -165,7 +165,7 @@ export function* readSnapshotRecords(options: {
  * entry at or below the commit index is replaced. These checks detect a corrupt record type, which
  * the checksum does not cover.
  */
-class LogChecks {
+export class LogChecks {
   identity: Uint8Array | null = null;
   hardState: raftpb.HardState | null = null;
   lastIndex = 0;
@@ -238,12 +238,12 @@ export function walkRecords(
 }
 
 /** Returns a read buffer that also fits a record of the default maximum request size. */
-function newBuffer(): Uint8Array {
+export function newBuffer(): Uint8Array {
   return Buffer.allocUnsafeSlow(2 * WAL_READ_WINDOW_BYTES);
 }
 
 /** Copies through Node's buffer pool, because a separate allocation for each entry is slow. */
-function copyOf(data: Uint8Array): Uint8Array {
+export function copyOf(data: Uint8Array): Uint8Array {
   const { buffer, byteOffset, length } = Buffer.from(data);
   return new Uint8Array(buffer, byteOffset, length);
 }

@@ -5,7 +5,7 @@ import type { walpb } from "@kvorum/proto";
 import type { FileSystem } from "../file-system.ts";
 import { FIRST_SEGMENT_DRAFT } from "./log-directory.ts";
 import { RecordWriter } from "./record.ts";
-import { listSegments, segmentName } from "./segment-name.ts";
+import { parseSegmentName, segmentName } from "./segment-name.ts";
 
 /**
  * The directory holds a segment after every step, because a member without one would bootstrap or join
@@ -18,8 +18,11 @@ export function replaceLog(options: {
   readonly snapshot: walpb.Snapshot;
 }): void {
   const { fileSystem, directory, metadata, snapshot } = options;
-  const old = listSegments(fileSystem, directory).map(({ name }) => join(directory, name));
-  const last = old.pop()!;
+  const old = fileSystem
+    .list(directory)
+    .filter((name) => parseSegmentName(name) !== null)
+    .map((name) => join(directory, name));
+  const last = old.pop();
   for (const path of old) fileSystem.remove(path);
   fileSystem.syncDirectory(directory);
 
@@ -42,6 +45,6 @@ export function replaceLog(options: {
   const first = join(directory, segmentName({ sequence: 0, index: 0 }).name);
   fileSystem.rename({ from: draft, to: first });
   fileSystem.syncDirectory(directory);
-  if (last !== first) fileSystem.remove(last);
+  if (last !== undefined && last !== first) fileSystem.remove(last);
   fileSystem.syncDirectory(directory);
 }

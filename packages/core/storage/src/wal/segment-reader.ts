@@ -113,6 +113,26 @@ export class SegmentReader {
     return true;
   }
 
+  /**
+   * Continues after corruption: finds the first well-formed frame at or after `offset`, adopts its
+   * checksum, and moves past it. Returns the frame's offset, or -1 if there is none.
+   */
+  resume(): number {
+    for (; this.offset + 16 <= this.#sizeBytes; this.offset += 8) {
+      const at = this.#load(16);
+      if (this.#window[at + 8] !== 0x08 || readUint32(this.#window, at + 4) % TWO_24 !== 0)
+        continue;
+      const size = readUint32(this.#window, at);
+      const frameBytes = 8 + Math.ceil(size / 8) * 8;
+      if (frameBytes > this.#sizeBytes - this.offset) continue;
+      if (!this.#decode(this.#load(frameBytes) + 8, size)) continue;
+      this.crc = this.#recordCrc;
+      this.offset += frameBytes;
+      return this.offset - frameBytes;
+    }
+    return -1;
+  }
+
   /** Checks that the rest of the sector after the last record is unwritten. */
   #checkEnd(left: number): void {
     const length = Math.min(left, SECTOR_BYTES - (this.offset % SECTOR_BYTES));
