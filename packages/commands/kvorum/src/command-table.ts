@@ -2,6 +2,7 @@
 
 import { backupCommand } from "@kvorum/backup/commands";
 import { recoverCommand } from "@kvorum/backup/recover";
+import { repairCommand } from "@kvorum/backup/repair";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
@@ -15,6 +16,7 @@ const commands: readonly Command[] = [
   certCommand,
   backupCommand,
   recoverCommand,
+  repairCommand,
   doctorCommand,
   usageCommand,
   topCommand,

@@ -21,7 +21,7 @@ import type { Logger } from "@kvorum/telemetry";
 /** Recovery advice for a store whose log is missing. */
 export const LOST_LOG_ADVICE =
   "If the log is lost, remove this member from the cluster and add it again with an empty data " +
-  "directory; if no other member is left, start it once with --force-new-cluster";
+  "directory; if no other member is left, run 'kvorum repair', or start it once with --force-new-cluster";
 
 /** The parts of an opened log that recovery uses or changes. */
 export interface LogState {
@@ -64,7 +64,7 @@ export function bridgeLostTail<Opened extends LogState>(
     throw new CorruptionError(
       `the database holds index ${index}, but the log ends at ${lastIndex}: the disk has lost ` +
         "synced writes. Remove this member from the cluster and add it again with an empty " +
-        "data directory; if no other member is left, start it with --force-new-cluster",
+        "data directory; if no other member is left, run 'kvorum repair', or start it with --force-new-cluster",
       { file, offset: -1 },
     );
   }

@@ -36,7 +36,7 @@ export const RECOVERY_MARGIN = 1_000_000_000;
 const TERM_MARGIN = 1_000_000;
 /** The minimum lease TTL with the default election timeout. */
 const MIN_LEASE_TTL_SECONDS = 2;
-const MAX_PENDING_BYTES = 64 << 20;
+const MAX_PENDING_BYTES = 8 << 20;
 
 interface RecoveryTask extends Pick<PreparationTask, "directory" | "snapshotFiles"> {
   readonly environment: Pick<PreparationEnvironment, "engine" | "fileSystem" | "passwordHasher">;
@@ -62,9 +62,14 @@ export function planRecovery(survivor: Survivor, newMemberId: bigint): RecoveryI
 
 /**
  * Runs or resumes a recovery. The caller holds the data directory's lock.
+ * @param salvaged - the entries to apply instead of those in the directory's log.
  * @throws StorageError; CorruptionError, before anything is changed.
  */
-export async function recover(task: RecoveryTask, intent: RecoveryIntent): Promise<void> {
+export async function recover(
+  task: RecoveryTask,
+  intent: RecoveryIntent,
+  salvaged?: Iterable<raftpb.Entry>,
+): Promise<void> {
   const { directory, snapshotFiles, environment } = task;
   const { engine, fileSystem, passwordHasher } = environment;
   const { clusterId, newMemberId, index, term } = intent;
@@ -84,19 +89,13 @@ export async function recover(task: RecoveryTask, intent: RecoveryIntent): Promi
       ...(passwordHasher === undefined ? {} : { passwordHasher }),
     });
     if (store.appliedIndex < index) {
-      const { entries, start } = readLogTail(wal);
-      if (store.appliedIndex < start.index) {
-        throw new CorruptionError(
-          `the database ends at index ${store.appliedIndex}, before the log's start at ${start.index}; ` +
-            "if the member was installing a snapshot, start it once to complete the installation",
-          { file: directory.snapDirectory, offset: -1 },
-        );
-      }
+      const entries = salvaged ?? unappliedEntries(task, store.appliedIndex);
       intentFile.write(intent);
       await applyAll(store, backend, entries);
       backend.holdCommits();
       makeSoleVoter(store, intent);
-      writeRevisionBump(backend, store.revision + RECOVERY_MARGIN);
+      // This is the margin, plus one revision for each entry that is known to be lost.
+      writeRevisionBump(backend, store.revision + index - store.appliedIndex);
       backend.setApplied({ index, term, confState: encodeConfState(confState) });
       backend.releaseCommits();
     }
@@ -117,14 +116,33 @@ export async function recover(task: RecoveryTask, intent: RecoveryIntent): Promi
   intentFile.remove();
 }
 
-async function applyAll(store: Store, backend: Backend, entries: readonly raftpb.Entry[]) {
+function unappliedEntries(
+  { directory, environment }: RecoveryTask,
+  appliedIndex: number,
+): raftpb.Entry[] {
+  const { entries, start } = readLogTail({
+    fileSystem: environment.fileSystem,
+    directory: directory.walDirectory,
+  });
+  if (appliedIndex >= start.index) return entries;
+  throw new CorruptionError(
+    `the database ends at index ${appliedIndex}, before the log's start at ${start.index}; ` +
+      "if the member was installing a snapshot, start it once to complete the installation",
+    { file: directory.snapDirectory, offset: -1 },
+  );
+}
+
+async function applyAll(store: Store, backend: Backend, entries: Iterable<raftpb.Entry>) {
   for (const { Index: index, Term: term, Type: type, Data: data } of entries) {
     if (index <= store.appliedIndex) continue;
     const { confChange, error } = store.apply({ index, term, type, data }, { nowMs: 0 });
     if (confChange !== null && error !== null) {
       removeUnlisted(store.members, raftpb.decodeConfChange(data!));
     }
-    if (backend.pendingBytes > MAX_PENDING_BYTES) await flush(backend);
+    // Without its compactions, a long log would make the store exceed its quota.
+    do {
+      if (backend.pendingBytes > MAX_PENDING_BYTES) await flush(backend);
+    } while (store.runCompactionSlice());
   }
 }
 

@@ -46,6 +46,8 @@ export interface HttpRequest {
    * - If false, the request never uses the pool.
    */
   readonly isIdempotent?: boolean;
+  /** Called when the server accepts a new connection, before any TLS handshake. */
+  readonly onAccepted?: () => void;
   /** Called before the request is written. Until then, a failure means that it was not sent. */
   readonly onSending?: () => void;
   /** Timeout for establishing the connection, including the TLS handshake. */
@@ -180,6 +182,7 @@ export class HttpClient {
         resolve(incoming);
       };
       outgoing.on("socket", (socket) => {
+        if (socket.connecting && request.onAccepted) socket.once("connect", request.onAccepted);
         if (this.#connecting.has(socket)) socket.once(READY, write);
         else write();
       });

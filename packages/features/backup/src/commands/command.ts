@@ -25,7 +25,7 @@ export const archiveFlags: readonly FlagSpec[] = [
   ),
 ];
 
-const replayFlags: readonly FlagSpec[] = [
+export const replayFlags: readonly FlagSpec[] = [
   ...archiveFlags,
   text("backup-age-identity-file", "file with the age private key of an encrypted archive"),
   text(

@@ -10,7 +10,7 @@ export const RISKS = [
   "Recover only one member: a second one would become a separate cluster.",
   "Writes that only the lost members held are lost, so a lock can have two holders.",
   "Keep clients away from the old members: if they are only partitioned, they still accept writes.",
-  "They stop permanently when they reach the recovered member.",
+  "Wipe their data before they can start again: a majority of them would form a second cluster.",
 ];
 
 /** @param url - a client URL of the survivor, quoted for a shell. */

@@ -1,16 +1,17 @@
 /** `kvorum recover --data-dir`: examines a stopped member and its peers, and converts that member. */
 
-import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { decodeTextFile, shellWord } from "@kvorum/base";
+import { shellWord } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Block, Session } from "@kvorum/feature-kit/command";
 import { planRecovery, type RecoveryIntent, type Survivor } from "@kvorum/member";
 import { memberIdText, parseMemberId } from "@kvorum/store";
 import { setting } from "../commands/archive.ts";
 import { compareArchive, numbered, RISKS, stepsAfterRecovery } from "./advice.ts";
+import { randomId } from "./conversion.ts";
+import { examine } from "./examination.ts";
 import { objectionTo, type PeerState } from "./objection.ts";
-import { probePeer } from "./peer-probe.ts";
+import { peerTable, probePeers } from "./peers.ts";
+import { StoppedFiles } from "./stopped-files.ts";
 import { StoppedMember } from "./stopped-member.ts";
 
 const NEEDS_IMPORT =
@@ -36,6 +37,11 @@ export async function recoverDirectory(session: Session): Promise<void> {
       return skip("a recovery was interrupted; pass --apply or start the member to complete it");
     return await convert(session, member, interrupted, "CLIENT_URL");
   }
+  // The chart runs this command before every startup, which another member's damage must not prevent.
+  const storedId = member.storedId;
+  if (wantedId !== null && storedId !== null && wantedId !== storedId)
+    return skip(`${path} belongs to member ${memberIdText(storedId)}`);
+  if (!member.needsImport) await requireIntact(session, path);
   const survivor = await member.read();
   if (wantedId !== null && wantedId !== survivor.memberId) {
     return skip(`${path} belongs to member ${memberIdText(survivor.memberId)}`);
@@ -63,7 +69,7 @@ export async function recoverDirectory(session: Session): Promise<void> {
   );
   if (flags.bool("apply")) {
     if (archive.isNewer) session.note(`Warning: the archive is ${archive.summary}`);
-    const intent = planRecovery(survivor, randomBytes(8).readBigUInt64BE() | 1n);
+    const intent = planRecovery(survivor, randomId());
     return await convert(session, member, intent, url);
   }
   session.print(json, [
@@ -74,6 +80,17 @@ export async function recoverDirectory(session: Session): Promise<void> {
     "",
     ...RISKS,
   ]);
+}
+
+/** The conversion cannot be undone, so it must not start on data that a member would reject. */
+async function requireIntact(session: Session, path: string): Promise<void> {
+  using files = new StoppedFiles(path, setting(session, "wal-dir"));
+  const [first] = (await examine(session, files)).damage;
+  if (first === undefined) return;
+  throw new CommandError(
+    ExitCode.Error,
+    `${first}\nNothing was changed. Use another survivor, or run: kvorum repair ${files.flags}`,
+  );
 }
 
 async function convert(
@@ -92,46 +109,6 @@ async function convert(
   ]);
 }
 
-function probePeers(
-  session: Session,
-  { clusterId, memberId, members }: Survivor,
-): Promise<PeerState[]> {
-  const identity = peerIdentity(session);
-  const peers = members.filter(({ id }) => id !== memberId);
-  const lost = session.flags.list("assume-lost").map((word) => {
-    const peer = peers.find(({ id, name }) => word === name || word === memberIdText(id));
-    if (peer === undefined)
-      throw badArguments(`--assume-lost: there is no other member ${JSON.stringify(word)}`);
-    return peer;
-  });
-  return Promise.all(
-    peers.map(async (peer) => {
-      const probe = await probePeer(peer.peerUrls, clusterId, identity);
-      const state = probe.state === "unknown" && lost.includes(peer) ? "unreachable" : probe.state;
-      return {
-        name: peer.name || memberIdText(peer.id),
-        isLearner: peer.isLearner,
-        ...probe,
-        state,
-      };
-    }),
-  );
-}
-
-function peerIdentity(session: Session): { cert?: string; key?: string } {
-  const [certFile, keyFile] = [
-    setting(session, "peer-cert-file"),
-    setting(session, "peer-key-file"),
-  ];
-  if (certFile === "" && keyFile === "") return {};
-  if (certFile === "" || keyFile === "")
-    throw badArguments("--peer-cert-file and --peer-key-file must be set together");
-  return {
-    cert: decodeTextFile(readFileSync(certFile)),
-    key: decodeTextFile(readFileSync(keyFile)),
-  };
-}
-
 function describe(survivor: Survivor, peers: readonly PeerState[], archive: string): Block[] {
   const { clusterId, memberId, last, committedIndex } = survivor;
   return [
@@ -139,16 +116,6 @@ function describe(survivor: Survivor, peers: readonly PeerState[], archive: stri
     `Log:     last term ${last.term}, last index ${last.index}, known to be committed up to ${committedIndex}`,
     `Archive: ${archive}`,
     "",
-    {
-      header: ["other member", "role", "state", "last term", "last index", "error"],
-      rows: peers.map((peer) => [
-        peer.name,
-        peer.isLearner ? "learner" : "voter",
-        peer.state,
-        peer.last?.term ?? "",
-        peer.last?.index ?? "",
-        peer.error ?? "",
-      ]),
-    },
+    peerTable(peers),
   ];
 }

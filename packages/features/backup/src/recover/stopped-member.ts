@@ -8,20 +8,18 @@ import {
   type RecoveryIntent,
   RecoveryIntentFile,
   readSurvivor,
-  recover,
   type Survivor,
 } from "@kvorum/member";
 import { databasePath, openDatabaseFile, ownerOf } from "@kvorum/offline";
 import {
   type DataDirectory,
-  lmdbEngine,
   NodeFileSystem,
   openDataDirectory,
-  SnapshotFiles,
+  readIdentity,
   StorageError,
   Wal,
 } from "@kvorum/storage";
-import { hashPassword } from "../format/redaction.ts";
+import { convertDirectory } from "./conversion.ts";
 
 const fileSystem = new NodeFileSystem();
 const ports = { fileSystem, timers: systemTimers };
@@ -40,7 +38,7 @@ export class StoppedMember {
     if (!Wal.exists({ fileSystem, directory: walDirectory })) {
       throw new CommandError(
         ExitCode.Error,
-        `there is no WAL in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
+        `there is no WAL in ${walDirectory}; if it has a separate directory, pass --wal-dir; if it is lost, run 'kvorum repair'`,
       );
     }
     this.#database = databasePath(fileSystem, path);
@@ -50,6 +48,11 @@ export class StoppedMember {
   /** Whether the store is in the format of Go etcd. */
   get needsImport(): boolean {
     return this.#directory.stores !== "lmdb";
+  }
+
+  /** The ID of the member that last ran on the directory, if it is recorded. */
+  get storedId(): bigint | null {
+    return readIdentity(fileSystem, this.#directory.path)?.memberId ?? null;
   }
 
   interruptedRecovery(): RecoveryIntent | null {
@@ -67,14 +70,7 @@ export class StoppedMember {
   }
 
   recover(intent: RecoveryIntent): Promise<void> {
-    const directory = this.#directory;
-    const snapshotFiles = new SnapshotFiles({ fileSystem, directory: directory.snapDirectory });
-    const environment = {
-      fileSystem,
-      engine: lmdbEngine(ports),
-      passwordHasher: { hash: hashPassword },
-    };
-    return recover({ directory, snapshotFiles, environment }, intent);
+    return convertDirectory(this.#directory, intent);
   }
 
   /** Releases the lock, and gives the files that root has created to the member's user. */

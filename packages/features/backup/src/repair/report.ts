@@ -1,0 +1,79 @@
+/** The text of a repair's findings and plan. */
+
+import { shellWord } from "@kvorum/base";
+import { memberIdText } from "@kvorum/store";
+import { count } from "../commands/count.ts";
+import type { Examination } from "../recover/examination.ts";
+import type { StoppedFiles } from "../recover/stopped-files.ts";
+import type { Source } from "./source.ts";
+
+const MAX_LISTED = 10;
+
+export const RISKS: readonly string[] = [
+  "The member gets a new ID and becomes the only member. Its revision is raised, so watchers must read again.",
+  "If writes are lost, revoked permissions and former lock holders can return.",
+  "The original directory, and the data of any other member, must never be started again.",
+];
+
+export const labeled = (label: string, lines: readonly string[]): string[] =>
+  lines.map((line, i) => (i === 0 ? `${label}:` : "").padEnd(9) + line);
+
+const shortened = (lines: readonly string[]): readonly string[] =>
+  lines.length <= MAX_LISTED
+    ? lines
+    : [...lines.slice(0, MAX_LISTED), `and ${lines.length - MAX_LISTED} more`];
+
+export function describeFindings({ identity, damage, harmless, highest }: Examination): string[] {
+  const member =
+    identity === null
+      ? "its IDs are lost"
+      : `${memberIdText(identity.memberId)} of cluster ${memberIdText(identity.clusterId)}`;
+  return [
+    ...labeled("Member", [`${member}; the last known index is ${highest.index}`]),
+    ...labeled(
+      "Damage",
+      damage.length === 0 ? ["none in the files that the member needs"] : shortened(damage),
+    ),
+    ...labeled("Ignored", shortened(harmless)),
+  ];
+}
+
+export function describePlan({ summary, index, reach }: Source): string {
+  return reach.index === index
+    ? `${summary}.`
+    : `${summary}, and apply the log up to index ${reach.index}.`;
+}
+
+export function describeLosses(
+  { highest, identity, log }: Examination,
+  { reach, losses }: Source,
+): string[] {
+  const lostCount = highest.index - reach.index;
+  const isLogWhole = log.corruptions().needed.length === 0 && log.highest.index >= reach.index;
+  let tail = `Any writes after index ${reach.index}. None is known, but the damage may hide some.`;
+  if (lostCount > 0)
+    tail = `All writes after index ${reach.index}: ${count(lostCount, "log record")} or more.`;
+  else if (isLogWhole)
+    tail = `None of the log, which is intact and ends at index ${log.highest.index}.`;
+  // The lost entries may include the one that enabled authentication.
+  const auth =
+    lostCount > 0 || !isLogWhole
+      ? ["Authentication is as it was at that index, so it is OFF if it was enabled later."]
+      : [];
+  return [
+    tail,
+    ...(losses.length === 0 ? auth : []),
+    ...losses,
+    ...(identity === null ? ["The cluster ID, which is replaced with a new one."] : []),
+  ];
+}
+
+export function stepsAfterRepair(files: StoppedFiles, out: string): string[] {
+  const wal = files.hasSeparateWal
+    ? " Omit --wal-dir, because the new WAL is inside that directory."
+    : "";
+  return [
+    `Start the member with its usual flags and --data-dir ${shellWord(out)}.${wal}`,
+    "Take a backup. Add any other members with --join and empty directories.",
+  ];
+}
