@@ -93,6 +93,9 @@ restore:
   # A secret whose key `identity` is the age private key of an encrypted archive.
   ageIdentitySecret: ""
 
+# A member with corrupt data replaces itself. Its volume needs space for a second copy of the data.
+joinAfterDamage: false
+
 # Recovers a cluster that has lost its quorum from one survivor. See docs/disaster-recovery.md.
 recover:
   # The survivor's member ID. It takes a new ID, so the value has no effect afterwards.

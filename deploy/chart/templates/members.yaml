@@ -49,7 +49,7 @@ spec:
           command: [/usr/local/bin/etcd]
           # After scaling down, a volume holds a removed member, which a later pod must not start as.
           # This is an argument so that an image without --join fails instead of bootstrapping a cluster.
-          args: [--join-after-removal]
+          args: [--join-after-removal{{ if .Values.joinAfterDamage }}, --join-after-damage{{ end }}]
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }

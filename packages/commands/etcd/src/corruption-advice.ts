@@ -1,13 +1,17 @@
-import { CorruptionError } from "@kvorum/base";
+import { shellWord } from "@kvorum/base";
+import type { ServerConfig } from "@kvorum/server-core";
+import { corruptionOf } from "@kvorum/storage";
 
 /** Log fields that tell the operator how to recover from corrupt data. Empty for other errors. */
-export function corruptionAdvice(error: unknown): { readonly [field: string]: string } {
-  if (!(error instanceof CorruptionError)) return {};
+export function corruptionAdvice(
+  error: unknown,
+  { dataDir, walDir }: ServerConfig,
+): { readonly [field: string]: string } {
+  const corruption = corruptionOf(error);
+  if (corruption === null) return {};
+  const wal = walDir === "" ? "" : ` --wal-dir ${shellWord(walDir)}`;
   return {
-    "corrupt-file": error.file,
-    hint:
-      "check the disk and move the data directory away. If the other members have a quorum, run " +
-      "'etcdctl member remove' and 'etcdctl member add' for this member and start it with an empty " +
-      "data directory. Otherwise run 'etcdutl snapshot restore' with a backup",
+    "corrupt-file": corruption.file,
+    hint: `check the disk, and do not delete any file. To see the plan that loses least, run: kvorum repair --data-dir ${shellWord(dataDir)}${wal}`,
   };
 }

@@ -15,6 +15,7 @@ import {
   type RunningServer,
   type ServerConfig,
   StartRefused,
+  startOrReplace,
 } from "@kvorum/server-core";
 import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
@@ -87,12 +88,14 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   const stopExtending = manager.extendStart();
   let server: RunningServer;
   try {
-    server = await startWithDiscovery(config, log, {
-      awaitingLeader: () => {
-        manager.awaitingQuorum();
-        collectStartGarbage();
-      },
-    }).finally(stopExtending);
+    server = await startOrReplace(extensions, config, log, () =>
+      startWithDiscovery(config, log, {
+        awaitingLeader: () => {
+          manager.awaitingQuorum();
+          collectStartGarbage();
+        },
+      }),
+    ).finally(stopExtending);
   } catch (error) {
     if (error instanceof SurplusMember) {
       log.info("discovery: cluster is full; continuing as a proxy");
@@ -103,7 +106,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     if (error instanceof MemberRemoved) await endRemoved(config, log);
     if (!isRejected) {
       const failure = describeStartupFailure(error);
-      log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error) });
+      log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error, config) });
     }
     log.flush();
     process.exit(isRejected ? error.exitCode : 1);
@@ -132,7 +135,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   }
   log.fatal("member stopped after a fatal error", {
     error: error instanceof Error ? error : String(error),
-    ...corruptionAdvice(error),
+    ...corruptionAdvice(error, config),
   });
   process.exit(1);
 }

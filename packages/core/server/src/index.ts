@@ -11,7 +11,7 @@ export { decideStart, type StartDecision } from "./command/start-command.ts";
 export { DEFAULT_NICENESS } from "./config/flags.ts";
 export type { ServerConfig } from "./config/server-config.ts";
 export { parseServerUrl } from "./config/server-url.ts";
-export { afterRemoval } from "./extensions/membership-hooks.ts";
+export { afterRemoval, startOrReplace } from "./extensions/membership-hooks.ts";
 export { Gateway } from "./gateway/gateway.ts";
 export { currentPath } from "./http/access-layer.ts";
 export type { HttpExchange } from "./http/exchange.ts";

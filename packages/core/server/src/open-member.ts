@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { SeededRandom, type Timers } from "@kvorum/base";
+import { messageOf, SeededRandom, type Timers } from "@kvorum/base";
 import {
   type Bootstrap,
   DEFAULT_QUOTA_BYTES,
@@ -13,10 +13,11 @@ import {
 } from "@kvorum/member";
 import type { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests, HttpTransport, type PeerRequests } from "@kvorum/peer";
-import { lmdbEngine, NodeFileSystem } from "@kvorum/storage";
+import { lmdbEngine, NodeFileSystem, writeIdentity } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
+import { peerRouter } from "./cluster/peer-addresses.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { GrpcMember, type MemberEnvironment } from "./member/grpc-member.ts";
 import { toMemberSettings } from "./member/member-settings.ts";
@@ -61,7 +62,9 @@ export async function openMember(
     transport: null,
     member: null,
   };
+  const route = peerRouter(config, () => opened.member?.store.members.list ?? []);
   const httpRequests = new HttpPeerRequests({
+    route,
     timers: ports.timers,
     clusterId: () => opened.member?.clusterId ?? null,
     tls: tls.dialPeer,
@@ -92,6 +95,7 @@ export async function openMember(
       openTransport: ({ memberId, clusterId }, receiver) => {
         opened.transport = new HttpTransport({
           ...ports,
+          route,
           localId: memberId,
           clusterId,
           peerUrls: config.initialAdvertisePeerUrls.map((url) => url.text),
@@ -119,6 +123,12 @@ export async function openMember(
     { failed: report, removed: () => report(new MemberRemoved()) },
   );
   opened.member = member;
+  try {
+    writeIdentity(fileSystem, member.disk.directory.path, member.disk);
+  } catch (error) {
+    // A member must be able to start on a full disk.
+    logger.warn("failed to save a copy of the member's ID", { error: messageOf(error) });
+  }
   return {
     member,
     transport: opened.transport!,

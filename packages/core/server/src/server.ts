@@ -34,6 +34,7 @@ import { enableAuthAtBootstrap, readRootPassword } from "./bootstrap-auth.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
+import { checkPeerAddresses } from "./cluster/peer-addresses.ts";
 import { dataDirectoryRejection } from "./config/data-directory-kind.ts";
 import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
@@ -269,9 +270,9 @@ async function serve(
     maxConnections: maxClientConnections(),
     httpRoutes,
   });
+  const httpListeners = listeners.clientHttp.length > 0 ? listeners.clientHttp : listeners.client;
   const longStartup = ports.timers.after(LONG_STARTUP_MS, () => {
-    const http = listeners.clientHttp.length > 0 ? listeners.clientHttp : listeners.client;
-    for (const listener of [...http, ...listeners.metrics]) listener.serveProbes();
+    for (const listener of [...httpListeners, ...listeners.metrics]) listener.serveProbes();
   });
   let opened: OpenedMember;
   try {
@@ -386,6 +387,16 @@ async function serve(
     const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
     await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
     if (config.memoryMlock) lockStore(member, logger);
+    const mismatch = checkPeerAddresses(
+      config,
+      member.disk.memberId,
+      member.store.members.list,
+      logger,
+    );
+    // Without a quorum, nothing else is served on these ports, so the doctor could not find the cause.
+    if (mismatch !== null)
+      for (const listener of httpListeners)
+        listener.serveProbes(`[-]peer_urls failed: ${mismatch}\n`);
     const started = member.start();
     if (!member.hasLeader) ports.awaitingLeader?.();
     await started;

@@ -10,6 +10,7 @@ export const flags = {
   "join-replace": flag(group, "text", "", "Name or ID of a dead member to remove before joining. Ignored if this member has data."),
   "join-replace-after": flag(group, "duration", 60_000, "How long that member must be unresponsive before it is removed."),
   "join-after-removal": flag(group, "boolean", false, "If the cluster removes this member, move its data aside, so that the next start joins again."),
+  "join-after-damage": flag(group, "boolean", false, "If startup finds corrupt data, have the other members remove this one, move its data aside, and join again."),
   "join-bootstrap-member": flag(group, "text", "", "The member with this name bootstraps a new cluster if nothing listens at any --join URL. Unset it once the cluster exists."),
   "join-user": flag(group, "text", "", "User with the root role, if the cluster has authentication enabled."),
   "join-password-file": flag(group, "text", "", "File with the password of --join-user."),

@@ -18,3 +18,8 @@ export const CALL_TIMEOUT_MS = 10_000;
  */
 export const MAX_LAG_MS = 1000;
 export const LAG_CHECK_INTERVAL_MS = 200;
+
+/** Damage that returns within this time indicates a failing disk, which a replacement cannot fix. */
+export const MIN_DAMAGE_INTERVAL_MS = 86_400_000;
+/** The space for the first WAL segments of a replaced member. */
+export const WAL_RESERVE_BYTES = 128 << 20;

@@ -5,13 +5,17 @@ import type {
   FirstStartHost,
   FoundCluster,
 } from "@kvorum/server-core/extension";
+import { NodeFileSystem } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { Admission } from "./admission.ts";
 import { ClusterApi } from "./cluster-api.ts";
+import { DamagedData } from "./damaged-data.ts";
 import type { Flags } from "./flags.ts";
 import { checkPortsAreFree } from "./local-checks.ts";
 import { promote } from "./promotion.ts";
 import { moveDataAside, removalTimeMs } from "./removed-data.ts";
+
+export { replaceDamaged } from "./self-replacement.ts";
 
 export async function findCluster(host: FirstStartHost<Flags>): Promise<FoundCluster> {
   const { clock, config, flags, log, timers } = host;
@@ -33,7 +37,8 @@ export async function findCluster(host: FirstStartHost<Flags>): Promise<FoundClu
   const mayBootstrap =
     flags["join-bootstrap-member"] === config.name &&
     config.initialClusterState === "new" &&
-    removedMs === null;
+    removedMs === null &&
+    (config.inMemory || new DamagedData(new NodeFileSystem(), config).lastMoveMs === null);
   return await new Admission(host, api, mayBootstrap).run();
 }
 

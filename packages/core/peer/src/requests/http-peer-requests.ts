@@ -46,6 +46,8 @@ export interface HttpPeerRequestsOptions {
   readonly tls: TlsForConnection | null;
   /** Resolves host names. Defaults to the Node.js lookup. */
   readonly names?: CachingResolver;
+  /** Maps the stored peer URLs of a member to the URLs to dial. */
+  readonly route?: (stored: readonly string[]) => readonly string[];
 }
 
 const NO_VERDICTS: VerdictTable = [];
@@ -203,7 +205,7 @@ export class HttpPeerRequests implements PeerRequests {
     const timer = this.#options.timers.after(timeoutMs, () => end.abort("request timed out"));
     let failure = new PeerRequestError(`${what}: the member has no URL`);
     try {
-      for (const url of urls) {
+      for (const url of this.#options.route?.(urls) ?? urls) {
         if (end.signal.aborted) break;
         try {
           const response = await this.#connections.send(url, request, end.signal);

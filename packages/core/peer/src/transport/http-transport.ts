@@ -20,12 +20,14 @@ import type { HttpTransportOptions } from "./transport-options.ts";
 
 /** Exchanges Raft messages and snapshots with the other members over HTTP/1.1. */
 export class HttpTransport implements PeerTransport {
+  readonly #route: HttpTransportOptions["route"];
   readonly #context: TransportContext;
   readonly #handler: RaftHandler;
   readonly #peers = new Map<bigint, Peer>();
   readonly #remotes = new Map<bigint, Remote>();
 
   constructor(options: HttpTransportOptions) {
+    this.#route = options.route;
     this.#context = new TransportContext(options);
     this.#handler = new RaftHandler(this.#context, {
       peer: (id) => this.#peers.get(id) ?? null,
@@ -36,7 +38,8 @@ export class HttpTransport implements PeerTransport {
     });
   }
 
-  addPeer(id: bigint, urls: readonly string[]): void {
+  addPeer(id: bigint, stored: readonly string[]): void {
+    const urls = this.#route?.(stored) ?? stored;
     const { identity, isStopped, logger } = this.#context;
     if (isStopped || id === identity.localId || id === 0n) return;
     const known = this.#peers.get(id);

@@ -75,6 +75,8 @@ export interface HttpTransportOptions {
    * to these URLs.
    */
   readonly peerUrls: readonly string[];
+  /** Maps the stored peer URLs of a member to the URLs to dial. */
+  readonly route?: (stored: readonly string[]) => readonly string[];
   /** Full semver, such as "3.7.1". */
   readonly serverVersion: string;
   /** The lowest cluster version that this server supports. Defaults to "3.0.0". */

@@ -7,10 +7,11 @@
  * warning twice.
  */
 
-import { quoteText } from "@kvorum/base";
+import { messageOf, quoteText } from "@kvorum/base";
 import { gateRejection, resolveGates } from "./feature-gates.ts";
 import { DEFAULT_NAME, type Settings } from "./flags.ts";
 import { formatDurationMs } from "./go-values.ts";
+import { parseInitialCluster } from "./initial-cluster.ts";
 import { bindRejection, emptyHostRejection, joinUrls, splitHostPort } from "./server-url.ts";
 
 export type WarningSink = (message: string, fields: { readonly [name: string]: string }) => void;
@@ -41,6 +42,7 @@ export function checkSettings(checked: Checked, warn: WarningSink): string | nul
   return (
     checkListeners(settings, warn) ??
     checkAdvertised(checked) ??
+    checkPeerDialUrls(settings) ??
     checkBootstrapChoice(settings) ??
     checkTicks(settings) ??
     (isAdvertiseMissing ? ADVERTISE_REQUIRED : null) ??
@@ -84,6 +86,15 @@ function checkListeners(settings: Settings, warn: WarningSink): string | null {
     );
   }
   return bindRejection(settings["listen-metrics-urls"]);
+}
+
+function checkPeerDialUrls(settings: Settings): string | null {
+  try {
+    parseInitialCluster(settings["peer-dial-urls"]);
+    return null;
+  } catch (error) {
+    return `--peer-dial-urls must be name=url,name=url (${messageOf(error)})`;
+  }
 }
 
 function checkAdvertised({ settings, advertiseDropped }: Checked): string | null {

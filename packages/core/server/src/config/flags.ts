@@ -108,6 +108,7 @@ const table = {
   "feature-gates": of("Member", "gates", {}, "Feature gates to enable or disable, as Name=true,Other=false."),
 
   "initial-advertise-peer-urls": of("Clustering", "urls", DEFAULT_PEER_URLS, "Peer URLs to advertise to the rest of the cluster."),
+  "peer-dial-urls": of("Clustering", "text", "", "Where to dial members instead of at their stored peer URLs, as name=url,name=url. Lets a quorum form after the addresses have changed."),
   "initial-cluster": of("Clustering", "text", DEFAULT_INITIAL_CLUSTER, "Initial cluster members for bootstrapping, as name=url,name=url."),
   "initial-cluster-state": of("Clustering", "clusterState", "new", "'new' to bootstrap a cluster, 'existing' to join one."),
   "initial-cluster-token": of("Clustering", "text", "etcd-cluster", "Token from which the cluster ID and member IDs are derived at bootstrap."),

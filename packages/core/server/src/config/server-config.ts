@@ -156,6 +156,8 @@ export interface ServerConfig {
   readonly bcryptCost: number;
   /** Empty if authentication is not enabled at startup. */
   readonly rootPasswordFile: string;
+  /** Overrides of the stored peer URLs, in the format of `initialCluster`. */
+  readonly peerDialUrls?: string;
   readonly authTokenTtlSeconds: number;
 
   readonly logLevel: string;
@@ -242,6 +244,7 @@ export function toServerConfig(
     raftWriteTimeoutMs: Math.max(settings["raft-write-timeout"], MIN_RAFT_TIMEOUT_MS),
     featureGates: resolveGates(settings["feature-gates"]),
     initialAdvertisePeerUrls: settings["initial-advertise-peer-urls"],
+    peerDialUrls: settings["peer-dial-urls"],
     initialCluster: settings["initial-cluster"],
     initialClusterState: settings["initial-cluster-state"],
     initialClusterToken: settings["initial-cluster-token"],

@@ -31,7 +31,7 @@ export interface Extension<Flags extends FlagTable = FlagTable> {
   readonly name: string;
   /** Merged into the command line, `--help`, the `ETCD_*` variables and the configuration file. */
   readonly flags: Flags;
-  /** Whether the module has `findCluster` or `afterRemoval`, and must therefore be loaded early. */
+  /** Whether the module has hooks that run while the member is closed, and must be loaded early. */
   readonly hasMembershipHooks?: boolean;
   /**
    * Returns an error message if the settings are invalid, or null if they are valid. An error
@@ -59,6 +59,20 @@ export interface ExtensionModule<Flags extends FlagTable = FlagTable> {
    * stopped.
    */
   afterRemoval?(settings: ExtensionSettings<Flags>, log: Logger): void;
+  /**
+   * Called by the `etcd` command before startup, and again if startup finds corruption. Resolves with
+   * whether the data was moved away, so that the member can start without it. An exception prevents
+   * startup.
+   */
+  replaceDamaged?(host: DamageHost<Flags>): Promise<boolean>;
+}
+
+export interface DamageHost<Flags extends FlagTable = FlagTable>
+  extends ExtensionSettings<Flags>,
+    Pick<FindClusterDependencies, "clock" | "timers"> {
+  readonly log: Logger;
+  /** Null before the first attempt to start. */
+  readonly corruption: Error | null;
 }
 
 export interface FirstStartHost<Flags extends FlagTable = FlagTable>

@@ -28,6 +28,7 @@ export { LocalCallError, type LocalStream } from "../services/local-call.ts";
 export { Form, FormError } from "../v2/form.ts";
 export type { KeyOperation } from "../v2/key-admission.ts";
 export type {
+  DamageHost,
   Extension,
   ExtensionHost,
   ExtensionModule,

@@ -1,9 +1,11 @@
 /**
  * Runs the extension hooks that are called while the member is not open: before its first start,
- * and after its removal from the cluster.
+ * after its removal from the cluster, and if its data is corrupt.
  */
 
 import { messageOf } from "@kvorum/base";
+import { systemClock, wakefulTimers } from "@kvorum/http2";
+import { corruptionOf } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { FindCluster } from "../cluster/first-start.ts";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -47,6 +49,46 @@ export async function afterRemoval(
     } catch (error) {
       log.error("extension failed", { source: "afterRemoval", error: String(error) });
     }
+  }
+}
+
+/**
+ * Runs `start`. If it finds corruption and a `replaceDamaged` hook moves the data away, runs it once more.
+ */
+export async function startOrReplace<Server>(
+  extensions: readonly Extension[],
+  config: ServerConfig,
+  logger: Logger,
+  start: () => Promise<Server>,
+): Promise<Server> {
+  const replace = async (corruption: Error | null): Promise<boolean> => {
+    for await (const { name, module, settings } of loadEnabled(extensions, config)) {
+      const log = logger.named(name);
+      try {
+        if (
+          await module.replaceDamaged?.({
+            ...settings,
+            clock: systemClock,
+            timers: wakefulTimers,
+            log,
+            corruption,
+          })
+        )
+          return true;
+      } catch (error) {
+        log.error("failed to replace the damaged member", { error: messageOf(error) });
+        throw corruption ?? error;
+      }
+    }
+    return false;
+  };
+  await replace(null);
+  try {
+    return await start();
+  } catch (error) {
+    const corruption = corruptionOf(error);
+    if (corruption === null || !(await replace(corruption))) throw error;
+    return await start();
   }
 }
 

@@ -119,6 +119,7 @@ export class ClientListener {
   readonly #held: HeldConnections;
   /** Set by `serveProbes`. */
   #probes: { readonly terminator: TlsTerminator | null } | null = null;
+  #probeDetails = "";
   /** For each held connection that is checked for a probe, the function that starts serving it. */
   readonly #peeked = new WeakMap<net.Socket, () => void>();
 
@@ -203,8 +204,13 @@ export class ClientListener {
     });
   }
 
-  /** Responds to HTTP/1.1 health probes until `serve` is called. Other connections remain held. */
-  serveProbes(): void {
+  /**
+   * Responds to HTTP/1.1 health probes until `serve` is called. Other connections remain held.
+   * @param details - further lines for the response to `/readyz`.
+   */
+  serveProbes(details = ""): void {
+    this.#probeDetails = details;
+    if (this.#probes !== null) return;
     const terminator =
       this.#tls &&
       new TlsTerminator({
@@ -233,7 +239,7 @@ export class ClientListener {
     this.#held.add(this, socket);
     const stopPeeking = peek(socket, (chunk) => {
       if (terminator !== null && chunk[0] === TLS_HANDSHAKE_RECORD) decrypt();
-      else if (respondToProbe(socket, chunk)) this.#held.delete(socket);
+      else if (respondToProbe(socket, chunk, this.#probeDetails)) this.#held.delete(socket);
     });
     this.#peeked.set(socket, () => {
       stopPeeking();

@@ -22,17 +22,17 @@ export function peek(socket: Socket, listener: (chunk: Buffer) => void): () => v
 }
 
 /** If `chunk` starts a probe, responds to it, closes the connection and returns true. */
-export function respondToProbe(socket: Socket, chunk: Buffer): boolean {
+export function respondToProbe(socket: Socket, chunk: Buffer, details: string): boolean {
   const name = PROBE.exec(chunk.toString("latin1", 0, 16))?.[1];
   if (name === undefined) return false;
   const [status, body] =
     name === "livez"
       ? ["200 OK", "ok\n"]
-      : ["503 Service Unavailable", "[-]startup failed: the member is starting\n"];
+      : ["503 Service Unavailable", `[-]startup failed: the member is starting\n${details}`];
   socket.resume();
   socket.write(
     `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\n` +
-      `Content-Length: ${body.length}\r\nConnection: close\r\n\r\n${body}`,
+      `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
   socket.destroySoon();
   return true;

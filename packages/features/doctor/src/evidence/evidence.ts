@@ -41,6 +41,8 @@ export interface MemberEvidence {
   readonly after: Values | null;
   /** Why the last status request failed. */
   readonly error: string | null;
+  /** How the stored and configured peer URLs differ, if the member is waiting for a quorum. */
+  readonly peerUrlMismatch?: string | undefined;
   /** Why the member was not contacted. */
   readonly skipped: string | null;
   readonly members: readonly ListedMember[] | null;

@@ -33,6 +33,21 @@ function checkUnreachable(evidence: Evidence, report: Report, member: MemberEvid
   });
 }
 
+function reportMoved(report: Report, { name, endpoint, peerUrlMismatch }: MemberEvidence): void {
+  report.find({
+    severity: "critical",
+    summary: `${name} waits for a quorum at a new peer address`,
+    evidence: `${endpoint}: ${peerUrlMismatch}.`,
+    cause: "Members dial the stored peer URLs, which a changed flag does not update.",
+    advice:
+      "Update the stored URL. If there is no quorum, first start every member with the new addresses in --peer-dial-urls.",
+    commands: [
+      "etcd --peer-dial-urls=NAME=PEER_URL,NAME=PEER_URL OTHER_FLAGS",
+      "etcdctl member update MEMBER_ID --peer-urls=PEER_URL",
+    ],
+  });
+}
+
 /** Whether members respond, but none of them has a leader. */
 function isQuorumLost(evidence: Evidence): boolean {
   const members = reached(evidence);
@@ -138,7 +153,8 @@ export const availability: Rule = {
         continue;
       }
       report.examined();
-      if (member.after === null) checkUnreachable(evidence, report, member);
+      if (member.peerUrlMismatch !== undefined) reportMoved(report, member);
+      else if (member.after === null) checkUnreachable(evidence, report, member);
       else checkProgress(report, member as Reached);
       if (member.after !== null && member.error !== null)
         report.skip(`${member.name}: ${member.error}`);

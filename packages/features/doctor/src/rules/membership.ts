@@ -46,12 +46,16 @@ function checkDataDirectory(
     const isEmpty = problem.kind === "empty";
     report.find({
       ...remedy,
-      summary: isEmpty ? `${path} holds no member` : `The WAL in ${path} cannot be read to its end`,
+      summary: isEmpty ? `${path} holds no member` : `The data in ${path} is damaged`,
       evidence: `${problem.message}.`,
       cause: isEmpty
         ? "The directory was wiped, its volume is not mounted, or the path or --wal-dir is wrong. A member cannot restart under its old ID without its data."
-        : "A crash tore the last record, which the next start repairs, or the disk corrupted the log.",
-      advice: `${isEmpty ? "Check the mount" : "Start the member"}. If that does not help and the cluster has a quorum, replace the member; otherwise restore a backup.`,
+        : "A crash tore the last record, which the next start repairs, or the disk corrupted a file.",
+      advice: `${isEmpty ? "Check the mount" : "Start the member"}. If that does not help, delete nothing: the repair command prints the plan that loses least.`,
+      commands: [
+        `kvorum repair --data-dir=${shellWord(path)}`,
+        ...(isEmpty ? remedy.commands : []),
+      ],
     });
   } else if (liveId && liveId !== clusterId) {
     report.find({

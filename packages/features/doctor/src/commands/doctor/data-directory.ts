@@ -5,6 +5,7 @@ import { CorruptionError } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   BBOLT_FILE,
+  checkLmdbFile,
   LMDB_FILE,
   LockedLog,
   NodeFileSystem,
@@ -36,6 +37,10 @@ export function examineDataDirectory(path: string, walDirectory: string): DataDi
     log.close();
     const { ClusterID, NodeID } = etcdserverpb.decodeMetadata(log.records.metadata);
     const store = (name: string) => fileSystem.status(join(path, "member", "snap", name));
+    const file = join(path, "member", "snap", LMDB_FILE);
+    if (store(LMDB_FILE)?.sizeBytes) checkLmdbFile(fileSystem, file, "data");
+    else if (store(BBOLT_FILE) === null)
+      throw new CorruptionError("the store is missing", { file, offset: -1 });
     return {
       ...evidence,
       clusterId: ClusterID.toString(16),

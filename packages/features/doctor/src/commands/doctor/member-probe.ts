@@ -19,7 +19,7 @@ import {
 
 export type Reading = Pick<
   MemberEvidence,
-  "id" | "clusterId" | "version" | "error" | "members" | "clockOffsetMs"
+  "id" | "clusterId" | "version" | "error" | "members" | "clockOffsetMs" | "peerUrlMismatch"
 > & {
   /** Null if the endpoint did not respond. */
   readonly values: Values | null;
@@ -75,9 +75,10 @@ export class MemberProbe {
     this.metricsPage = page.text;
     const metrics = page.text === null ? null : readMetrics(page.text);
     // A gRPC call would wait for the whole command timeout if nothing listens.
-    const { status, members, error } = page.isRefused
-      ? { status: null, members: null, error: page.error }
-      : await this.#status();
+    const [{ status, members, error }, readiness] = await Promise.all([
+      page.isRefused ? { status: null, members: null, error: page.error } : this.#status(),
+      page.error === null || page.isRefused ? null : this.#get("/readyz", 503),
+    ]);
     // A /metrics page alone does not prove that the server is etcd.
     const isReached = status !== null || (metrics !== null && metrics.id !== null);
     return {
@@ -86,6 +87,7 @@ export class MemberProbe {
       version: status?.version ?? metrics?.version ?? null,
       error: isReached ? error : (page.error ?? error),
       members,
+      peerUrlMismatch: /^\[-]peer_urls failed: (.*)/m.exec(readiness?.text ?? "")?.[1],
       clockOffsetMs: page.clockOffsetMs,
       values: isReached ? { ...statusValues(status), ...settings, ...metrics?.values } : null,
     };
@@ -147,7 +149,7 @@ export class MemberProbe {
     }
   }
 
-  async #get(path: string) {
+  async #get(path: string, expectedStatus = 200) {
     const { flags, signal } = this.#session;
     const sentMs = Date.now();
     try {
@@ -164,7 +166,7 @@ export class MemberProbe {
         ? null
         : ([dateMs - Date.now(), dateMs + 2000 - sentMs] as const);
       return {
-        text: status === 200 ? body.toString() : null,
+        text: status === expectedStatus ? body.toString() : null,
         clockOffsetMs,
         error: null,
         isRefused: false,

@@ -1,0 +1,73 @@
+/**
+ * The places where the data of damaged members is kept. Nothing in them is overwritten or deleted.
+ *
+ * - `<data-dir>/damaged-<Unix ms>/member`. Before anything is moved, an empty `member/damaged-<Unix ms>`
+ *   is created, so that the next startup completes an interrupted move.
+ * - `<wal-dir>/.damaged-<Unix ms>`, for a separate WAL directory, which may be a mount point. The dot
+ *   lets a new WAL be created next to it.
+ */
+
+import { join, resolve, sep } from "node:path";
+import type { FileSystem } from "@kvorum/storage";
+
+const NAME = /^damaged-(\d+)$/;
+
+export class DamagedData {
+  readonly dataDirectory: string;
+  readonly walDirectory: string;
+  readonly #fileSystem: FileSystem;
+  readonly #member: string;
+
+  constructor(fileSystem: FileSystem, { dataDir, walDir }: { dataDir: string; walDir: string }) {
+    this.#fileSystem = fileSystem;
+    this.dataDirectory = resolve(dataDir);
+    this.#member = resolve(dataDir, "member");
+    this.walDirectory = resolve(walDir || join(this.#member, "wal"));
+  }
+
+  /** The wall-clock time of the latest move, or null. */
+  get lastMoveMs(): number | null {
+    const times = this.#list(this.dataDirectory).flatMap((name) => NAME.exec(name)?.[1] ?? []);
+    return times.length === 0 ? null : Math.max(...times.map(Number));
+  }
+
+  /** Completes an interrupted move. Returns its target, or null if there was none. */
+  resume(): string | null {
+    const intent = this.#list(this.#member)
+      .map((name) => NAME.exec(name))
+      .find(Boolean);
+    return intent ? this.moveAside(Number(intent[1])) : null;
+  }
+
+  /** Returns the directory that holds the data afterwards. */
+  moveAside(timeMs: number): string {
+    const fileSystem = this.#fileSystem;
+    const name = `damaged-${timeMs}`;
+    const target = join(this.dataDirectory, name);
+    for (const parent of [this.#member, this.dataDirectory]) this.#create(parent, name);
+    if (!this.walDirectory.startsWith(this.#member + sep)) {
+      const aside = this.#create(this.walDirectory, `.${name}`);
+      for (const file of this.#list(this.walDirectory).filter((one) =>
+        /\.(wal|tmp|broken)$/.test(one),
+      )) {
+        fileSystem.rename({ from: join(this.walDirectory, file), to: join(aside, file) });
+      }
+      for (const directory of [aside, this.walDirectory]) fileSystem.syncDirectory(directory);
+    }
+    fileSystem.rename({ from: this.#member, to: join(target, "member") });
+    for (const directory of [target, this.dataDirectory]) fileSystem.syncDirectory(directory);
+    return target;
+  }
+
+  #create(parent: string, name: string): string {
+    this.#fileSystem.makeDirectory(join(parent, name));
+    this.#fileSystem.syncDirectory(parent);
+    return join(parent, name);
+  }
+
+  #list(directory: string): readonly string[] {
+    return this.#fileSystem.status(directory)?.kind === "directory"
+      ? this.#fileSystem.list(directory)
+      : [];
+  }
+}
