@@ -5,7 +5,7 @@
  */
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request as httpRequest } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -55,9 +55,12 @@ test("a flipped bit in the store is detected on every read path", { skip }, asyn
   {
     using client = await RawClient.connect({ port: member.clientPort });
     await client.invoke("KV/Put", { key: KEY, value: VALUE });
+    // Startup itself verifies the last record.
+    await client.invoke("KV/Put", { key: Buffer.from("last") });
   }
   await member.stop();
   const path = join(member.dataDirectory, "member/snap/kvorum.mdb");
+  const mark = `${path}.damaged`;
   const good = readFileSync(path);
   const at = good.indexOf(VALUE.subarray(0, 90));
   assert.ok(at > 0, "the value is not in the file");
@@ -67,6 +70,7 @@ test("a flipped bit in the store is detected on every read path", { skip }, asyn
   for (const [name, sendRequest] of ways) {
     await t.test(name, async () => {
       writeFileSync(path, rotten);
+      rmSync(mark, { force: true });
       await member.start();
       using client = await RawClient.connect({ port: member.clientPort });
       const ended = endOf(member, HANG_LIMIT_MS);
@@ -76,11 +80,14 @@ test("a flipped bit in the store is detected on every read path", { skip }, asyn
       const reason = String(fatalLine(member.output).error);
       assert.match(reason, /does not match its checksum/);
       assert.ok(reason.includes(path), reason);
+      assert.ok(existsSync(mark));
+      if (name === "Range") await assert.rejects(member.start(), /does not match its checksum/);
     });
   }
 
   writeFileSync(path, good);
   await member.start();
+  assert.ok(!existsSync(mark));
   using client = await RawClient.connect({ port: member.clientPort });
   const found = await client.invoke<etcdserverpb.RangeResponse>("KV/Range", { key: KEY });
   // The put that crashed the member may have been applied. Nothing else may have changed.

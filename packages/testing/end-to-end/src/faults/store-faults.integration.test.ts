@@ -43,7 +43,7 @@ async function assertStopsWithAdvice(member: ClusterMember, reason: RegExp): Pro
   const line: Record<string, unknown> = { ...fatalLine(member.output) };
   assert.match(String(line.error), reason);
   assert.equal(line["corrupt-file"], storePath(member));
-  assert.match(String(line.hint), /member remove.*snapshot restore/);
+  assert.match(String(line.hint), /kvorum repair --data-dir /);
 }
 
 test("a truncated store is rejected with advice and left unchanged", { skip }, () =>

@@ -29,10 +29,14 @@ etcdctl() {
 /** Long timeouts, because members start slowly on a busy host. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
+function blocksOf(page: string): string[] {
+  const text = readFileSync(join(repositoryRoot, page), "utf8");
+  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]!);
+}
+
 /** Runs the shell blocks of a page and returns their output. */
 function runPage(options: { readonly page: string; readonly before: string }): string {
-  const text = readFileSync(join(repositoryRoot, options.page), "utf8");
-  const blocks = [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
+  const blocks = blocksOf(options.page);
   assert.ok(blocks.length > 0, options.page);
   return runScript([options.before, LONG_TIMEOUTS, "set -x", ...blocks].join("\n"));
 }
@@ -58,14 +62,35 @@ test("the commands in docs/clustering.md grow and shrink a cluster", { skip }, (
 });
 
 test("the commands in docs/disaster-recovery.md keep the data through each loss", { skip }, () => {
-  const hosts = ["1.10", "1.11", "1.12", "2.10"].map(
-    (host) => `ip addr add 10.0.${host}/32 dev lo`,
-  );
-  const before = ["ip link set lo up", ...hosts].join("\n");
-  const printed = runPage({ page: "docs/disaster-recovery.md", before });
+  const [compare, recover, plan, repair, ...others] = blocksOf("docs/disaster-recovery.md");
+  assert.deepEqual(others, []);
+  const printed = runScript(`
+    ip link set lo up
+    ${LONG_TIMEOUTS}
+    member() {
+      etcd --name m$1 --data-dir $2 --initial-cluster m1=http://127.0.0.1:2380,m2=http://127.0.0.2:2380 \\
+        --{listen,initial-advertise}-peer-urls=http://127.0.0.$1:2380 \\
+        --{listen,advertise}-client-urls=http://127.0.0.$1:2379 2>> log &
+    }
+    crash() { kill -9 $1; wait $1 || true; }
+    SURVIVORS=127.0.0.1:2379 DATA_DIR=m1
+    member 1 m1; survivor=$!
+    member 2 m2
+    etcdctl put greeting hello
+    crash $!
+    until ${compare} do sleep 1; done
+    crash $survivor
+    ${recover}
+    member 1 m1
+    etcdctl get greeting
+    crash $!
+    rm -r m1/member/wal
+    ${plan}${repair}
+    member 1 m1/repaired
+    etcdctl get greeting`);
   assert.match(
     printed,
-    /Most advanced: (.*?Recovered: .*?greeting\nhello\n){2}.*Wrote 1 key.*Restored .*greeting\nhello\n$/s,
+    /Most advanced: .*Recovered: .*greeting\nhello\n.*Keep the store.*Repaired: .*greeting\nhello\n$/s,
   );
 });
 
