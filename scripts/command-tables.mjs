@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { root } from "./workspaces.mjs";
 
-const compiled = (path) => import(pathToFileURL(join(root, "packages", path)).href);
+export const compiled = (path) => import(pathToFileURL(join(root, "packages", path)).href);
 
 async function tool(commandsFile, flagsFile) {
   const [{ root }, { globalFlags }] = await Promise.all([commandsFile, flagsFile].map(compiled));

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { commandPages } from "./docs/command-pages.mjs";
 import { withGeneratedBlocks } from "./docs/generated-blocks.mjs";
 import { libraryPage } from "./docs/library-page.mjs";
+import { metricsPage } from "./docs/metrics-page.mjs";
 import { root } from "./workspaces.mjs";
 
 function filledPage(name) {
@@ -16,7 +17,11 @@ function filledPage(name) {
   }
 }
 
-const pages = { ...commandPages(), "docs/library-api.md": libraryPage() };
+const pages = {
+  ...commandPages(),
+  "docs/library-api.md": libraryPage(),
+  "docs/metrics.md": await metricsPage(),
+};
 for (const file of readdirSync(join(root, "docs"))) {
   if (file.endsWith(".md")) pages[`docs/${file}`] ??= filledPage(`docs/${file}`);
 }

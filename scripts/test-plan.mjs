@@ -58,6 +58,7 @@ export const BACKGROUND = [
 export const LONGEST = [
   "testing/end-to-end/src/durability/durability",
   "testing/bench/src/comparison",
+  "testing/end-to-end/src/monitoring/alerts",
   "testing/end-to-end/src/migration/round-trip",
   "testing/end-to-end/src/cluster/crash",
   "testing/end-to-end/src/cluster/mixed",

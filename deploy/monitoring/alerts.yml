@@ -109,12 +109,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects requests because its heap is nearly full."
       - alert: KvorumEventLoopBlocked
-        expr: kvorum_event_loop_longest_hold_seconds > 0.1
+        expr: increase(kvorum_event_loop_hold_duration_seconds_count[5m]) - ignoring (le) increase(kvorum_event_loop_hold_duration_seconds_bucket{le="0.1"}[5m]) > 0.5
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: "The event loop of {{ $labels.instance }} is blocked for more than 100 ms by {{ $labels.cause }}."
+          summary: "The event loop of {{ $labels.instance }} is repeatedly blocked for more than 100 ms by {{ $labels.cause }}."
       - alert: KvorumExtensionStopped
         expr: kvorum_extension_stopped == 1
         labels:

@@ -1,9 +1,12 @@
 /** Maintenance operations on a member's stored state, for operators and client-facing services. */
 
+import type { StoredHash } from "@kvorum/store";
+import { startTimer, timedJob } from "@kvorum/telemetry";
 import type { BackgroundTasks } from "./background/background-tasks.ts";
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
 import { type DefragReliefOptions, startDefragRelief } from "./cluster/defrag-relief.ts";
 import type { MemberEnvironment } from "./common/member-options.ts";
+import { onClose } from "./disk/database-export.ts";
 import { type StreamedDatabase, streamDatabase } from "./disk/database-stream.ts";
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
@@ -12,6 +15,8 @@ import type { FileJobs } from "./disk/file-jobs.ts";
 export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
   admitWrite(costBytes: number): boolean;
+  /** Returns the job that computes the hash for a peer's corruption check. */
+  hashKvForPeer(revision: number): Generator<void, StoredHash>;
   /**
    * Opens the store as a stream in bbolt format, which the caller must close. Aborting the signal or
    * stopping the member closes the stream.
@@ -54,9 +59,16 @@ export class StateMaintenance implements Maintenance {
     return false;
   }
 
-  exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
+  hashKvForPeer(revision: number): Generator<void, StoredHash> {
+    const { disk, environment } = this.#options;
+    const { clock, metrics } = environment;
+    return timedJob(disk.store.hashKvForPeer(revision), metrics.hashRevDuration, clock);
+  }
+
+  async exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
     const { disk, files, environment } = this.#options;
-    return files.run((stopping) => {
+    const closed = startTimer(environment.metrics.backendSnapshotDuration, environment.clock);
+    const database = await files.run((stopping) => {
       const signal = unwanted === undefined ? stopping : AbortSignal.any([stopping, unwanted]);
       return streamDatabase(disk, {
         timers: environment.timers,
@@ -64,6 +76,7 @@ export class StateMaintenance implements Maintenance {
         signal,
       });
     });
+    return onClose(database, closed);
   }
 
   defragment(): Promise<void> {

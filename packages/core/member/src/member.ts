@@ -36,6 +36,7 @@ import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
 import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
 import type { AppliedLog } from "./log/applied-log.ts";
+import type { ReadIndexCounters } from "./log/read-indexes.ts";
 import type { Maintenance } from "./maintenance.ts";
 import { createParts, type MemberParts } from "./parts.ts";
 import type { AppendStatistics } from "./peers/append-statistics.ts";
@@ -292,6 +293,15 @@ export class Member {
   /** See `PeerReleases.allClaimLockKeys`. */
   get peersClaimLockKeys(): boolean {
     return this.#parts.releases.allClaimLockKeys;
+  }
+
+  get readIndexCounters(): Readonly<ReadIndexCounters> {
+    return this.#parts.readIndexes.counters;
+  }
+
+  /** The monotonic time at which this member learned of its latest leader. */
+  get leaderSinceMs(): number {
+    return this.#parts.leadership.leaderSinceMs;
   }
 
   /** The last entry in the log, committed or not. */

@@ -9,7 +9,7 @@ import { type Clock, Scheduler } from "@kvorum/base";
 import type { PeerTransport } from "@kvorum/peer";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
-import { type Logger, LoopHolds } from "@kvorum/telemetry";
+import { type Logger, LoopHolds, startTimer } from "@kvorum/telemetry";
 import { BackgroundTasks } from "./background/background-tasks.ts";
 import { IndexCheckpoints } from "./background/index-checkpoints.ts";
 import { SlicedJobs } from "./background/sliced-jobs.ts";
@@ -198,6 +198,7 @@ function createReplication(
     logger,
     timers,
     failed,
+    timeExport: () => startTimer(metrics.backendSnapshotDuration, clock),
     copies: engine.copies ?? null,
     checkpointed: () => checkpoints.refresh(),
     dropped: (to) =>

@@ -30,7 +30,7 @@ export function peerServices(
     hashKv: (revision, signal) =>
       new Promise((resolve, reject) => {
         const cancel = jobs.run(
-          store.hashKvForPeer(revision),
+          member.maintenance.hashKvForPeer(revision),
           ({ hash, compactRevision, hashRevision }) =>
             resolve({ hash, compactRevision, hashRevision, revision: store.revision }),
           reject,

@@ -73,7 +73,7 @@ function loggingReactions(): { reactions: RaftEventHandler; lines: readonly stri
     duties: { publication: { check: ignore } },
     background: { snapshots: { afterSync: ignore } },
   };
-  const metrics = { walFsyncDuration: { observe: ignore } };
+  const metrics = { walWriteDuration: { observe: ignore }, walFsyncDuration: { observe: ignore } };
   const reactions = new RaftEventHandler(
     parts as unknown as MemberParts,
     metrics as unknown as MemberMetrics,
@@ -93,6 +93,6 @@ test("leader changes are logged with etcd's messages", () => {
 
 test("a WAL sync that takes more than a second is logged", () => {
   const { reactions, lines } = loggingReactions();
-  for (const durationMs of [1000, 1001]) reactions.walSynced(durationMs, false);
+  for (const durationMs of [1000, 1001]) reactions.walSynced(durationMs, false, 0);
   assert.deepEqual(lines, ["warn: slow fdatasync"]);
 });

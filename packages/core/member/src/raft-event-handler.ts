@@ -80,8 +80,9 @@ export class RaftEventHandler implements EffectLoopEvents {
     background.batchApplied(loop.settledIndex);
   }
 
-  walSynced(durationMs: number, isInline: boolean): void {
+  walSynced(durationMs: number, isInline: boolean, writeMs: number): void {
     const { logger, loopHolds, background } = this.#parts;
+    this.#metrics.walWriteDuration.observe(writeMs / 1000);
     this.#metrics.walFsyncDuration.observe(durationMs / 1000);
     if (durationMs > SLOW_SYNC_MS) {
       logger.warn("slow fdatasync", {

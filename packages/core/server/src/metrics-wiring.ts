@@ -4,6 +4,7 @@
  */
 
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
+import { GrpcStatus } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
 import type { MetricsRegistry } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
@@ -15,6 +16,11 @@ import type { WatchStreamsGauge } from "./services/watch.ts";
 import type { CertificateExpiries } from "./tls/certificate-expiries.ts";
 
 const ALARM_NAMES = ["NONE", "NOSPACE", "CORRUPT"] as const;
+/** The streams of `etcd_network_server_stream_failures_total`, with their labels. */
+const STREAM_APIS = new Map([
+  ["/etcdserverpb.Watch/Watch", "watch"],
+  ["/etcdserverpb.Lease/LeaseKeepAlive", "lease-keepalive"],
+]);
 
 export interface MetricSources {
   readonly config: ServerConfig;
@@ -77,6 +83,7 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.walWriteBytes.readFrom(() => disk.wal.writtenBytes);
   metrics.dbTotalSize.readFrom(() => disk.backend.sizeBytes);
   metrics.dbSizeInUse.readFrom(() => disk.backend.sizeInUseBytes);
+  metrics.dbOpenReads.readFrom(() => disk.backend.viewsCount);
   metrics.keys.readFrom(() => store.keysCount);
   metrics.currentRevision.readFrom(() => store.revision);
   metrics.compactRevision.readFrom(() => store.compactRevision);
@@ -89,8 +96,12 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.pendingEvents.readFrom(() => store.watchHub.counters.rejectedEventsCount);
 
   sources.expiries.registerMetric(registry);
+  registry.onScrape(() => readV2Counters(metrics, store.keyspace));
 
   registry.onScrape(() => {
+    metrics.slowReadIndexes.value = member.replica.readIndexCounters.slow;
+    metrics.readIndexesFailed.value = member.replica.readIndexCounters.failed;
+
     const { counters } = store;
     metrics.puts.value = counters.putsTotal;
     metrics.ranges.value = counters.rangesTotal;
@@ -134,6 +145,30 @@ export function wireMetrics(sources: MetricSources): void {
       method.messagesReceived = route.messagesReceived;
       method.messagesSent = route.messagesSent;
       method.handled.set(route.handled);
+      const api = STREAM_APIS.get(route.path);
+      if (api === undefined) continue;
+      // A stream fails with this status if it receives a malformed message.
+      metrics.serverStreamFailures.child("receive", api).value =
+        route.handled[GrpcStatus.Internal]!;
     }
   });
+}
+
+function readV2Counters(metrics: ServerMetrics, keyspace: GrpcMember["store"]["keyspace"]): void {
+  const { counters } = keyspace;
+  metrics.storeExpires.value = counters.expirations;
+  metrics.storeWatchRequests.value = counters.watches;
+  metrics.storeWatchers.set(keyspace.watchersCount);
+  for (const [family, action, { succeeded, failed }] of [
+    [metrics.storeReads, "get", counters.gets],
+    [metrics.storeReads, "getRecursive", counters.recursiveGets],
+    [metrics.storeWrites, "set", counters.sets],
+    [metrics.storeWrites, "create", counters.creates],
+    [metrics.storeWrites, "update", counters.updates],
+    [metrics.storeWrites, "delete", counters.deletes],
+    [metrics.storeWrites, "compareAndSwap", counters.compareAndSwaps],
+    [metrics.storeWrites, "compareAndDelete", counters.compareAndDeletes],
+  ] as const) {
+    family.child(action).value = succeeded + failed;
+  }
 }

@@ -327,6 +327,7 @@ async function serve(
           member,
           name: config.name,
           appends: member.appends,
+          leaderSinceMs: () => member.replica.leaderSinceMs,
           admit: admitKeyOperation,
           passwords,
           logger,

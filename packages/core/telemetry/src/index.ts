@@ -27,4 +27,5 @@ export {
   type MetricTable,
 } from "./metrics/metric-table.ts";
 export { EXPOSITION_CONTENT_TYPE, MetricsRegistry } from "./metrics/registry.ts";
+export { startTimer, timedJob } from "./metrics/timing.ts";
 export { ServiceManager, type ServiceManagerPorts } from "./supervision/service-manager.ts";

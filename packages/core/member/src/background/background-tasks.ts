@@ -62,10 +62,11 @@ export class BackgroundTasks {
     this.#options = options;
     const { checkpoints, disk, leadership, loop, proposer, settings } = options;
     const { guard: guarded, report: failed } = options.failure;
-    const { clock, timers, logger } = options.environment;
+    const { clock, timers, logger, metrics } = options.environment;
     const { store } = disk;
     this.#confIndex = disk.snapshot.index;
     this.snapshots = new Snapshots({
+      metrics,
       disk,
       clock,
       settings,
@@ -94,6 +95,7 @@ export class BackgroundTasks {
     });
     this.catchUp = new CatchUp({ hub: store.watchHub, timers, guarded });
     this.compactions = new CompactionJobs({
+      metrics,
       store,
       backend: disk.backend,
       timers,
@@ -149,6 +151,7 @@ export class BackgroundTasks {
 
   tick(): void {
     this.#options.disk.wal.tick();
+    this.#observeCommits();
   }
 
   /**

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import type { Store } from "@kvorum/store";
+import { Gauge, Histogram } from "@kvorum/telemetry";
 import { recordLog } from "../testing/fakes.ts";
 import { CompactionJobs } from "./compaction-jobs.ts";
 
@@ -30,6 +31,11 @@ function compaction(compactionBatchLimit = 1) {
     store: store as unknown as Store,
     backend,
     clock: time,
+    metrics: {
+      dbCompactionPause: new Histogram([]),
+      dbCompactionDuration: new Histogram([]),
+      dbCompactionLast: new Gauge(),
+    },
     timers: time,
     logger: recordLog().log,
     settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },

@@ -9,6 +9,7 @@ import type { Backend } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
 
 /**
@@ -28,6 +29,10 @@ export interface CompactionJobsOptions {
   readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
   readonly guarded: (action: () => void) => void;
   readonly logger: Logger;
+  readonly metrics: Pick<
+    MemberMetrics,
+    "dbCompactionPause" | "dbCompactionDuration" | "dbCompactionLast"
+  >;
   /** Commits the backend's batch. */
   readonly commit: () => void;
 }
@@ -109,22 +114,24 @@ export class CompactionJobs {
 
   /** Visits up to `maxRevisions` within the time of one iteration, and returns their number. */
   #visit(maxRevisions: number): number {
-    const { store, clock } = this.#options;
+    const { store, clock, metrics } = this.#options;
     const before = store.finishedCompactRevision;
     const stepRevisions = store.isLarge ? STEP_REVISIONS : maxRevisions;
-    const deadlineMs = clock.monotonicMs() + BUDGET_MS;
+    const startMs = clock.monotonicMs();
+    const deadlineMs = startMs + BUDGET_MS;
     let count = 0;
     do {
       const step = Math.min(stepRevisions, maxRevisions - count);
       count += step;
       if (!store.runCompactionSlice(step) || store.finishedCompactRevision !== before) break;
     } while (count < maxRevisions && clock.monotonicMs() < deadlineMs);
+    metrics.dbCompactionPause.observe(clock.monotonicMs() - startMs);
     return count;
   }
 
   /** @param revisions - the number of revisions left in the batch */
   #slice(revisions: number): void {
-    const { store, clock, commit, guarded, logger, timers } = this.#options;
+    const { store, clock, commit, guarded, logger, metrics, timers } = this.#options;
     const before = store.finishedCompactRevision;
     const left = revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS));
     const isDue = store.isCompactionDue;
@@ -138,9 +145,12 @@ export class CompactionJobs {
     }
     commit();
     if (finished > before) {
+      const tookMs = clock.monotonicMs() - this.#startedMs;
+      metrics.dbCompactionDuration.observe(tookMs);
+      metrics.dbCompactionLast.set(Math.floor(clock.wallMs() / 1000));
       logger.info("finished scheduled compaction", {
         "compact-revision": finished,
-        took: `${(clock.monotonicMs() - this.#startedMs).toFixed(3)}ms`,
+        took: `${tookMs.toFixed(3)}ms`,
       });
       this.#startedMs = 0;
     }

@@ -6,6 +6,7 @@
 
 import { membershippb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import { timedJob } from "@kvorum/telemetry";
 import type { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { Leading, Reading } from "../common/interfaces.ts";
 import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
@@ -23,7 +24,10 @@ import { VersionMonitor } from "./version-monitor.ts";
 export interface ClusterDutiesOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly environment: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "peerRequests">;
+  readonly environment: Pick<
+    MemberEnvironment,
+    "metrics" | "clock" | "timers" | "logger" | "peerRequests"
+  >;
   readonly proposer: Proposer;
   readonly jobs: SlicedJobs;
   readonly requestTimeoutMs: number;
@@ -122,7 +126,8 @@ export class ClusterDuties {
       members: () => members.list,
       hashNow: () =>
         new Promise((resolve, reject) => {
-          options.jobs.run(store.hashKv(0), resolve, reject);
+          const { hashRevDuration } = options.environment.metrics;
+          options.jobs.run(timedJob(store.hashKv(0), hashRevDuration, clock), resolve, reject);
         }),
     };
     this.#corruption = new CorruptionMonitor(

@@ -14,6 +14,7 @@ export interface MemberMetrics {
   /** Labeled by API version, operation and success. */
   readonly applyDuration: Labelled<Histogram>;
   readonly slowApplies: Counter;
+  readonly walWriteDuration: Histogram;
   readonly walFsyncDuration: Histogram;
   /**
    * `loopHoldDuration` and `longestLoopHold` are labeled by what blocked the event loop. See
@@ -25,6 +26,14 @@ export interface MemberMetrics {
   readonly backendDefragDuration: Histogram;
   readonly defragInflight: Gauge;
   readonly snapshotApplyInProgress: Gauge;
+  readonly backendSnapshotDuration: Histogram;
+  readonly hashRevDuration: Histogram;
+  readonly dbCompactionPause: Histogram;
+  readonly dbCompactionDuration: Histogram;
+  readonly dbCompactionLast: Gauge;
+  readonly snapMarshalDuration: Histogram;
+  readonly snapFsyncDuration: Histogram;
+  readonly snapSaveDuration: Histogram;
   readonly snapDbFsyncDuration: Histogram;
   readonly snapDbSaveDuration: Histogram;
 }

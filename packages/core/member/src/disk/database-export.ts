@@ -135,6 +135,15 @@ export async function copyDatabase(
   }
 }
 
+/** Returns the export with a `close` that also calls `closed`. */
+export function onClose<T extends ExportedDatabase>(database: T, closed: () => void): T {
+  const close = (): void => {
+    closed();
+    database.close();
+  };
+  return { ...database, close };
+}
+
 /** Commits, and opens a view that contains all applied entries. */
 export function flushedView(backend: Disk["backend"]): Promise<BackendView> {
   return new Promise((resolve, reject) => {

@@ -111,6 +111,10 @@ export class Leadership implements Leading {
     return this.#isLeader;
   }
 
+  get leaderSinceMs(): number {
+    return this.#elected.atMs;
+  }
+
   get hasLeader(): boolean {
     return this.#options.loop.leaderId !== 0n;
   }

@@ -60,8 +60,11 @@ export interface EffectLoopEvents extends ApplyEvents {
   replacingStore(): void;
   /** Called after the leader's snapshot has replaced all local state. */
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void;
-  /** @param isInline - whether the sync blocked the event loop. */
-  walSynced(durationMs: number, isInline: boolean): void;
+  /**
+   * @param isInline - whether the sync blocked the event loop.
+   * @param writeMs - the part of `durationMs` that the write took.
+   */
+  walSynced(durationMs: number, isInline: boolean, writeMs: number): void;
   /** Reports a fatal error. */
   failed(error: unknown): void;
 }
@@ -493,7 +496,7 @@ export class EffectLoop {
   #measure(isInline: boolean): void {
     const durationMs = this.#wal.lastSyncMs;
     this.#syncPlacement.measured(durationMs, isInline);
-    this.#events.walSynced(durationMs, isInline);
+    this.#events.walSynced(durationMs, isInline, this.#wal.lastWriteMs);
   }
 
   #release({ responses, actions }: Awaiting): void {

@@ -42,7 +42,15 @@ interface Confirmed {
   readonly index: number;
 }
 
+export interface ReadIndexCounters {
+  /** Rounds that timed out, and responses that arrived after their round had finished. */
+  slow: number;
+  /** Rounds that were abandoned because the leader changed. */
+  failed: number;
+}
+
 export class ReadIndexes {
+  readonly counters: ReadIndexCounters = { slow: 0, failed: 0 };
   readonly #nextContext: () => Uint8Array;
   readonly #timeoutMs: number;
   #gathering: Waiting[] = [];
@@ -111,6 +119,7 @@ export class ReadIndexes {
       }
     }
     while (this.#rounds[0]?.readers.every(({ sinceMs }) => sinceMs < oldest)) {
+      this.counters.slow++;
       failAll(this.#rounds.shift()!.readers, new RequestError("Timeout"));
     }
     const newest = this.#rounds.at(-1);
@@ -131,6 +140,7 @@ export class ReadIndexes {
     this.#newestIndex = index;
     const key = keyOf(context);
     const count = this.#rounds.findIndex(({ contexts }) => contexts.has(key)) + 1;
+    if (count === 0) this.counters.slow++;
     for (const round of this.#rounds.splice(0, count)) this.#confirm(round, index);
   }
 
@@ -145,6 +155,7 @@ export class ReadIndexes {
   /** Abandons the rounds in flight, because the old leader may never respond. */
   leaderChanged(): void {
     this.#unconfirmedTicks = 0;
+    this.counters.failed += this.#rounds.length;
     this.#gathering = this.#rounds.flatMap(({ readers }) => readers).concat(this.#gathering);
     this.#rounds = [];
   }

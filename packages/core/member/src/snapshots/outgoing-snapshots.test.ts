@@ -29,6 +29,7 @@ function sender(options: Parameters<typeof snapshotFixture>[0] = {}) {
     dropped: (id) => dropped.push(id),
     reported: (id, outcome) => reported.push(`${id.toString(16)} ${outcome}`),
     copies: null,
+    timeExport: () => () => {},
     checkpointed: () => Promise.resolve(),
     failed: (error) => assert.fail(String(error)),
   });

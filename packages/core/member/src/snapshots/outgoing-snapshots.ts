@@ -16,7 +16,12 @@ import { StorageError, type StoreCopies } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { MAX_WAITING_SNAPSHOTS } from "../common/limits.ts";
-import { copyDatabase, type ExportedDatabase, exportDatabase } from "../disk/database-export.ts";
+import {
+  copyDatabase,
+  type ExportedDatabase,
+  exportDatabase,
+  onClose,
+} from "../disk/database-export.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { FileJobs } from "../disk/file-jobs.ts";
 
@@ -29,6 +34,8 @@ export interface OutgoingSnapshotsOptions {
   readonly files: FileJobs;
   readonly logger: Logger;
   readonly timers: Timers;
+  /** Starts timing an export, and returns the function to call when the export is closed. */
+  readonly timeExport: () => () => void;
   /** Null if this member can only send bbolt files. */
   readonly copies: StoreCopies | null;
   /**
@@ -129,6 +136,7 @@ export class OutgoingSnapshots {
     const { copies, disk, failed, files, timers } = this.#options;
     const isCopy = copies !== null && this.#takesCopies(this.#waiting[0]!);
     this.#isExporting = true;
+    const closed = this.#options.timeExport();
     const written = files.run((signal) =>
       isCopy ? this.#copy(copies, signal) : exportDatabase(disk, { timers, signal }),
     );
@@ -141,7 +149,7 @@ export class OutgoingSnapshots {
         }
         const served = this.#waiting.filter((message) => !isCopy || this.#takesCopies(message));
         this.#waiting = this.#waiting.filter((message) => !served.includes(message));
-        this.#send(database, served);
+        this.#send(onClose(database, closed), served);
         if (this.#waiting.length > 0) this.#export();
       },
       (error: unknown) => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
+import { Histogram } from "@kvorum/telemetry";
 import type { Disk } from "../disk/disk.ts";
 import { Snapshots } from "./snapshots.ts";
 
@@ -36,6 +37,11 @@ function bench(durableAppliedIndex: number): Bench {
     settings: { snapshotCount: 10, snapshotCatchUpEntries: 0, maxWalFiles: 0, maxSnapshotFiles: 0 },
     logger: { info: () => {} } as never,
     confStateAt: () => raftpb.createConfState(),
+    metrics: {
+      snapMarshalDuration: new Histogram([]),
+      snapFsyncDuration: new Histogram([]),
+      snapSaveDuration: new Histogram([]),
+    },
     isAlone: () => false,
     recorded: () => {},
     guarded: (action) => action(),

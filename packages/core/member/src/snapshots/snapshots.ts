@@ -17,7 +17,8 @@ import { assert, type Clock } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { type LogRetention, purgeSegments } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
-import type { Logger } from "@kvorum/telemetry";
+import { type Logger, startTimer } from "@kvorum/telemetry";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { Disk } from "../disk/disk.ts";
 
 /** Interval between checks for files to purge. */
@@ -43,6 +44,10 @@ export interface SnapshotsOptions {
     readonly maxSnapshotFiles: number;
   };
   readonly logger: Logger;
+  readonly metrics: Pick<
+    MemberMetrics,
+    "snapMarshalDuration" | "snapFsyncDuration" | "snapSaveDuration"
+  >;
   /**
    * Returns the configuration at an applied index, or null if the configuration has changed since
    * that index.
@@ -132,7 +137,7 @@ export class Snapshots {
 
   /** Starts a snapshot if one is due. Cheap; called after each batch of the backend. */
   check(): void {
-    const { disk, clock, settings, confStateAt, guarded, failed } = this.#options;
+    const { disk, clock, settings, confStateAt } = this.#options;
     const index = disk.backend.durableAppliedIndex;
     if (!this.#isDueAt(index)) return;
     if (this.#isSaving || this.#pending !== null) return;
@@ -151,17 +156,28 @@ export class Snapshots {
     this.#lastIndex = index;
     this.#lastMs = nowMs;
     this.#lastWrittenBytes = disk.wal.writtenBytes;
+    this.#save({ index, term, confState });
+  }
+
+  #save(metadata: { index: number; term: number; confState: raftpb.ConfState }): void {
+    const { disk, clock, metrics, guarded, failed } = this.#options;
     this.#isSaving = true;
+    const saved = startTimer(metrics.snapSaveDuration, clock);
+    const encoded = startTimer(metrics.snapMarshalDuration, clock);
     const { members } = disk.store;
     const data = encodeSnapshotTree({
       members: members.list,
       removedIds: members.removedIds,
       clusterVersion: members.clusterVersion,
     });
-    disk.snapshotFiles.saveAsync({ data, metadata: { index, term, confState } }, (error) => {
+    encoded();
+    const synced = startTimer(metrics.snapFsyncDuration, clock);
+    disk.snapshotFiles.saveAsync({ data, metadata }, (error) => {
+      synced();
+      saved();
       this.#isSaving = false;
       if (this.#hasStopped) return;
-      if (error === null) guarded(() => this.#record({ index, term, confState }));
+      if (error === null) guarded(() => this.#record(metadata));
       else failed(error);
     });
   }

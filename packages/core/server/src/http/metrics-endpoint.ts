@@ -24,6 +24,7 @@ export class MetricsEndpoint {
     registry.add({
       name: "promhttp_metric_handler_requests_total",
       help: "Scrapes by status.",
+      labels: ["code"],
       type: "counter",
       writeSeries: (output) =>
         output.labelled("promhttp_metric_handler_requests_total", this.#requests),

@@ -52,6 +52,7 @@ export const HEAP_COSTS = {
 } as const;
 
 export type HeapUse = keyof typeof THRESHOLDS;
+export const HEAP_USES = Object.keys(THRESHOLDS) as readonly HeapUse[];
 
 export interface Heap {
   /** The size at which the runtime aborts the process. */

@@ -2,7 +2,7 @@
 
 import type { Clock } from "@kvorum/base";
 import type { Counter, Labelled, Logger } from "@kvorum/telemetry";
-import type { Heap, HeapUse } from "./heap-budget.ts";
+import { HEAP_USES, type Heap, type HeapUse } from "./heap-budget.ts";
 
 const WARNING_INTERVAL_MS = 60_000;
 /** A v2 store that is larger than this fraction of the heap limit might fail to load. */
@@ -18,6 +18,8 @@ export function rejectionReporter(options: {
   readonly counters: Labelled<Counter>;
 }): (use: HeapUse) => void {
   const { heap, clock, logger, counters } = options;
+  // Start at zero, so that an alert on the increase sees the first rejection.
+  for (const use of HEAP_USES) counters.child(use);
   let nextWarningMs = Number.NEGATIVE_INFINITY;
   return (use) => {
     counters.child(use).increment();

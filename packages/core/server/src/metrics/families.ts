@@ -28,6 +28,9 @@ const FINE = exponential(0.001, 2, 14);
 /** 0.1 ms to 52.4288 s. */
 const APPLY = exponential(0.0001, 2, 20);
 
+const BBOLT_PHASE =
+  "No counterpart in Kvorum: a phase of bbolt's commit. Use etcd_disk_backend_commit_duration_seconds.";
+
 // biome-ignore format: a table reads best with one family a line
 export const families = {
   hasLeader: gauge("etcd_server_has_leader", "1 while this member knows a leader."),
@@ -41,8 +44,8 @@ export const families = {
   quotaBackendBytes: gauge("etcd_server_quota_backend_bytes", "Database size quota in bytes."),
   heartbeatSendFailures: counter("etcd_server_heartbeat_send_failures_total", "Heartbeats that the leader sent too late."),
   slowApplies: counter("etcd_server_slow_apply_total", "Requests that took longer to apply than --warning-apply-duration."),
-  slowReadIndexes: counter("etcd_server_slow_read_indexes_total", "Read-index requests that were slow or timed out."),
-  readIndexesFailed: counter("etcd_server_read_indexes_failed_total", "Read-index requests that failed."),
+  slowReadIndexes: counter("etcd_server_slow_read_indexes_total", "Read-index requests that timed out, or whose response was out of date."),
+  readIndexesFailed: counter("etcd_server_read_indexes_failed_total", "Read-index requests that were abandoned because the leader changed."),
   snapshotApplyInProgress: gauge("etcd_server_snapshot_apply_in_progress_total", "1 while a snapshot of the leader is being applied."),
   learnerPromoteSuccesses: counter("etcd_server_learner_promote_successes", "Learners promoted by this leader."),
   learnerPromoteFailures: counter("etcd_server_learner_promote_failures", "Promotions that failed, by reason.", "Reason"),
@@ -53,7 +56,7 @@ export const families = {
   clientRequests: counter("etcd_server_client_requests_total", "gRPC calls by kind and client version.", "type", "client_api_version"),
   applyDuration: histogram("etcd_server_apply_duration_seconds", "Time to apply an entry.", APPLY, "version", "op", "success"),
   rangeDuration: histogram("etcd_server_range_duration_seconds", "Duration of range operations in the store.", APPLY, "success"),
-  requestDuration: histogram("etcd_server_request_duration_seconds", "Server-side request duration, including consensus.", FINE, "type", "success"),
+  requestDuration: histogram("etcd_server_request_duration_seconds", "Server-side duration of clients' requests, including consensus. The member's own proposals are not counted.", FINE, "type", "success"),
   featureEnabled: gauge("etcd_server_feature_enabled", "1 if the feature gate is enabled.", "name", "stage"),
   serverId: gauge("etcd_server_id", "Always 1; the label is this member's id.", "server_id"),
   serverVersion: gauge("etcd_server_version", "Always 1; the label is the server's version.", "server_version"),
@@ -61,26 +64,26 @@ export const families = {
   clusterVersion: gauge("etcd_cluster_version", "1 for the version that the cluster agreed on.", "cluster_version"),
   leaseExpired: counter("etcd_debugging_server_lease_expired_total", "Leases that the leader found expired."),
   alarms: gauge("etcd_debugging_server_alarms", "Active alarms by member and kind.", "server_id", "alarm_type"),
-  watchSendStreamDuration: histogram("etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds", "Time to send a batch of watch events.", FINE),
+  watchSendStreamDuration: histogram("etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds", "Time to buffer a batch of watch events. A slow client shows in etcd_debugging_mvcc_slow_watcher_total instead.", FINE),
   watchSendPerEventDuration: histogram("etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds", "Time to send watch events, per event.", FINE),
   watchSendControlDuration: histogram("etcd_debugging_server_watch_send_loop_control_stream_duration_seconds", "Time to send a watch create or cancel response.", FINE),
   watchSendProgressDuration: histogram("etcd_debugging_server_watch_send_loop_progress_duration_seconds", "Time to send a round of progress notifications.", FINE),
   authRevision: gauge("etcd_debugging_auth_revision", "Revision of the auth store."),
 
-  walFsyncDuration: histogram("etcd_disk_wal_fsync_duration_seconds", "Time to sync the write-ahead log.", FINE),
+  walFsyncDuration: histogram("etcd_disk_wal_fsync_duration_seconds", "Time to write and sync the write-ahead log.", FINE),
   walWriteDuration: histogram("etcd_disk_wal_write_duration_seconds", "Time to write to the log, without syncing.", FINE),
   walWriteBytes: gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log."),
   backendCommitDuration: histogram("etcd_disk_backend_commit_duration_seconds", "Duration of backend commits.", FINE),
-  backendSnapshotDuration: histogram("etcd_disk_backend_snapshot_duration_seconds", "Duration of backend snapshots.", exponential(0.01, 2, 17)),
+  backendSnapshotDuration: histogram("etcd_disk_backend_snapshot_duration_seconds", "Time from opening to closing a snapshot of the database, for a client or a peer.", exponential(0.01, 2, 17)),
   backendDefragDuration: histogram("etcd_disk_backend_defrag_duration_seconds", "Duration of defragmentation.", exponential(0.1, 2, 13)),
   defragInflight: gauge("etcd_disk_defrag_inflight", "1 while the database is being defragmented."),
-  commitRebalanceDuration: histogram("etcd_debugging_disk_backend_commit_rebalance_duration_seconds", "A bbolt commit phase; always empty in Kvorum.", FINE),
-  commitSpillDuration: histogram("etcd_debugging_disk_backend_commit_spill_duration_seconds", "A bbolt commit phase; always empty in Kvorum.", FINE),
-  commitWriteDuration: histogram("etcd_debugging_disk_backend_commit_write_duration_seconds", "Time to write a commit's pages.", FINE),
+  commitRebalanceDuration: histogram("etcd_debugging_disk_backend_commit_rebalance_duration_seconds", BBOLT_PHASE, FINE),
+  commitSpillDuration: histogram("etcd_debugging_disk_backend_commit_spill_duration_seconds", BBOLT_PHASE, FINE),
+  commitWriteDuration: histogram("etcd_debugging_disk_backend_commit_write_duration_seconds", BBOLT_PHASE, FINE),
 
   dbTotalSize: gauge("etcd_mvcc_db_total_size_in_bytes", "Allocated size of the database."),
   dbSizeInUse: gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the database in use."),
-  dbOpenReads: gauge("etcd_mvcc_db_open_read_transactions", "Open read transactions of the database."),
+  dbOpenReads: gauge("etcd_mvcc_db_open_read_transactions", "Read transactions that snapshots, hashes and large reads hold on the main thread."),
   ranges: counter("etcd_mvcc_range_total", "Range operations on the store."),
   puts: counter("etcd_mvcc_put_total", "Put operations applied."),
   deletes: counter("etcd_mvcc_delete_total", "Delete-range operations applied."),
@@ -96,7 +99,7 @@ export const families = {
   slowWatchers: gauge("etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind."),
   events: counter("etcd_debugging_mvcc_events_total", "Events sent to watchers."),
   pendingEvents: gauge("etcd_debugging_mvcc_pending_events_total", "Events waiting to be sent."),
-  indexCompactionPause: histogram("etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "Pauses for compaction of the key index.", exponential(0.5, 2, 14)),
+  indexCompactionPause: histogram("etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds", "No counterpart in Kvorum: the key index is compacted within the pauses of the database compaction.", exponential(0.5, 2, 14)),
   dbCompactionPause: histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds", "Pauses for compaction of the database.", exponential(1, 2, 13)),
   dbCompactionDuration: histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds", "Total duration of a compaction.", exponential(100, 2, 14)),
   dbCompactionLast: gauge("etcd_debugging_mvcc_db_compaction_last", "Unix time of the last finished compaction, 0 before the first."),
@@ -108,7 +111,7 @@ export const families = {
 
   clientReceivedBytes: counter("etcd_network_client_grpc_received_bytes_total", "Message bytes received from clients."),
   clientSentBytes: counter("etcd_network_client_grpc_sent_bytes_total", "Message bytes sent to clients."),
-  serverStreamFailures: counter("etcd_network_server_stream_failures_total", "Client streams that failed.", "Type", "API"),
+  serverStreamFailures: counter("etcd_network_server_stream_failures_total", "Watch and keep-alive streams that failed on a malformed message.", "Type", "API"),
   activePeers: gauge("etcd_network_active_peers", "1 while the connection to a peer is up.", "Local", "Remote"),
   knownPeers: gauge("etcd_network_known_peers", "1 for each member of the configuration.", "Local", "Remote"),
   disconnectedPeers: counter("etcd_network_disconnected_peers_total", "Connections to peers that went down.", "Local", "Remote"),
@@ -126,7 +129,7 @@ export const families = {
   snapshotReceiveInflights: gauge("etcd_network_snapshot_receive_inflights_total", "Snapshots being received from a peer.", "From"),
   snapshotReceiveDuration: histogram("etcd_network_snapshot_receive_total_duration_seconds", "Time to receive a snapshot.", exponential(0.1, 2, 10), "From"),
 
-  snapFsyncDuration: histogram("etcd_snap_fsync_duration_seconds", "Time to sync a snapshot file.", FINE),
+  snapFsyncDuration: histogram("etcd_snap_fsync_duration_seconds", "Time to write and sync a snapshot file.", FINE),
   snapDbFsyncDuration: histogram("etcd_snap_db_fsync_duration_seconds", "Time to sync a received database.", FINE),
   snapDbSaveDuration: histogram("etcd_snap_db_save_total_duration_seconds", "Time to receive and store a database.", exponential(0.1, 2, 10)),
   snapSaveDuration: histogram("etcd_debugging_snap_save_total_duration_seconds", "Time to save a snapshot file.", FINE),

@@ -16,6 +16,8 @@ import {
 } from "@kvorum/proto";
 import { Histogram, type MetricsRegistry, renderLabels } from "@kvorum/telemetry";
 
+const METHOD_LABELS = ["grpc_method", "grpc_service", "grpc_type"];
+
 export type GrpcCallType = "unary" | "server_stream" | "client_stream" | "bidi_stream";
 
 const codeNames: readonly string[] = Object.keys(GrpcStatus);
@@ -126,12 +128,13 @@ export class GrpcMetrics {
         name,
         help,
         type: "counter",
+        labels: METHOD_LABELS,
         writeSeries(output) {
           for (const method of shown()) output.sample(name, method.labels, value(method));
         },
       });
     };
-    add("grpc_server_started_total", "Calls begun.", (method) => method.started);
+    add("grpc_server_started_total", "Calls started.", (method) => method.started);
     add("grpc_server_msg_received_total", "Messages received.", (one) => one.messagesReceived);
     add("grpc_server_msg_sent_total", "Messages sent.", (method) => method.messagesSent);
     const byName = codeNames
@@ -140,6 +143,7 @@ export class GrpcMetrics {
     registry.add({
       name: "grpc_server_handled_total",
       help: "Calls finished, by status.",
+      labels: ["grpc_code", ...METHOD_LABELS],
       type: "counter",
       writeSeries(output) {
         const methodsNow = shown();
@@ -154,7 +158,8 @@ export class GrpcMetrics {
     if (!extensive) return;
     registry.add({
       name: "grpc_server_handling_seconds",
-      help: "Duration of calls.",
+      help: "Duration of calls. Only with --metrics=extensive.",
+      labels: METHOD_LABELS,
       type: "histogram",
       writeSeries(output) {
         for (const { labels, handlingSeconds } of shown()) {

@@ -51,6 +51,8 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   };
   const rangeTimer = (sinceMs: number, startMs: number) => (isSuccess: boolean) =>
     timeRange(isSuccess, sinceMs, startMs);
+  const timeTxn = (isSuccess: boolean, sinceMs: number): void =>
+    member.timing.readOnlyTxn(isSuccess, member.nowMs - sinceMs);
 
   const respondToRange = (
     request: etcdserverpb.RangeRequest,
@@ -99,7 +101,10 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       member.afterReadIndex(
         (error) => {
           if (error === null) respondToRange(request, call, sinceMs, member.nowMs);
-          else failCall(member, call, error);
+          else {
+            failCall(member, call, error);
+            member.timing.rangeWithoutIndex(member.nowMs - sinceMs);
+          }
         },
         call,
         bytes,
@@ -140,16 +145,26 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     request: etcdserverpb.TxnRequest,
     call: UnaryCall,
     bytes: Uint8Array,
+    sinceMs: number,
   ): void => {
-    const caller = member.callers.of(call);
-    if (caller !== null) store.auth.checkTxn(caller, request);
-    const small = store.smallTxnReadOnly(request);
-    if (small !== null) {
-      call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
-      return;
+    try {
+      const caller = member.callers.of(call);
+      if (caller !== null) store.auth.checkTxn(caller, request);
+      const small = store.smallTxnReadOnly(request);
+      if (small !== null) {
+        call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
+        timeTxn(true, sinceMs);
+        return;
+      }
+      const kept = etcdserverpb.decodeTxnRequest(bytes.slice());
+      member.reads.serve(
+        kept,
+        largeReadCaller(member, call, call, (isSuccess) => timeTxn(isSuccess, sinceMs)),
+      );
+    } catch (error) {
+      failCall(member, call, error);
+      timeTxn(false, sinceMs);
     }
-    const kept = etcdserverpb.decodeTxnRequest(bytes.slice());
-    member.reads.serve(kept, largeReadCaller(member, call, call));
   };
 
   gated.unary("Txn", etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
@@ -161,13 +176,20 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       else member.proposeCall(RequestField.TXN, bytes, call, member.callers.of(call));
       return;
     }
+    const sinceMs = member.nowMs;
     if (isSerializableTxn(request) || member.canReadNow) {
-      respondToTxn(request, call, bytes);
+      respondToTxn(request, call, bytes, sinceMs);
       return;
     }
     const kept = bytes.slice();
     member.afterReadIndex(
-      orFail(member, call, () => respondToTxn(etcdserverpb.decodeTxnRequest(kept), call, kept)),
+      (error) => {
+        if (error === null) respondToTxn(etcdserverpb.decodeTxnRequest(kept), call, kept, sinceMs);
+        else {
+          failCall(member, call, error);
+          timeTxn(false, sinceMs);
+        }
+      },
       call,
       kept,
     );

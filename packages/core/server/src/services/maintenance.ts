@@ -97,10 +97,17 @@ export function registerMaintenance(
     maintenanceGate,
   );
 
+  function* timed<T>(scope: "database" | "revision", job: Generator<void, T>): Generator<void, T> {
+    const startMs = member.nowMs;
+    const result = yield* job;
+    member.timing.hash(scope, member.nowMs - startMs);
+    return result;
+  }
+
   gated.unary("Hash", etcdserverpb.decodeHashRequest, (_request, call) => {
     member.callers.admin(call);
     const cancel = runSliced(
-      store.hash(),
+      timed("database", store.hash()),
       (hash) => call.respondJoined(header(), etcdserverpb.encodeHashResponse({ hash })),
       (error) => failCall(member, call, error),
     );
@@ -110,7 +117,7 @@ export function registerMaintenance(
   gated.unary("HashKV", etcdserverpb.decodeHashKVRequest, (request, call) => {
     member.callers.admin(call);
     const cancel = runSliced(
-      store.hashKv(request.revision),
+      timed("revision", store.hashKv(request.revision)),
       ({ hash, compactRevision, hashRevision }) =>
         call.respondJoined(
           header(),

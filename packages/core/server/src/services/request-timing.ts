@@ -19,16 +19,20 @@ export class RequestTiming {
   readonly #proposals = new Map<number, Histogram>();
   readonly #ranges: RangeHistograms;
   readonly #failedRanges: RangeHistograms;
+  readonly #txns: Histogram;
+  readonly #failedTxns: Histogram;
 
   constructor(metrics: ServerMetrics, holds: LoopHolds) {
     this.#metrics = metrics;
     this.#holds = holds;
-    const ranges = (success: "true" | "false"): RangeHistograms => ({
-      store: metrics.rangeDuration.child(success),
-      request: metrics.requestDuration.child("Range", success),
+    const reads = (type: string, success: boolean): RangeHistograms => ({
+      store: metrics.rangeDuration.child(String(success)),
+      request: metrics.requestDuration.child(type, String(success)),
     });
-    this.#ranges = ranges("true");
-    this.#failedRanges = ranges("false");
+    this.#ranges = reads("Range", true);
+    this.#failedRanges = reads("Range", false);
+    this.#txns = reads("ReadonlyTxn", true).request;
+    this.#failedTxns = reads("ReadonlyTxn", false).request;
   }
 
   /** Records the latency of a request that went through the log. */
@@ -48,6 +52,33 @@ export class RequestTiming {
     const { store, request } = isSuccess ? this.#ranges : this.#failedRanges;
     store.observe(storeMs / 1000);
     request.observe(requestMs / 1000);
+  }
+
+  /** Records a range that failed before it reached the store. */
+  rangeWithoutIndex(requestMs: number): void {
+    this.#failedRanges.request.observe(requestMs / 1000);
+  }
+
+  readOnlyTxn(isSuccess: boolean, requestMs: number): void {
+    (isSuccess ? this.#txns : this.#failedTxns).observe(requestMs / 1000);
+  }
+
+  hash(scope: "database" | "revision", durationMs: number): void {
+    const { hashDuration, hashRevDuration } = this.#metrics;
+    (scope === "database" ? hashDuration : hashRevDuration).observe(durationMs / 1000);
+  }
+
+  watchEvents(eventsCount: number, durationMs: number): void {
+    this.#metrics.watchSendStreamDuration.observe(durationMs / 1000);
+    this.#metrics.watchSendPerEventDuration.observe(durationMs / 1000 / (eventsCount || 1));
+  }
+
+  watchControl(durationMs: number): void {
+    this.#metrics.watchSendControlDuration.observe(durationMs / 1000);
+  }
+
+  watchProgress(durationMs: number): void {
+    this.#metrics.watchSendProgressDuration.observe(durationMs / 1000);
   }
 
   /**

@@ -204,6 +204,14 @@ class WatchStream {
     return this.#call.admitsHistory?.(sizeBytes) ?? true;
   }
 
+  get nowMs(): number {
+    return this.#member.nowMs;
+  }
+
+  recordEvents(eventsCount: number, startMs: number): void {
+    this.#member.timing.watchEvents(eventsCount, this.nowMs - startMs);
+  }
+
   header(revision: number): Uint8Array {
     return this.#member.headers.field(revision, this.#member.appliedTerm);
   }
@@ -219,7 +227,10 @@ class WatchStream {
     response: Parameters<typeof etcdserverpb.encodeWatchResponse>[0],
     revision: number = this.#member.store.revision,
   ): void {
+    const startMs = this.nowMs;
     this.send(this.header(revision), etcdserverpb.encodeWatchResponse(response));
+    if (response.created || response.canceled)
+      this.#member.timing.watchControl(this.nowMs - startMs);
   }
 
   #request(bytes: Uint8Array): void {
@@ -395,11 +406,13 @@ class WatchStream {
     const delay = interval + (interval / 10) * this.#options.jitter();
     const tick = (): void => {
       this.#progressTimer = this.#options.timers.after(delay, tick);
+      const startMs = this.nowMs;
       for (const [watchId, state] of this.#watchers) {
         if (!state.wantsProgress) continue;
         if (state.isIdle && !this.#isBlocked && this.#isSynced(state)) this.respond({ watchId });
         state.isIdle = true;
       }
+      this.#member.timing.watchProgress(this.nowMs - startMs);
     };
     this.#progressTimer = this.#options.timers.after(delay, tick);
   }
@@ -443,6 +456,14 @@ class StreamWatcher implements WatchSink {
     }
     this.isIdle = false;
     this.resumeRevision = batch.revision + 1;
+    const startMs = stream.nowMs;
+    this.#send(batch);
+    stream.recordEvents(batch.eventsCount, startMs);
+    return true;
+  }
+
+  #send(batch: WatchBatch): void {
+    const stream = this.#stream;
     const header = stream.header(batch.headerRevision);
     const chunks = this.#mayFragment
       ? fragmentEvents({
@@ -454,13 +475,12 @@ class StreamWatcher implements WatchSink {
       : null;
     if (chunks === null) {
       stream.send(joinHead(header, this.#idField, NOTHING), batch.events);
-      return true;
+      return;
     }
     const last = chunks.length - 1;
     for (let i = 0; i <= last; i++) {
       stream.send(joinHead(header, this.#idField, i < last ? FRAGMENT : NOTHING), chunks[i]!);
     }
-    return true;
   }
 
   compacted(_watcher: Watcher, compactRevision: number): void {

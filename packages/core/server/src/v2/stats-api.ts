@@ -12,6 +12,8 @@ export interface StatsApiOptions {
   readonly member: V2Member;
   readonly name: string;
   readonly appends: AppendStatistics;
+  /** Returns the monotonic time at which the member learned of its latest leader. */
+  readonly leaderSinceMs: () => number;
 }
 
 /**
@@ -22,8 +24,6 @@ const NO_MINIMUM = 2 ** 63;
 export class StatsApi {
   readonly #options: StatsApiOptions;
   readonly #startedMs: number;
-  /** The current leader, and when this member learned of it. */
-  #leader = { id: 0n, sinceMs: 0 };
 
   constructor(options: StatsApiOptions) {
     this.#options = options;
@@ -39,18 +39,10 @@ export class StatsApi {
     else if (allowsMethod(exchange, ["GET"])) response.call(this, exchange);
   }
 
-  /** Records the current leader. */
-  noteLeader(): void {
-    const { member } = this.#options;
-    const { leaderId } = member.status();
-    if (leaderId !== this.#leader.id) this.#leader = { id: leaderId, sinceMs: member.wallMs };
-  }
-
   #self(exchange: HttpExchange): void {
-    this.noteLeader();
     const { member, name, appends } = this.#options;
-    const { id, sinceMs } = this.#leader;
-    const nowMs = member.wallMs;
+    const id = member.status().leaderId;
+    const uptimeMs = id === 0n ? 0 : Math.round(member.nowMs - this.#options.leaderSinceMs());
     const isLeader = id === member.id;
     respondJson(
       exchange,
@@ -62,8 +54,8 @@ export class StatsApi {
         startTime: new Date(this.#startedMs).toISOString(),
         leaderInfo: {
           leader: id === 0n ? "" : memberIdText(id),
-          uptime: formatDuration(BigInt(Math.round(nowMs - sinceMs)) * 1_000_000n),
-          startTime: new Date(sinceMs).toISOString(),
+          uptime: formatDuration(BigInt(uptimeMs) * 1_000_000n),
+          startTime: new Date(member.wallMs - uptimeMs).toISOString(),
         },
         recvAppendRequestCnt: appends.received.count,
         ...ratesOf("recv", appends.received, member.nowMs),
@@ -105,8 +97,8 @@ export class StatsApi {
       exchange,
       200,
       JSON.stringify({
-        getsSuccess: gets.succeeded,
-        getsFail: gets.failed,
+        getsSuccess: gets.succeeded + counters.recursiveGets.succeeded,
+        getsFail: gets.failed + counters.recursiveGets.failed,
         setsSuccess: sets.succeeded,
         setsFail: sets.failed,
         deleteSuccess: deletes.succeeded,

@@ -35,6 +35,8 @@ export interface V2ApiOptions {
   /** The member's name. */
   readonly name: string;
   readonly appends: AppendStatistics;
+  /** Returns the monotonic time at which the member learned of its latest leader. */
+  readonly leaderSinceMs: () => number;
   readonly passwords: Passwords;
   readonly timers: Timers;
   readonly admit?: KeyAdmission;
@@ -99,7 +101,6 @@ export class V2Api {
   }
 
   #route(exchange: HttpExchange, path: string, query: string): void {
-    this.#stats.noteLeader();
     const { target } = exchange;
     if (isKeysPath(path)) {
       // Keys are bytes, but the router decoded the path as UTF-8, so decode the raw path again as

@@ -94,6 +94,8 @@ export interface Backend extends StoreBackend {
   replace(built: BuiltStore, done: (error: StorageError | null) => void): void;
   /** Opens a view of the data that the last flush made durable. */
   openView(): BackendView;
+  /** The number of open views, each of which holds a read transaction. */
+  readonly viewsCount: number;
 
   /**
    * The lowest revision whose record is uncommitted, or Infinity if there is none. Readers that use

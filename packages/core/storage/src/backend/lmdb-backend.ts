@@ -290,6 +290,10 @@ export class LmdbBackend implements Backend {
     return Math.min(batch.firstRevision, inFlight?.firstRevision ?? Number.POSITIVE_INFINITY);
   }
 
+  get viewsCount(): number {
+    return this.#store.records.viewsCount;
+  }
+
   get commitsCount(): number {
     return this.#commits.count;
   }

@@ -119,6 +119,10 @@ export class LmdbRecords {
     }
   }
 
+  get viewsCount(): number {
+    return this.#viewsCount;
+  }
+
   /** Opens a snapshot of the last commit, stable until it is closed. */
   openView(): BackendView {
     let transaction: ReadTransaction | null = this.engine.beginRead();

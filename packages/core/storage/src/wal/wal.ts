@@ -71,6 +71,8 @@ export class Wal {
   /** Duration of the last write and data sync, and the total number of syncs. */
   lastSyncMs = 0;
   syncsCount = 0;
+  /** The part of `lastSyncMs` that the write took. */
+  lastWriteMs = 0;
   /** Bytes written since the log was opened. */
   writtenBytes = 0;
 
@@ -367,8 +369,9 @@ export class Wal {
     try {
       const startMs = this.#nowMs();
       this.#writePending();
+      const writtenMs = this.#nowMs();
       this.#tail.file.sync();
-      this.#measured(startMs);
+      this.#measured(startMs, writtenMs);
       this.#needsSync = false;
       if (this.#nextName !== null) this.#cut(this.#nextName);
       else this.#prepareNext();
@@ -470,7 +473,8 @@ export class Wal {
     if (this.isCutDue) this.#planCut();
   }
 
-  #measured(startMs: number): void {
+  #measured(startMs: number, writtenMs: number): void {
+    this.lastWriteMs = writtenMs - startMs;
     this.lastSyncMs = this.#nowMs() - startMs;
     this.syncsCount++;
   }
@@ -505,12 +509,13 @@ export class Wal {
       queueMicrotask(() => this.#finishSync(callbacks, failure));
       return;
     }
+    const writtenMs = this.#nowMs();
     this.#tail.file.syncAsync((error) => {
       if (error !== null) {
         this.#finishSync(callbacks, this.#fail(error));
         return;
       }
-      this.#measured(startMs);
+      this.#measured(startMs, writtenMs);
       if (this.#nextName === null) {
         this.#prepareNext();
         this.#finishSync(callbacks, null);

@@ -1,4 +1,4 @@
-/** This member's v2 store operation counters, for `/v2/stats/store`. */
+/** This member's v2 store operation counters, for `/v2/stats/store` and the metrics. */
 
 export interface OperationCounter {
   succeeded: number;
@@ -7,6 +7,7 @@ export interface OperationCounter {
 
 export interface KeyspaceCounters {
   readonly gets: OperationCounter;
+  readonly recursiveGets: OperationCounter;
   readonly sets: OperationCounter;
   readonly creates: OperationCounter;
   readonly updates: OperationCounter;
@@ -14,12 +15,14 @@ export interface KeyspaceCounters {
   readonly compareAndSwaps: OperationCounter;
   readonly compareAndDeletes: OperationCounter;
   expirations: number;
+  watches: number;
 }
 
 export function createKeyspaceCounters(): KeyspaceCounters {
   const counter = (): OperationCounter => ({ succeeded: 0, failed: 0 });
   return {
     gets: counter(),
+    recursiveGets: counter(),
     sets: counter(),
     creates: counter(),
     updates: counter(),
@@ -27,5 +30,6 @@ export function createKeyspaceCounters(): KeyspaceCounters {
     compareAndSwaps: counter(),
     compareAndDeletes: counter(),
     expirations: 0,
+    watches: 0,
   };
 }

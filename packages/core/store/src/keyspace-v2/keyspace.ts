@@ -204,7 +204,9 @@ export class Keyspace {
 
   /** @throws KeyspaceError keyNotFound, notADirectory. */
   get(path: ByteText, options: ListingOptions): KeyspaceEvent {
-    const node = this.#counted("gets", () => this.#find(cleanPath(path)));
+    const node = this.#counted(options.isRecursive ? "recursiveGets" : "gets", () =>
+      this.#find(cleanPath(path)),
+    );
     return { action: "get", node: listingOf(node, options), previous: null, isRefresh: false };
   }
 
@@ -219,7 +221,7 @@ export class Keyspace {
   }
 
   *#render(node: TreeNode, options: LongListingOptions): Generator<void, void> {
-    this.counters.gets.succeeded++;
+    this.counters[options.isRecursive ? "recursiveGets" : "gets"].succeeded++;
     const snapshot = new TreeSnapshot();
     this.#snapshots.add(snapshot);
     try {
@@ -254,6 +256,7 @@ export class Keyspace {
    * @throws KeyspaceError indexCleared.
    */
   watch(watch: KeyspaceWatch, sinceIndex: number): () => void {
+    this.counters.watches++;
     const from = sinceIndex === 0 ? this.#index + 1 : sinceIndex;
     const { firstIndex } = this.#history;
     if (from < firstIndex) {
@@ -615,7 +618,7 @@ export class Keyspace {
   }
 }
 
-type CountedOperation = Exclude<keyof KeyspaceCounters, "expirations">;
+type CountedOperation = Exclude<keyof KeyspaceCounters, "expirations" | "watches">;
 
 const READ_ONLY_PATHS: ReadonlySet<ByteText> = new Set(["/", "/0", USER_ROOT]);
 

@@ -44,7 +44,7 @@ export const AuthField = {
 /** Field number of the header (id and caller) that accompanies every request. */
 export const HEADER_FIELD = 100;
 
-/** Request names used in metrics. Auth service requests have none. */
+/** Request names used in metrics. */
 export const operationNames: { readonly [field: number]: string } = {
   [RequestField.PUT]: "Put",
   [RequestField.DELETE_RANGE]: "DeleteRange",
@@ -57,4 +57,21 @@ export const operationNames: { readonly [field: number]: string } = {
   [RequestField.CLUSTER_VERSION_SET]: "ClusterVersionSet",
   [RequestField.CLUSTER_MEMBER_ATTR_SET]: "ClusterMemberAttrSet",
   [RequestField.DOWNGRADE_INFO_SET]: "DowngradeInfoSet",
+  [AuthField.ENABLE]: "AuthEnable",
+  [AuthField.DISABLE]: "AuthDisable",
+  [AuthField.AUTHENTICATE]: "Authenticate",
+  [AuthField.STATUS]: "AuthStatus",
+  [AuthField.USER_ADD]: "AuthUserAdd",
+  [AuthField.USER_DELETE]: "AuthUserDelete",
+  [AuthField.USER_GET]: "AuthUserGet",
+  [AuthField.USER_CHANGE_PASSWORD]: "AuthUserChangePassword",
+  [AuthField.USER_GRANT_ROLE]: "AuthUserGrantRole",
+  [AuthField.USER_REVOKE_ROLE]: "AuthUserRevokeRole",
+  [AuthField.USER_LIST]: "AuthUserList",
+  [AuthField.ROLE_LIST]: "AuthRoleList",
+  [AuthField.ROLE_ADD]: "AuthRoleAdd",
+  [AuthField.ROLE_DELETE]: "AuthRoleDelete",
+  [AuthField.ROLE_GET]: "AuthRoleGet",
+  [AuthField.ROLE_GRANT_PERMISSION]: "AuthRoleGrantPermission",
+  [AuthField.ROLE_REVOKE_PERMISSION]: "AuthRoleRevokePermission",
 };

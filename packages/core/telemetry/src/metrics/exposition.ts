@@ -12,6 +12,8 @@ export type MetricType = "counter" | "gauge" | "histogram";
 export interface MetricFamily {
   readonly name: string;
   readonly type: MetricType;
+  /** The label names, for the reference. */
+  readonly labels?: readonly string[];
   readonly help: string;
   /** Appends the series as newline-terminated lines. */
   readonly writeSeries: (output: ExpositionWriter) => void;

@@ -39,7 +39,10 @@ export class LoopHolds {
     this.#durations = durations;
     this.#longest = longest;
     // Without these series, a member that never stalled would look like one that is not scraped.
-    for (const cause of HOLD_CAUSES) longest.child(cause).set(0);
+    for (const cause of HOLD_CAUSES) {
+      longest.child(cause);
+      durations.child(cause);
+    }
   }
 
   note(cause: HoldCause, durationMs: number): void {

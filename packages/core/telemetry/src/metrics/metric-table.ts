@@ -116,6 +116,7 @@ function makeFamily(spec: FamilySpec): {
     name,
     help,
     type,
+    labels,
     writeSeries: (output) => output.labelled(name, labelled as Labelled<Counter>),
   };
   return { family, instrument: labelled };

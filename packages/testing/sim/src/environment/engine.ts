@@ -135,6 +135,9 @@ export class ProcessBackend implements Backend {
   get commitsCount(): number {
     return this.#inner.commitsCount;
   }
+  get viewsCount(): number {
+    return this.#inner.viewsCount;
+  }
   get lastCommitMs(): number {
     return this.#inner.lastCommitMs;
   }
