@@ -244,7 +244,8 @@ function parseUrl(fields: Fields, address: string): string {
  * Headers that a check must not set, because they would let it switch protocols or send a body that
  * contains a second request.
  */
-const RESERVED_HEADERS = /^(?:content-length|transfer-encoding|connection|upgrade|expect)$/i;
+export const RESERVED_HEADERS: RegExp =
+  /^(?:content-length|transfer-encoding|connection|upgrade|expect)$/i;
 
 function parseHeaders(fields: Fields): Record<string, string> {
   const headers = fields.textMap("headers");

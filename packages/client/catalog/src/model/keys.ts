@@ -87,6 +87,16 @@ export function nodeDrainKey(node: string): string {
   return `${nodeKey(node)}/drain`;
 }
 
+/** The copy of a node's record that outlives its agent's lease. */
+export function retainedNodeKey(node: string): string {
+  return `${nodeKey(node)}/retained`;
+}
+
+/** The copy of a definition that outlives its agent's lease. */
+export function retainedInstanceKey(name: InstanceName): string {
+  return `${instancePrefix(name)}retained`;
+}
+
 export function checkerKey(checker: string): string {
   return CHECKERS_PREFIX + checker;
 }
@@ -118,10 +128,10 @@ export function remotePrefix(datacenter: string): string {
 export type ParsedKey =
   | ({ readonly kind: "listing"; readonly isReadOnly: boolean } & InstanceName)
   | ({ readonly kind: "remote"; readonly datacenter: string } & InstanceName)
-  | ({ readonly kind: "definition" | "health" } & InstanceName)
+  | ({ readonly kind: "definition" | "health" | "retained" } & InstanceName)
   | ({ readonly kind: "beat"; readonly check: string } & InstanceName)
   | {
-      readonly kind: "node" | "nodeDrain" | "checker" | "import" | "importLive";
+      readonly kind: "node" | "nodeDrain" | "retainedNode" | "checker" | "import" | "importLive";
       readonly name: string;
     };
 
@@ -145,7 +155,8 @@ function parseInstanceName(path: string): InstanceName | null {
 
 function parseInstanceKey(name: InstanceName, [kind, ...check]: string[]): ParsedKey | null {
   if (kind === "beat") return { kind, ...name, check: check.join("/") };
-  const isKnown = (kind === "definition" || kind === "health") && check.length === 0;
+  const isKnown =
+    (kind === "definition" || kind === "health" || kind === "retained") && check.length === 0;
   return isKnown ? { kind, ...name } : null;
 }
 
@@ -165,6 +176,7 @@ function parseRootKey(path: string): ParsedKey | null {
   }
   if (folder === "nodes" && suffix === null) return { kind: "node", name };
   if (folder === "nodes" && suffix === "drain") return { kind: "nodeDrain", name };
+  if (folder === "nodes" && suffix === "retained") return { kind: "retainedNode", name };
   if (folder === "imports" && suffix === null) return { kind: "import", name };
   if (folder === "imports" && suffix === "live") return { kind: "importLive", name };
   return folder === "checkers" && suffix === null ? { kind: "checker", name } : null;

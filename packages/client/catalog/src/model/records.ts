@@ -46,8 +46,18 @@ export interface NodeRecord {
   readonly checks: readonly NodeCheckStatus[];
   /** The record was not written by an agent. */
   readonly isAgentless?: boolean;
+  /** If the agent's lease expires, the node and the services of Consul's files stay, as failed. */
+  readonly isRetained?: boolean;
+  /** The agent's lease has expired. The view derives such a record from a `RetainedNode`. */
+  readonly hasFailed?: boolean;
   /** The node was registered through Consul's `catalog/register`, with these optional fields. */
   readonly external?: { readonly id: string; readonly addresses: Readonly<Record<string, string>> };
+}
+
+/** The members' copy of a record with `isRetained`. */
+export interface RetainedNode extends Pick<NodeRecord, "address" | "metadata"> {
+  /** When a member noticed that the original is missing, or 0. */
+  readonly failedAtMs: number;
 }
 
 /**
@@ -102,10 +112,22 @@ export function decodeNode(text: string): NodeRecord {
     metadata: fields.textMap("metadata"),
     // An imported record includes the node's registered checks.
     checks: fields.list("checks", 2 * MAX_CHECKS, readNodeStatus),
-    ...unlessZero({ isAgentless: fields.flag("isAgentless") }),
+    ...unlessZero({
+      isAgentless: fields.flag("isAgentless"),
+      isRetained: fields.flag("isRetained"),
+    }),
     ...(external instanceof Fields
       ? { external: { id: external.text("id", ""), addresses: external.textMap("addresses") } }
       : {}),
+  };
+}
+
+export function decodeRetainedNode(text: string): RetainedNode {
+  const fields = fieldsOf(text);
+  return {
+    address: fields.text("address"),
+    metadata: fields.textMap("metadata"),
+    failedAtMs: fields.time("failedAtMs", 0),
   };
 }
 

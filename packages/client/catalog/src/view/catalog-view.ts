@@ -29,9 +29,11 @@ import {
   decodeHealth,
   decodeImport,
   decodeNode,
+  decodeRetainedNode,
   type ImportRecord,
   isAgentRecord,
   type NodeRecord,
+  type RetainedNode,
 } from "../model/records.ts";
 import { decodeImported } from "./imported.ts";
 import {
@@ -43,6 +45,7 @@ import {
   NO_NODE,
   type NodeFacts,
   type Stored,
+  withoutAgent,
 } from "./instance.ts";
 import { estimateBytes, KeyBudget, type MemoryLimits, ownerOf } from "./key-budget.ts";
 import { type Services, ServiceTable } from "./service-table.ts";
@@ -104,6 +107,7 @@ export class CatalogView {
   readonly #beats = new Map<string, Map<string, CheckResult>>();
   readonly #instancesByNode = new Map<string, Set<Instance>>();
   readonly #agents = new Map<string, NodeRecord>();
+  readonly #retainedNodes = new Map<string, RetainedNode>();
   readonly #nodeDrains = new Map<string, Drain>();
   readonly #checkers = new Map<string, Stored<CheckerRecord>>();
   readonly #imports = new Map<string, ImportRecord>();
@@ -192,7 +196,7 @@ export class CatalogView {
       address,
       metadata,
       hasAgent,
-      state: worstState(checks),
+      state: agent?.hasFailed ? "critical" : worstState(checks),
       checks,
       drain,
       instances,
@@ -201,7 +205,7 @@ export class CatalogView {
 
   /** The local nodes, sorted by name. */
   nodes(): CatalogNode[] {
-    const maps = [this.#agents, this.#nodeDrains, this.#instancesByNode];
+    const maps = [this.#agents, this.#retainedNodes, this.#nodeDrains, this.#instancesByNode];
     const names = new Set(maps.flatMap((map) => [...map.keys()]));
     for (const { id, checks } of this.#nodeChecks.all()) if (checks.length > 0) names.add(id);
     return [...names].sort().map((name) => this.node(name)!);
@@ -212,8 +216,12 @@ export class CatalogView {
     return this.#nodesRevision;
   }
 
+  retainedNode(name: string): RetainedNode | null {
+    return this.#retainedNodes.get(name) ?? null;
+  }
+
   nodeFacts(name: string): NodeFacts {
-    const record = this.#agents.get(name) ?? null;
+    const record = this.#agents.get(name) ?? failedRecord(this.retainedNode(name));
     const nodeDrain = this.#nodeDrains.get(name) ?? null;
     const holder = this.#nodeChecks.instance(NODE_CHECKS, name);
     if (holder === null || holder.checks.length === 0) return { node: record, nodeDrain };
@@ -228,7 +236,8 @@ export class CatalogView {
   }
 
   /** Like `nodeFacts`, but also works for an imported instance. */
-  nodeFactsOf({ datacenter, node, keys }: Instance): NodeFacts {
+  nodeFactsOf({ datacenter, node, keys, hasFailedHost }: Instance): NodeFacts {
+    if (hasFailedHost) return withoutAgent(this.nodeFacts(node));
     if (datacenter === this.layout.datacenter) return this.nodeFacts(node);
     return keys.importedNode ?? NO_NODE;
   }
@@ -304,6 +313,7 @@ export class CatalogView {
       nodes: [
         ...new Set([
           ...this.#agents.keys(),
+          ...this.#retainedNodes.keys(),
           ...this.#nodeDrains.keys(),
           ...Array.from(this.#nodeChecks.all(), ({ id }) => id),
         ]),
@@ -400,6 +410,9 @@ export class CatalogView {
     } else if (kind === "node") {
       setOrDelete(this.#agents, name, stored && decodeNode(stored.value));
       batch.nodes.add(name);
+    } else if (kind === "retainedNode") {
+      setOrDelete(this.#retainedNodes, name, stored && decodeRetainedNode(stored.value));
+      batch.nodes.add(name);
     } else if (kind === "nodeDrain") {
       setOrDelete(this.#nodeDrains, name, stored && readDrain(JSON.parse(stored.value)));
       batch.nodes.add(name);
@@ -489,6 +502,12 @@ function pathOf({ datacenter, service, id }: FullName): string {
   return `${datacenter}/${service}/${id}`;
 }
 
+function failedRecord(retained: RetainedNode | null): NodeRecord | null {
+  if (retained === null) return null;
+  const { address, metadata } = retained;
+  return { address, metadata, checks: [], isAgentless: true, hasFailed: true };
+}
+
 function setOrDelete<Value>(map: Map<string, Value>, key: string, value?: Value | null): void {
   if (value == null) map.delete(key);
   else map.set(key, value);
@@ -508,6 +527,7 @@ function withKey(
 ): InstanceKeys {
   if (key.kind === "definition")
     return { ...keys, definition: decoded(stored, decodeDefinition), unreadableDefinition: null };
+  if (key.kind === "retained") return { ...keys, retained: decoded(stored, decodeDefinition) };
   if (key.kind === "health") return { ...keys, health: decoded(stored, decodeHealth) };
   const listing = stored && { ...stored, value: decodeListing(stored.value), text: stored.value };
   const isForeign = key.kind === "listing" && key.isReadOnly;

@@ -39,6 +39,8 @@ export interface InstanceKeys {
   readonly health: Stored<Health> | null;
   /** The heartbeats of the checks that the definition declares. Other heartbeats are omitted. */
   readonly beats: ReadonlyMap<string, CheckResult>;
+  /** A copy of the definition, which takes its place if the agent's lease expires. */
+  readonly retained?: Stored<Definition> | null;
   /** The state of an imported instance's node. */
   readonly importedNode?: NodeFacts;
 }
@@ -72,6 +74,8 @@ export interface Instance extends InstanceName, Listing {
   /** The revision of the last write to the listing, definition or health key. */
   readonly modRevision: number;
   readonly keys: InstanceKeys;
+  /** Only the retained copy of the definition exists. The instance is critical and unlisted. */
+  readonly hasFailedHost?: boolean;
 }
 
 /** A host that runs an agent, is registered, has checks, is drained, or is named by a local instance. */
@@ -113,7 +117,14 @@ export function buildInstance(
 ): Instance | null {
   const stored = keys.listing ?? keys.foreignListing;
   const owner = keys.definition ?? stored;
-  if (owner === null) return null;
+  if (owner === null) {
+    if (!keys.retained) return null;
+    const definition = { ...keys.retained, value: { ...keys.retained.value, needsAgent: true } };
+    const failed = buildInstance(name, { ...keys, definition }, (node) =>
+      withoutAgent(nodeFacts(node)),
+    );
+    return { ...failed!, hasFailedHost: true };
+  }
   const definition = keys.definition?.value ?? null;
   const facts = definition && factsOf(keys, definition, nodeFacts(definition.node));
   const problem = keys.listing && keys.unreadableDefinition?.value;
@@ -140,6 +151,11 @@ export function buildInstance(
     modRevision: Math.max(owner.revision, stored?.revision ?? 0, keys.health?.revision ?? 0),
     keys,
   };
+}
+
+/** An agent that has returned does not make an instance healthy before it registers it again. */
+export function withoutAgent({ node, nodeDrain }: NodeFacts): NodeFacts {
+  return { node: node && { ...node, isAgentless: true }, nodeDrain };
 }
 
 /** Returns a listed instance as it appears to a client that reads only the listing key. */

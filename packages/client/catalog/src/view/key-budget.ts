@@ -152,6 +152,7 @@ export class KeyBudget {
 const FOLDERS = {
   node: "nodes",
   nodeDrain: "nodes",
+  retainedNode: "nodes",
   checker: "checkers",
   import: "imports",
   importLive: "imports",

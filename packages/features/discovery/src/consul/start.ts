@@ -1,6 +1,7 @@
 import { Dispatcher } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
+import { keepFailedHosts } from "../member/failed-hosts/keeper.ts";
 import { declareListenerPort } from "../member/listener-ports.ts";
 import { sharedCatalog } from "../member/shared-catalog.ts";
 import type { Flags } from "./flags.ts";
@@ -13,6 +14,7 @@ import { agentReadRoutes } from "./routes/agent-reads.ts";
 import { catalogRoutes } from "./routes/catalog.ts";
 import { CatalogReader } from "./routes/catalog-reader.ts";
 import { catalogWriteRoutes } from "./routes/catalog-writes.ts";
+import { forceLeaveRoute } from "./routes/force-leave.ts";
 import { kvRoutes } from "./routes/kv.ts";
 import { memberRoutes } from "./routes/members.ts";
 import { SessionRoutes } from "./routes/session.ts";
@@ -28,6 +30,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
   const blocking = new BlockingQueries(host.timers);
   metrics.waiting.readFrom(() => blocking.count);
   const reader = new CatalogReader(host, sharedCatalog(host), blocking);
+  keepFailedHosts(host, reader.view);
   const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
   const sessions = new SessionRoutes(host, reader, blocking);
   metrics.sessions.readFrom(() => sessions.table.size);
@@ -35,6 +38,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     ...agentRoutes(reader, index),
     ...agentReadRoutes(reader, index),
     ...memberRoutes(host, reader),
+    forceLeaveRoute(host, reader),
     ...catalogRoutes(reader),
     ...catalogWriteRoutes(reader),
     ...sessions.routes,

@@ -1,6 +1,7 @@
 import { addApiFeature } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { catalogFeature } from "./api/feature.ts";
+import { keepFailedHosts } from "./failed-hosts/keeper.ts";
 import type { Flags } from "./flags.ts";
 import { MemberChecker } from "./member-checker.ts";
 import { createCatalogMetrics, measureView } from "./metrics.ts";
@@ -15,5 +16,6 @@ export function start(host: ExtensionHost<Flags>): void {
     checker.measure();
   });
   host.run("run health checks", () => checker.run());
+  keepFailedHosts(host, follower.view);
   addApiFeature(host, catalogFeature(follower));
 }

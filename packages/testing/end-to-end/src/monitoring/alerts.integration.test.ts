@@ -1,7 +1,5 @@
 /** Causes the fault of every shipped alert on real members, and requires that the alert fires. */
 
-import { RawClient } from "@kvorum/testkit";
-import { etcdserverpb } from "@kvorum/proto";
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { Resolver } from "node:dns/promises";
@@ -12,10 +10,12 @@ import { describe, test } from "node:test";
 import { assertFeature } from "@kvorum/base";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
+import { etcdserverpb } from "@kvorum/proto";
 import type { Extension, ExtensionHost } from "@kvorum/server-core/extension";
 import {
   clusterPrograms,
   freePorts,
+  RawClient,
   SystemCallFaults,
   skipWithout,
   until,

@@ -14,7 +14,7 @@ export interface ConsulProcess {
  * Starts a Consul server whose node is named `127.0.0.1`. Kvorum's Consul API uses the same node
  * name for a local client.
  */
-export async function startConsul(): Promise<ConsulProcess> {
+export async function startConsul(flags: readonly string[] = []): Promise<ConsulProcess> {
   const [http, dns, server, serf] = await freePorts(4);
   const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;
   const process = new PeerProcess("consul", [
@@ -24,6 +24,7 @@ export async function startConsul(): Promise<ConsulProcess> {
     "-bind=127.0.0.1",
     "-client=127.0.0.1",
     "-log-level=err",
+    ...flags,
     `-hcl=disable_update_check = true connect { enabled = false } ${ports}`,
   ]);
   const url = `http://127.0.0.1:${http}`;

@@ -61,6 +61,8 @@ export interface NodeConfig {
   readonly metadata: Readonly<Record<string, string>>;
   readonly checks: readonly LocalCheck[];
   readonly services: readonly ServiceConfig[];
+  /** Whether the host stays in the catalog as failed if the agent crashes. */
+  readonly isRetained?: boolean;
 }
 
 export interface ImportConfig {

@@ -3,10 +3,12 @@
 import querystring from "node:querystring";
 import {
   CatalogError,
+  formatAddress,
   invalid,
   isObject,
   isProbedCheck,
   MAX_CHECKS,
+  parseAddress,
   parseDefinition,
   parseCheck as parseStoredCheck,
   redact,
@@ -47,9 +49,7 @@ export function withConsulServices(
   for (const { path, services: bodies } of files) {
     const warn = warnAbout(path);
     for (const body of bodies) {
-      const service = inFile(path, () =>
-        parseService(body, node.address, (...args) => readCheck(...args, warn)),
-      );
+      const service = inFile(path, () => readService(body, node.address, warn));
       const other = services.get(service.id);
       if (other !== undefined) warn(`the service ${service.id} replaces the one in ${other.path}`);
       // As in Consul, the checks of the replaced service still apply.
@@ -89,6 +89,27 @@ export function withConsulServices(
   };
 }
 
+/** Unlike the API, a file may register the unspecified address. */
+function readService(
+  body: unknown,
+  nodeAddress: string,
+  warn: Log,
+): ServiceRegistration<FileCheck> {
+  const parse = (fields: unknown) =>
+    parseService(fields, nodeAddress, (...args) => readCheck(...args, warn));
+  const address = isObject(body) ? body["address"] : "";
+  if (address !== "0.0.0.0" && address !== "::" && address !== "[::]") return parse(body);
+  const service = parse({ ...(body as object), address: "" });
+  warn(`other hosts cannot reach the service ${service.id} at ${address}`);
+  const { host } = parseAddress(address)!;
+  const { port } = parseAddress(service.definition.address)!;
+  return {
+    ...service,
+    host,
+    definition: { ...service.definition, address: formatAddress({ host, port }) },
+  };
+}
+
 const replacedCheck = (id: string) => `the check ${id} replaces an earlier one with the same ID`;
 
 function mergeChecks(earlier: readonly FileCheck[], later: readonly FileCheck[], warn: Log) {
@@ -108,16 +129,12 @@ function withName(body: unknown): unknown {
 }
 
 function readCheck(fields: BodyFields, id: string, name: string, warn: Log): FileCheck {
-  // Consul uses this field only in Docker checks.
-  fields.skip("Shell");
   const command = [...fields.strings("Args"), ...fields.strings("ScriptArgs")];
   if (command.length === 0)
     return { input: withBasicAuth(withScheme(parseCheck(fields, id, name), warn)), command };
   const common = readCommon(fields, id, name);
   const schedule = readSchedule(fields, SCRIPT_TIMEOUT_MS);
   if (schedule === null) throw invalid(`the check ${id} needs an interval`);
-  // Consul ignores these fields in a script check.
-  fields.skip("Method", "Header", "TLSSkipVerify");
   fields.rejectUnread();
   return { input: { ...common, ...schedule, type: "command" }, command };
 }

@@ -70,7 +70,7 @@ test("a check's URL without a scheme uses HTTP", () => {
     assert.deepEqual(load("a.hcl", file(url), warnings), load("a.hcl", file(`http://${url}`)));
     assert.match(warnings.join(), /check c has no scheme/);
   }
-  assert.throws(() => load("a.hcl", file("htps://localhost")), /http or https URL/);
+  assert.match(parseConsulFile("a.hcl", file("htps://localhost")).warnings.join(), /always fails/);
 });
 
 test("a mesh setting is named", () => {
@@ -90,4 +90,13 @@ test("credentials in a check's URL are sent as a header, and are not stored", ()
     .services[0]!;
   assert.ok(JSON.stringify([...checks]).includes(`Basic ${btoa("u:p@ss")}`));
   assert.doesNotMatch(JSON.stringify(definition), /Basic|u:p/);
+});
+
+test("a file gets Consul's weights and check IDs, with a warning only if the IDs have changed", () => {
+  const file = (id: string) =>
+    `service { name = "job" weights { passing = 10 } check { ${id} ttl = "5m" } checks = [{ id = "a" ttl = "1m" }] }`;
+  const { warningWeight, checks } = load("a.hcl", file("")).services[0]!.definition;
+  assert.deepEqual([warningWeight, checks.map(({ id }) => id)], [1, ["a", "service:job:2"]]);
+  assert.match(parseConsulFile("a.hcl", file("")).warnings.join(), /"checks" before "check"/);
+  assert.deepEqual(parseConsulFile("a.hcl", file('id = "b"')).warnings, []);
 });

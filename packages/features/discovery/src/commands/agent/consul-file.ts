@@ -2,8 +2,10 @@
 
 import { Fields, invalid, isObject } from "@kvorum/catalog";
 import { isUnset } from "../../consul/model/body-fields.ts";
+import { apiCheck, apiService, hasCheckId } from "./consul-values.ts";
 import { parseHcl } from "./hcl.ts";
 import type { AddressSettings } from "./host-address.ts";
+import type { Log } from "./retry.ts";
 
 /** Deeper than any setting that the agent reads. */
 const MAX_DEPTH = 8;
@@ -18,7 +20,7 @@ export interface ConsulFile extends AddressSettings {
   /** The services and checks have the format of the HTTP API. */
   readonly services: readonly unknown[];
   readonly checks: readonly unknown[];
-  /** Messages about the settings that have no effect, such as `retry_join`. */
+  /** Messages about the settings that have no effect, such as `retry_join`, or were adjusted. */
   readonly warnings: readonly string[];
 }
 
@@ -33,17 +35,20 @@ export function parseConsulFile(path: string, text: string): ConsulFile {
   const fields = new Fields({ node_name, node_meta, advertise_addr, bind_addr }, "");
   const mesh = Object.keys(rest).filter((name) => MESH_SETTING.test(name));
   const others = Object.keys(rest).filter((name) => !mesh.includes(name));
+  const notices: string[] = [];
+  const warn: Log = (line) => void notices.push(line);
   return {
     path,
     nodeName: fields.text("node_name", ""),
     advertise: fields.text("advertise_addr", ""),
     bind: fields.text("bind_addr", ""),
     metadata: fields.textMap("node_meta"),
-    services: services.map(readService),
-    checks,
+    services: services.map((service) => readService(service, warn)),
+    checks: checks.map((check) => apiCheck(check, warn)),
     warnings: [
       ...(others.length > 0 ? [`ignoring ${others.join(", ")}`] : []),
       ...mesh.map((name) => `ignoring ${name}, because Kvorum has no service mesh`),
+      ...notices,
     ],
   };
 }
@@ -58,7 +63,7 @@ function parseJson(text: string): unknown {
 
 type Block = Record<string, unknown> & Record<"services" | "checks", unknown[]>;
 
-/** Lowercases the names, and merges `service` into `services` and `check` into `checks`. */
+/** Lowercases the names, and appends `service` to `services` and `check` to `checks`. */
 function readBlock(block: object): Block {
   const entries = Object.entries(block).map(
     ([name, value]) => [name.toLowerCase(), value] as const,
@@ -68,8 +73,8 @@ function readBlock(block: object): Block {
   const others = entries.filter(([name]) => !/^(?:service|check)s?$/.test(name));
   return {
     ...Object.fromEntries(others.map(([name, value]) => [name, unwrap(value)])),
-    services: [...all("service"), ...all("services")],
-    checks: [...all("check"), ...all("checks")].map((check) => unwrap(check)),
+    services: [...all("services"), ...all("service")],
+    checks: [...all("checks"), ...all("check")].map((check) => unwrap(check)),
   };
 }
 
@@ -85,9 +90,10 @@ function unwrap(value: unknown, depth = 0): unknown {
 }
 
 /** A service that expects a sidecar would be listed without it, so its mesh fields are an error. */
-function readService(body: unknown): unknown {
+function readService(body: unknown, warn: Log): unknown {
   if (!isObject(body)) throw invalid("a service must be a block with fields such as name and port");
-  const service = readBlock(body);
+  const block = readBlock(body);
+  const service = apiService(block);
   for (const [name, value] of Object.entries(service)) {
     if (!MESH_FIELD.test(name) || isUnset(value)) continue;
     const setting = isObject(value) ? `${name}.${Object.keys(value)[0]}` : name;
@@ -95,9 +101,17 @@ function readService(body: unknown): unknown {
       `the service ${JSON.stringify(service["name"] ?? "")} sets ${setting}, but Kvorum has no service mesh; remove "${name}"`,
     );
   }
+  const lists = Object.entries(body).filter(
+    ([name, value]) => /^checks?$/i.test(name) && !isUnset(value),
+  );
+  if (lists.length > 1 && !block.checks.every(hasCheckId)) {
+    warn(
+      `the service ${JSON.stringify(service["name"] ?? "")} numbers "checks" before "check", as Consul does; Kvorum 0.4.0 generated these check IDs in the opposite order, so give each check an id`,
+    );
+  }
   // As in Consul, a nested check belongs to its service, whichever one it names.
-  const checks = service.checks.map((check) =>
-    isObject(check) ? { ...check, service_id: "" } : check,
+  const checks = block.checks.map((check) =>
+    isObject(check) ? apiCheck({ ...check, service_id: "" }, warn) : check,
   );
   return { ...service, checks };
 }

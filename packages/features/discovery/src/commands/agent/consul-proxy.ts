@@ -43,6 +43,8 @@ export interface ConsulProxyOptions {
   readonly ca: Buffer | undefined;
   /** Reloads the agent's files. Resolves with the error message, or with null on success. */
   readonly reload: () => Promise<string | null>;
+  /** Deregisters the host and stops the agent. */
+  readonly leave: () => void;
   readonly log: Log;
 }
 
@@ -132,9 +134,10 @@ class ConsulProxy {
     const { servers, log } = this.#options;
     const gone = new AbortController();
     response.once("close", () => response.writableFinished || gone.abort());
-    // The member only decides whether the caller may reload this agent.
-    const isReload = request.method === "PUT" && request.url?.split("?")[0] === "/v1/agent/reload";
-    if (isReload)
+    // The member only decides whether the caller may control this agent.
+    const action =
+      request.method === "PUT" && /^\/v1\/agent\/(reload|leave)(?:\?|$)/.exec(request.url!)?.[1];
+    if (action)
       request.url += `${request.url!.includes("?") ? "&" : "?"}${AUTHORIZE_PARAMETER}=true`;
     const first = this.#current;
     let message = "";
@@ -144,9 +147,12 @@ class ConsulProxy {
       const outcome = await this.#send(server, request, body, gone.signal);
       if (!("isUnsent" in outcome)) {
         this.#lastLogged = step === 0 ? "" : this.#lastLogged;
-        if (isReload && outcome.statusCode === 200) {
+        if (action && outcome.statusCode === 200) {
           outcome.resume();
-          return await this.#reload(response);
+          if (action === "reload") return await this.#reload(response);
+          log("leaving the cluster");
+          response.end(this.#options.leave);
+          return;
         }
         response.writeHead(outcome.statusCode!, endToEnd(outcome.headers));
         return await pipeline(outcome, response);

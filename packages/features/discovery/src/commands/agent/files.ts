@@ -78,7 +78,8 @@ function combine(
       ? { node: null, imports: [] }
       : readFile(path, (bytes) => parseConfig(decodeTextFile(bytes), host));
   if (flags.list("consul-config").length + flags.list("consul-servers").length === 0) return config;
-  return { ...config, node: withConsulServices(config.node ?? defaultNode(host), files, log) };
+  const node = withConsulServices(config.node ?? defaultNode(host), files, log);
+  return { ...config, node: { ...node, isRetained: flags.list("consul-config").length > 0 } };
 }
 
 /** As in Consul, a later file overrides an earlier one. */

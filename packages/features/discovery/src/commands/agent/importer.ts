@@ -21,9 +21,10 @@ import {
 import { ClientError, systemClock } from "@kvorum/client";
 import { type Etcd, type LockHandle, Mutex, type Operation } from "@kvorum/library";
 import { CatalogFollower, unlessDenied } from "@kvorum/library/catalog";
+import { Wakeup } from "../../wakeup.ts";
 import { findLayout } from "../catalog-session.ts";
 import type { ImportConfig } from "./config.ts";
-import { abortWith, type Log, RetryableError, runTerms, Wakeup } from "./retry.ts";
+import { abortWith, type Log, RetryableError, runTerms } from "./retry.ts";
 
 /** The batch limits are below the defaults of --max-txn-ops and --max-request-bytes. */
 const MAX_BATCH_OPERATIONS = 100;

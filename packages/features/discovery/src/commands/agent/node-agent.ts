@@ -21,11 +21,13 @@ import { pause, systemClock, systemTimers } from "@kvorum/client";
 import type { Etcd, Lease } from "@kvorum/library";
 import { CatalogFollower, CatalogWriter, unlessDenied } from "@kvorum/library/catalog";
 import { writeHealth } from "../../probing/health-writer.ts";
+import { Wakeup } from "../../wakeup.ts";
 import { findLayout } from "../catalog-session.ts";
 import type { NodeConfig, ServiceConfig } from "./config.ts";
 import { HostChecks } from "./host-checks.ts";
+import { announceLeave } from "./leave.ts";
 import { createProbe } from "./local-probes.ts";
-import { abortWith, type Log, runTerms, Wakeup } from "./retry.ts";
+import { abortWith, type Log, runTerms } from "./retry.ts";
 
 const NODE_TTL_SECONDS = 15;
 /** The minimum interval between attempts to restore keys that another client has changed. */
@@ -65,6 +67,7 @@ export class NodeAgent {
   #restart = new AbortController();
   /** The lease is kept across terms, so that a transient error does not deregister the services. */
   #lease: Lease | null = null;
+  #hasRegistered = false;
 
   /** @param prefix - the prefix of the listings. If empty, the members' prefix is used. */
   constructor(etcd: Etcd, config: NodeConfig, prefix: string, log: Log) {
@@ -84,6 +87,8 @@ export class NodeAgent {
       while (!signal.aborted) await this.#serveUntilReload(signal);
     } finally {
       this.#hostChecks.set([]);
+      // An agent that stops because of an error has failed, unless it never finished starting.
+      if (signal.aborted || !this.#hasRegistered) await this.#announceLeave();
       await this.#lease?.release().catch((error: Error) => {
         this.#log(`the node stays until its lease expires: ${error.message}`);
       });
@@ -101,6 +106,16 @@ export class NodeAgent {
     }
     if (this.#candidate === null) return Promise.resolve();
     return new Promise((resolve, reject) => this.#reloads.push({ resolve, reject }));
+  }
+
+  async #announceLeave(): Promise<void> {
+    const { isRetained, name } = this.#config;
+    if (!isRetained || this.#lease === null) return;
+    await announceLeave(this.#etcd, name, this.#lease).catch((error: Error) => {
+      this.#log(
+        `the node may stay as failed until "consul force-leave" removes it: ${error.message}`,
+      );
+    });
   }
 
   async #serveUntilReload(signal: AbortSignal): Promise<void> {
@@ -171,6 +186,7 @@ export class NodeAgent {
         address,
         metadata: this.#config.metadata,
         checks: this.#hostChecks.statuses,
+        ...(config.isRetained ? { isRetained: true } : {}),
       };
       const value = JSON.stringify(record);
       if (written.value !== value || view.revisionOfKey(key) !== written.revision) {
@@ -195,6 +211,7 @@ export class NodeAgent {
         continue;
       }
       if (this.#candidate === null) for (const { resolve } of this.#reloads.splice(0)) resolve();
+      this.#hasRegistered = true;
       if (isFirst) this.#log(`node ${name}: registered with address ${address}`);
       await pause(REPAIR_INTERVAL_MS, signal, systemTimers);
       await this.#wakeup.wait(signal);

@@ -17,7 +17,7 @@ import type { Log } from "./retry.ts";
 export async function startProxies(
   { flags }: Session,
   node: NodeConfig | null,
-  reload: ConsulProxyOptions["reload"],
+  control: Pick<ConsulProxyOptions, "reload" | "leave">,
   log: Log,
 ) {
   const listeners: Listener[] = [];
@@ -41,7 +41,7 @@ export async function startProxies(
       const cacert = flags.string("cacert");
       const ca = cacert === "" ? undefined : readFile(cacert, (bytes) => bytes);
       await bind("consul-listen", "Consul's API", (address) =>
-        listenConsulProxy({ address, servers, node, ca, reload, log }),
+        listenConsulProxy({ address, servers, node, ca, log, ...control }),
       );
     }
     if (dnsServers.length > 0) {

@@ -56,26 +56,3 @@ export function abortWith(controller: AbortController, signal: AbortSignal): voi
   if (signal.aborted) controller.abort();
   else signal.addEventListener("abort", () => controller.abort(), { signal: controller.signal });
 }
-
-/** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
-export class Wakeup {
-  #isPending = false;
-  #resolve = (): void => {};
-
-  notify(): void {
-    this.#isPending = true;
-    this.#resolve();
-  }
-
-  /** Resolves after a notification, after `timeoutMs`, or when `signal` is aborted. */
-  async wait(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
-    if (!this.#isPending) {
-      const woken = new AbortController();
-      abortWith(woken, signal);
-      this.#resolve = () => woken.abort();
-      await pause(timeoutMs, woken.signal, systemTimers);
-      woken.abort();
-    }
-    this.#isPending = false;
-  }
-}

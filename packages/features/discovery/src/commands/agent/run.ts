@@ -30,9 +30,10 @@ export const run = defineCatalogRun(
     const agent =
       config.node && new NodeAgent(local, config.node, flags.string("catalog-prefix"), log);
     const reload = () => reloadFiles(config, agent, log);
-    const closeProxies = await startProxies(session, config.node, reload, log);
-    const releaseHangup = terminal.onHangup(() => void reload());
     const stop = new AbortController();
+    const control = { reload, leave: () => stop.abort() };
+    const closeProxies = await startProxies(session, config.node, control, log);
+    const releaseHangup = terminal.onHangup(() => void reload());
     setMaxListeners(0, stop.signal);
     abortWith(stop, session.signal);
     const tasks = imports.map((one, order) =>

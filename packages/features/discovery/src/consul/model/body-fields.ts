@@ -11,7 +11,7 @@ import { httpError, unsupported } from "../errors.ts";
  * Normalizes a field name. Consul also accepts the snake_case names that its configuration files
  * use.
  */
-const normalize = (name: string): string => name.toLowerCase().replaceAll("_", "");
+export const fieldName = (name: string): string => name.toLowerCase().replaceAll("_", "");
 
 const MAX_UNSET_DEPTH = 3;
 
@@ -24,7 +24,7 @@ const isZero = (value: unknown): boolean => !value || (Array.isArray(value) && v
 export function isUnset(value: unknown, depth = 0): boolean {
   if (!isObject(value) || depth === MAX_UNSET_DEPTH) return isZero(value);
   return Object.entries(value).every(([name, field]) =>
-    normalize(name) === "sidecarservice" ? isZero(field) : isUnset(field, depth + 1),
+    fieldName(name) === "sidecarservice" ? isZero(field) : isUnset(field, depth + 1),
   );
 }
 
@@ -39,14 +39,14 @@ export class BodyFields {
       throw httpError(400, `Request decode failed: ${path || "the body"} must be a JSON object`);
     this.#path = path === "" ? "" : `${path}.`;
     this.#unread = new Map(
-      Object.entries(object).map(([name, value]) => [normalize(name), { name, value }]),
+      Object.entries(object).map(([name, value]) => [fieldName(name), { name, value }]),
     );
   }
 
   /** Each field can be read only once. */
   take(name: string): unknown {
-    const field = this.#unread.get(normalize(name));
-    this.#unread.delete(normalize(name));
+    const field = this.#unread.get(fieldName(name));
+    this.#unread.delete(fieldName(name));
     return field?.value ?? undefined;
   }
 

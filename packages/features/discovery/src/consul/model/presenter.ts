@@ -140,9 +140,10 @@ export class Presenter {
     }));
     if (node?.external === undefined) {
       const hasFailed =
-        instance?.definition?.needsAgent === true &&
-        this.#catalog.canRead(nodeKey(name)) &&
-        !isAgentRecord(node);
+        node?.hasFailed === true ||
+        (instance?.definition?.needsAgent === true &&
+          this.#catalog.canRead(nodeKey(name)) &&
+          !isAgentRecord(node));
       checks.unshift({
         CheckID: "serfHealth",
         Name: "Serf Health Status",

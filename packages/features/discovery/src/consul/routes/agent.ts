@@ -32,18 +32,21 @@ export function agentRoutes(reader: CatalogReader, index: AgentIndex): Route[] {
   });
   const withBody = { maxBodyBytes: MAX_AGENT_BODY_BYTES };
   const maintenance = { parameters: ["enable", "reason"] };
-  return [
-    {
-      method: "PUT",
-      path: "agent/reload",
-      parameters: [AUTHORIZE_PARAMETER],
-      async handle(request) {
-        const catalog = await reader.open(request, false);
-        if (!catalog.canWrite(nodeKey(request.node))) throw new Problem("PermissionDenied");
-        if (request.query.boolean(AUTHORIZE_PARAMETER)) return jsonReply(true);
-        throw httpError(501, "A member has no service files; send the reload to kvorum agent");
-      },
+  /** A request that `kvorum agent` carries out, after the member has authorized it. */
+  const control = (action: string, reason: string): Route => ({
+    method: "PUT",
+    path: `agent/${action}`,
+    parameters: [AUTHORIZE_PARAMETER],
+    async handle(request) {
+      const catalog = await reader.open(request, false);
+      if (!catalog.canWrite(nodeKey(request.node))) throw new Problem("PermissionDenied");
+      if (request.query.boolean(AUTHORIZE_PARAMETER)) return jsonReply(true);
+      throw httpError(501, `${reason}; send the ${action} to kvorum agent`);
     },
+  });
+  return [
+    control("reload", "A member has no service files"),
+    control("leave", "A member leaves with kvorum member remove"),
     write(
       "service/register",
       { ...withBody, parameters: ["replace-existing-checks"] },

@@ -145,7 +145,7 @@ export function authorize({ canRead, canWrite, view }: VisibleCatalog, name: Ins
 
 /** The agent would undo any change to such an instance. */
 export function rejectIfFromFile(instance: Instance): void {
-  if (instance.definition?.isCheckedByAgent !== true) return;
+  if (instance.definition?.isCheckedByAgent !== true || instance.hasFailedHost) return;
   const id = JSON.stringify(serviceIdOf(instance));
   throw httpError(409, `The service ${id} is defined in a file of kvorum agent; change it there`);
 }

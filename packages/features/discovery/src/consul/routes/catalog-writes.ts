@@ -10,6 +10,7 @@ import {
   nodeDrainKey,
   nodeKey,
   parseDefinition,
+  retainedNodeKey,
 } from "@kvorum/catalog";
 import { Problem, parseJsonBody } from "@kvorum/feature-kit";
 import type { VisibleCatalog } from "../../member/api/visible-catalog.ts";
@@ -188,6 +189,7 @@ async function deregister(
   const isWholeNode = serviceId === "";
   const removed = isWholeNode ? owners : instancesOf(catalog, node, serviceId);
   const nodeKeys = isWholeNode ? [nodeKey(node), nodeDrainKey(node)] : [];
+  if (isWholeNode && view.nodeFacts(node).node?.hasFailed) nodeKeys.push(retainedNodeKey(node));
   if (!nodeKeys.every(catalog.canWrite)) throw new Problem("PermissionDenied");
   for (const instance of removed) authorize(catalog, instance);
   if (isWholeNode && isAgentRecord(view.nodeFacts(node).node))

@@ -34,13 +34,16 @@ export function memberRoutes(host: ExtensionHost, reader: CatalogReader): Route[
             Status: report.state === "unreachable" ? FAILED : ALIVE,
           };
         });
-        const agents = isWan ? [] : catalog.nodes().filter(({ hasAgent }) => hasAgent);
+        const hasFailed = (name: string) => catalog.nodeFacts(name).node?.hasFailed === true;
+        const agents = isWan
+          ? []
+          : catalog.nodes().filter(({ name, hasAgent }) => hasAgent || hasFailed(name));
         const clients = agents.map(({ name, address }) => ({
           Name: name,
           Addr: address,
           Port: 0,
           Tags: { role: "node", dc },
-          Status: ALIVE,
+          Status: hasFailed(name) ? FAILED : ALIVE,
         }));
         return jsonReply([...(await Promise.all(servers)), ...clients]);
       },

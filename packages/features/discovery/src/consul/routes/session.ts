@@ -111,7 +111,8 @@ export class SessionRoutes {
     const usesSerf = checkIdsOf(given).includes(SERF_CHECK);
     if (usesSerf && !isLocal && record?.external !== undefined)
       throw httpError(500, `Missing check '${SERF_CHECK}' registration`);
-    const needsAgent = usesSerf && (isAgentRecord(record) || (isLocal && request.isFromAgent));
+    const hasAgent = isAgentRecord(record) || (!isLocal && record?.hasFailed === true);
+    const needsAgent = usesSerf && (hasAgent || (isLocal && request.isFromAgent));
     const session = { ...given, needsAgent };
     const problem = new NodeChecks(catalog, node).problemOf(session);
     if (problem !== null) throw httpError(500, problem);

@@ -89,7 +89,7 @@ export class CatalogIndex {
       const previous = this.#agentAddresses.get(name);
       if (previous !== undefined) this.#updateAgent(name, previous, false);
       const current = this.view.nodeFacts(name).node;
-      if (current !== null) this.#updateAgent(name, current.address, true);
+      if (current !== null && !current.hasFailed) this.#updateAgent(name, current.address, true);
     }
   }
 

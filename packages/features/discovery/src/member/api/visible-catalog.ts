@@ -152,7 +152,8 @@ export class VisibleCatalog {
       const instances = node.instances.flatMap((instance) => this.instance(instance) ?? []);
       if (record === null && drain === null && instances.length === 0) return [];
       const { address = instances[0]?.host ?? "", checks = [] } = record ?? {};
-      return [{ ...node, address, checks, state: worstState(checks), drain, instances }];
+      const state = record?.hasFailed ? "critical" : worstState(checks);
+      return [{ ...node, address, checks, state, drain, instances }];
     });
   }
 }

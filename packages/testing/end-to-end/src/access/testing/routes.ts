@@ -75,6 +75,7 @@ const HTTP_REQUESTS: Readonly<Record<string, { query?: string; body?: object; na
   "PUT /v1/agent/check/register": { body: { Name: "second", ServiceID: "other", TTL: "1h" } },
   "PUT /v1/agent/check/update/{name}": { body: { Status: "passing" } },
   "PUT /v1/agent/maintenance": { query: "?enable=false" },
+  "PUT /v1/agent/leave": { query: "?kvorum-authorize=true" },
   "PUT /v1/agent/reload": { query: "?kvorum-authorize=true" },
   "PUT /v1/catalog/register": { body: { Node: "other", Address: "192.0.2.1" } },
   "PUT /v1/catalog/deregister": { body: { Node: "other" } },

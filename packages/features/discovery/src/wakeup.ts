@@ -1,0 +1,31 @@
+import type { Timers } from "@kvorum/base";
+import { systemTimers } from "@kvorum/base/system";
+import { pause } from "@kvorum/client";
+
+/** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
+export class Wakeup {
+  readonly #timers: Timers;
+  #isPending = false;
+  #resolve = (): void => {};
+
+  constructor(timers: Timers = systemTimers) {
+    this.#timers = timers;
+  }
+
+  notify(): void {
+    this.#isPending = true;
+    this.#resolve();
+  }
+
+  /** Resolves after a notification, after `timeoutMs`, or when `signal` is aborted. */
+  async wait(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
+    if (!this.#isPending && !signal.aborted) {
+      const woken = new AbortController();
+      this.#resolve = () => woken.abort();
+      signal.addEventListener("abort", this.#resolve, { signal: woken.signal });
+      await pause(timeoutMs, woken.signal, this.#timers);
+      woken.abort();
+    }
+    this.#isPending = false;
+  }
+}
