@@ -5,9 +5,15 @@
 // The compiler's `stripInternal` option is not used, because the workspace packages call each
 // other's internal members. The edits below rely on the regular layout of the compiler's output.
 
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { outputOf, packagesFolder, workspaceNamed, workspaceOf } from "./workspaces.mjs";
+import {
+  filesBelow,
+  outputOf,
+  packagesFolder,
+  workspaceNamed,
+  workspaceOf,
+} from "./workspaces.mjs";
 
 const DOC_COMMENT = /\/\*\*[\s\S]*?\*\//g;
 /**
@@ -143,9 +149,18 @@ export function writeDeclarations(entries, target) {
   const esm = 'export * from "./index.js";\nexport * as default from "./index.js";\n';
   texts.set(published(outputOf(join(packagesFolder, entries[0]), ".d.mts")), esm);
 
+  // Tests build several releases concurrently, so current files must stay in place.
+  if (hasExactly(target, texts)) return;
   rmSync(target, { recursive: true, force: true });
   for (const [name, text] of texts) {
     mkdirSync(dirname(join(target, name)), { recursive: true });
     writeFileSync(join(target, name), text);
   }
+}
+
+/** Whether `folder` holds only the files in `texts`, which maps relative paths to contents. */
+function hasExactly(folder, texts) {
+  const files = existsSync(folder) ? [...filesBelow(folder)] : [];
+  const isCurrent = (file) => readFileSync(file, "utf8") === texts.get(relative(folder, file));
+  return files.length === texts.size && files.every(isCurrent);
 }
