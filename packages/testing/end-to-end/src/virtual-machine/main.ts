@@ -105,6 +105,19 @@ test("the features work in the unit with the manual's overrides", async () => {
   await run("bash -e -o pipefail guest/features.sh");
 });
 
+test("the unit starts from the steps that kvorum init prints", async () => {
+  await run(`systemctl disable --now etcd; systemctl revert etcd
+    rm -rf /etc/etcd /etc/default/etcd /var/lib/etcd`);
+  const steps = await run("kvorum init m=127.0.0.1 --backup-url file:///srv/backups");
+  const onHost = /id etcd .*systemctl enable --now etcd/s.exec(steps);
+  assert.ok(onHost, steps);
+  await run(`cp -a cluster/m /etc/etcd\n${onHost[0]}`);
+  assert.match(
+    await run(". cluster/admin/env; etcdctl put a b; kvorum backup now"),
+    /^OK\nArchived/,
+  );
+});
+
 test("the image runs in Docker as the manual describes, and uses its code cache", async (t) => {
   t.after(() => run("docker rm -f etcd"));
   const commands = manual("docker run").replace("docker exec", "healthy 2379\n$&");
