@@ -76,9 +76,11 @@ export function sizeHeap(): void {
     nodeOptions(),
   );
   if (old.length + young.length === 0 || usesInheritedDescriptors()) return;
-  // A single executable takes no Node.js flags on its command line.
+  // A single executable takes no Node.js flags on its command line. NODE_OPTIONS does not allow the
+  // minimum size, but V8 caps it at the maximum.
+  const maximum = young.filter((flag) => flag.startsWith("--max-"));
   const isSea = process.getBuiltinModule("node:sea").isSea();
-  const [flags, inherited] = isSea ? [[], [...old, ...young]] : [young, old];
+  const [flags, inherited] = isSea ? [[], [...old, ...maximum]] : [young, old];
   const options = [process.env["NODE_OPTIONS"] ?? "", ...inherited].join(" ").trim();
   replaceProcess([process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)], {
     ...process.env,
