@@ -32,8 +32,8 @@ niceness() { cut -d' ' -f19 "/proc/$1/stat"; }
 etcdctl --endpoints https://localhost:443 --cacert /etc/etcd/server.crt put over-tls 1
 curl -fsS --unix-socket /var/lib/etcd/socket http://localhost/version
 etcdctl user add alice:secret
-etcdctl defrag
 grep 'VmLck:.*[1-9]' "/proc/$pid/status"
+etcdctl defrag
 [ "$(niceness "$pid")" = -12 ]
 
 kvorum backup now
