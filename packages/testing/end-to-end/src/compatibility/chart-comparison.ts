@@ -1,0 +1,55 @@
+/** Renders both Helm charts with the same values, and compares the manifests. */
+
+import { cpSync } from "node:fs";
+import { join } from "node:path";
+import { skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { renderChart } from "../chart/manifests.ts";
+import type { Comparison, Finding } from "./comparison.ts";
+import { manifestValues, missingFacts } from "./output-facts.ts";
+
+const VALUES = {
+  defaults: {},
+  features: {
+    members: 5,
+    tlsSecret: "tls",
+    auth: { rootPasswordSecret: "root" },
+    audit: { enabled: true },
+    console: { enabled: true },
+    maintenance: { autoDefrag: true, autoSpaceRecovery: true },
+    serviceAccount: { create: true },
+    serviceMonitor: { enabled: true },
+    backup: { url: "s3://bucket/prefix", s3: { credentialsSecret: "s3" } },
+  },
+  restore: {
+    members: 1,
+    restore: { enabled: true, from: "s3://bucket/prefix" },
+    backup: { s3: { credentialsSecret: "s3" } },
+  },
+};
+
+export async function compareCharts({ baseline, candidate, log }: Comparison): Promise<Finding[]> {
+  const skip = skipWithout("helm");
+  if (skip) {
+    log(`skipped: ${skip}`);
+    return [];
+  }
+  const released = join(baseline.root, "deploy/chart");
+  const before = factsOf(released);
+  log(`${before.length} values`);
+  using copy = TemporaryDirectory.create({ name: "chart" });
+  cpSync(join(candidate.root, "deploy/chart"), copy.path, { recursive: true });
+  // The first file hides the change of version. With the second, the new templates get the old
+  // defaults, as in `helm upgrade --reuse-values`.
+  return ["Chart.yaml", "values.yaml"].flatMap((file) => {
+    cpSync(join(released, file), join(copy.path, file));
+    return missingFacts(before, factsOf(copy.path));
+  });
+}
+
+function factsOf(chart: string): string[] {
+  return Object.entries(VALUES).flatMap(([name, values]) =>
+    renderChart(chart, values).flatMap((manifest) =>
+      manifestValues(manifest, `chart (${name}): ${manifest.kind}/${manifest.metadata.name}`),
+    ),
+  );
+}

@@ -1,0 +1,64 @@
+/**
+ * The differences that the gate accepts. Each entry names the wrong result that was corrected. A
+ * change that breaks a correct program does not belong here, even with an upgrade step.
+ */
+
+export interface ExpectedDifference {
+  /** The baselines that have the wrong result. */
+  readonly releases: readonly string[];
+  /** Matches a finding's text, followed by a line break and its details. */
+  readonly finding: RegExp;
+  readonly wrongResult: string;
+}
+
+export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
+  {
+    releases: ["0.4.0"],
+    finding: /^new library: shared default \(.*\): (the default|stored)\n/,
+    wrongResult:
+      "view.get() returned the caller's object, so a shared default was modified and stored",
+  },
+  {
+    releases: ["0.4.0"],
+    finding: /^new library: canceled update .*: update\n.*\nnow: \{/s,
+    wrongResult: "a canceled update() returned a modified value that was not stored",
+  },
+  {
+    releases: ["0.4.0"],
+    finding:
+      /^new library: aborted (n?ack: stored\n.*now: .*items|release .*now: .*may have happened)/s,
+    wrongResult: 'a call that reported "did not happen" was applied later',
+  },
+  {
+    releases: ["0.4.0"],
+    finding: /^test failed: the watchers of a waiting lock count\n/,
+    wrongResult: "max-watches rejected the Lock calls of a caller that had no watch",
+  },
+  {
+    releases: ["0.3.0"],
+    finding: /^new library: (atomic copies|shared default) \(lossy\): stored\n.*now: .*"tags"/s,
+    wrongResult: "atomically() did not store the fields that the codec's decode() drops",
+  },
+  {
+    releases: ["0.3.0"],
+    finding: /^(new library|old permissions): (atomic copies|shared default) \(write-only\)/,
+    wrongResult: "atomically() wrote nothing with a codec that cannot decode",
+  },
+  {
+    releases: ["0.3.0"],
+    finding:
+      /^new library: canceled update .*was: TypeError.*now: \{|^test failed: a callback that modifies its argument/s,
+    wrongResult: "update() rejected a callback that modified its argument and then canceled",
+  },
+  {
+    releases: ["0.3.0"],
+    finding: /^new library: aborted release .*now: (nothing|.*may have happened)/s,
+    wrongResult:
+      "after a failed release, a lock stayed held for as long as the caller's lease lived",
+  },
+  {
+    releases: ["0.3.0"],
+    finding: /^lost: kvorum top --once: column/,
+    wrongResult: "kvorum top did not show which caller was delayed, or by which limit",
+  },
+];

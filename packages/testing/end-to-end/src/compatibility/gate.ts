@@ -1,0 +1,38 @@
+/** The compatibility gate: finds what works with a release and not with a later build. */
+
+import { compareCharts } from "./chart-comparison.ts";
+import { compareCommands } from "./command-comparison.ts";
+import type { Comparison } from "./comparison.ts";
+import { EXPECTED_DIFFERENCES } from "./expected-differences.ts";
+import { compareLibraries } from "./library-comparison.ts";
+import { runReleasedTests } from "./released-tests.ts";
+
+export const PARTS = {
+  library: compareLibraries,
+  commands: compareCommands,
+  chart: compareCharts,
+  tests: runReleasedTests,
+};
+
+const MAX_DETAILS_LENGTH = 3000;
+
+/** Runs one part. Logs the expected differences, and returns a description of each other one. */
+export async function findBreaks(
+  part: keyof typeof PARTS,
+  comparison: Comparison,
+): Promise<string[]> {
+  const { label: version } = comparison.baseline.server;
+  const breaks = new Map<string, string>();
+  const corrected = new Set<string>();
+  for (const { text, details = "" } of await PARTS[part](comparison)) {
+    const description = `${text}\n${details}`;
+    const expected = EXPECTED_DIFFERENCES.find(
+      ({ releases, finding }) => releases.includes(version) && finding.test(description),
+    );
+    if (expected !== undefined) corrected.add(expected.wrongResult);
+    else
+      breaks.set(text, description.slice(0, MAX_DETAILS_LENGTH).trim().replaceAll("\n", "\n    "));
+  }
+  for (const wrongResult of corrected) comparison.log(`corrected: ${wrongResult}`);
+  return [...breaks.values()];
+}

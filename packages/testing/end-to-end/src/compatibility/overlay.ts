@@ -1,0 +1,65 @@
+/**
+ * Builds a copy of a release in which the product is the candidate's. The tests, their harness, the
+ * examples and the manual remain those of the release.
+ */
+
+import * as fs from "node:fs";
+import { createRequire } from "node:module";
+import { basename, dirname, join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Comparison } from "./comparison.ts";
+
+/** `package.json` is included because its exports resolve `import "kvorum"` in the examples. */
+const LINKED = ["bin", "dist", "deploy/chart", "package.json"];
+
+export function buildOverlay({ baseline, candidate }: Comparison, root: string): void {
+  const link = (source: string, path: string): void => {
+    fs.mkdirSync(dirname(path), { recursive: true });
+    fs.symlinkSync(source, path);
+  };
+  const omitted = [".git", "node_modules", ...LINKED];
+  const filter = (path: string) => !omitted.includes(relative(baseline.root, path));
+  fs.cpSync(baseline.root, root, { recursive: true, filter });
+  for (const path of LINKED) link(join(candidate.root, path), join(root, path));
+  for (const name of fs.readdirSync(join(baseline.root, "node_modules"))) {
+    const [source, path] = [
+      join(baseline.root, "node_modules", name),
+      join(root, "node_modules", name),
+    ];
+    // The links to the workspaces are relative, so their copies point into the overlay.
+    if (name === "@kvorum") fs.cpSync(source, path, { recursive: true, verbatimSymlinks: true });
+    else link(source, path);
+  }
+
+  const released = (specifier: string) => createRequire(join(root, "index.js")).resolve(specifier);
+  const current = (specifier: string) =>
+    JSON.stringify(
+      pathToFileURL(createRequire(join(candidate.root, "index.js")).resolve(specifier)),
+    );
+  /** Replaces some exports of a released module, and keeps the others. */
+  const override = (specifier: string, code: string): void => {
+    const path = released(specifier);
+    fs.renameSync(path, `${path}.released.js`);
+    fs.writeFileSync(path, `export * from "./${basename(path)}.released.js";\n${code}\n`);
+  };
+
+  for (const specifier of ["@kvorum/test-server", "@kvorum/server", "@kvorum/server/member"]) {
+    fs.writeFileSync(released(specifier), `export * from ${current(specifier)};\n`);
+  }
+  // Elsewhere, the released client is part of the harness and calls the candidate's members.
+  for (const user of ["@kvorum/test-server", "@kvorum/server"]) {
+    for (const path of ["node_modules/@kvorum/library", "node_modules/@kvorum/client"]) {
+      link(join(candidate.root, path), join(dirname(released(user)), path));
+    }
+  }
+  const features = "@kvorum/testkit/features";
+  override(
+    features,
+    `export { decide, runKvorum, startTestMember, startWithApi } from ${current(features)};`,
+  );
+  // Such a test would pass without examining the candidate.
+  override(
+    "@kvorum/server-core",
+    'export function startServer() { throw new Error("this test starts the released server"); }',
+  );
+}
