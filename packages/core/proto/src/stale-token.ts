@@ -27,9 +27,14 @@ export function isStaleTokenReason(cancelReason: string): boolean {
   );
 }
 
-/** Whether an Authenticate call comes from a client that already has a token. */
+/**
+ * Whether an Authenticate call comes from a client that already has a token. Go's client 3.4 logs in
+ * on a separate connection without its token, so all of its logins are treated as repeated.
+ */
 export function isRepeatedLogin(call: Call): boolean {
-  return call.metadata("client-api-version") !== undefined && Boolean(call.metadata("token"));
+  const version = call.metadata("client-api-version");
+  if (version === "3.4" && isGoClient(call)) return true;
+  return version !== undefined && Boolean(call.metadata("token"));
 }
 
 export function isRenewedToken(token: string): boolean {

@@ -19,18 +19,28 @@ import {
 const kvorum = kvorumServer()!;
 const STALE = /invalid auth token|revision of auth store is old/;
 
-const as = (token: string | null, agent = "grpc-go/1.70.0") => ({
+const as = (token: string | null, agent = "grpc-go/1.70.0", version = "3.6") => ({
   metadata: Object.entries({
     "user-agent": agent,
-    "client-api-version": "3.6",
+    "client-api-version": version,
     ...(token && { token }),
   }),
 });
 
-async function logIn(client: RawClient, previous: string | null = null, name = "root") {
+async function logIn(
+  client: RawClient,
+  previous: string | null = null,
+  name = "root",
+  version?: string,
+) {
   const request = { name, password: "pw" };
-  return (await client.invoke<pb.AuthenticateResponse>("Auth/Authenticate", request, as(previous)))
-    .token;
+  return (
+    await client.invoke<pb.AuthenticateResponse>(
+      "Auth/Authenticate",
+      request,
+      as(previous, undefined, version),
+    )
+  ).token;
 }
 
 /** Returns a function that creates a watch, and resolves with its cancel reason or the stream's status. */
@@ -80,21 +90,30 @@ for (const [type, programs, skip] of [
     ]);
     t.after(() => process.stop());
     using proxy = await process.eventually(() => RawClient.connect({ port: port! }));
-    for (const name of ["root", "broker"])
+    for (const name of ["root", "old", "broker"])
       await first.invoke("Auth/UserAdd", { name, password: "pw" });
-    await first.invoke("Auth/UserGrantRole", { user: "root", role: "root" });
+    for (const user of ["root", "old"])
+      await first.invoke("Auth/UserGrantRole", { user, role: "root" });
     await first.invoke("Auth/AuthEnable", {});
 
     const check = async (logins: RawClient, watches: RawClient) => {
       const fixed = await logIn(logins);
       const renewed = await logIn(logins, fixed);
-      const withPassword = openStream(watches, renewed);
+      const withPassword = [renewed, await logIn(logins, null, "old", "3.4")].map((token) =>
+        openStream(watches, token),
+      );
       const others = [openStream(watches, fixed), openStream(watches, renewed, "other")];
       if (logins !== proxy)
         others.push(openStream(watches, await logIn(logins, await logIn(logins, null, "broker"))));
-      for (const watch of [withPassword, ...others]) assert.equal(await watch("a"), "");
+      for (const watch of [...withPassword, ...others]) assert.equal(await watch("a"), "");
       await watches.invoke("Auth/UserChangePassword", { name: "root", password: "pw" }, as(fixed));
-      assert.equal(await withPassword("b"), `status ${GrpcStatus.Unavailable}`);
+      await watches.invoke(
+        "Auth/UserChangePassword",
+        { name: "old", password: "pw" },
+        as(await logIn(watches)),
+      );
+      for (const watch of withPassword)
+        assert.equal(await watch("b"), `status ${GrpcStatus.Unavailable}`);
       for (const watch of others) assert.match(await watch("b"), STALE);
       // A client that returns with the stale token must not reconnect forever.
       assert.match(await openStream(watches, renewed)("c"), STALE);
