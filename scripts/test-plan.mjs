@@ -56,6 +56,7 @@ export const BACKGROUND = [
 
 /** Tests that take over a minute. They start first, in this order. */
 export const LONGEST = [
+  "testing/end-to-end/src/compatibility/gate",
   "testing/end-to-end/src/durability/durability",
   "testing/bench/src/comparison",
   "testing/end-to-end/src/monitoring/alerts",

@@ -51,7 +51,8 @@ const COMMANDS = [
     "kvorum backup status",
     "kvorum backup list --from ./encrypted",
   ),
-  "kvorum doctor --data-dir restored -w json",
+  // The directory belongs to another cluster, which is a critical finding.
+  "!kvorum doctor --data-dir restored --window 1s --tolerance 1000 -w json",
   "kvorum backup verify --from ./encrypted -w json",
   "?kvorum backup restore --from ./encrypted --dry-run -w json",
   "kvorum backup restore --from ./archive -w json",
@@ -114,6 +115,7 @@ async function factsOf(release: BuiltRelease, baseline: BuiltRelease): Promise<s
     ETCDCTL_COMMAND_TIMEOUT: "60s",
   };
   const facts: string[] = [];
+  const mistakes: string[] = [];
   for (const line of COMMANDS) {
     const command = line.replace(/^[!?]/, "");
     const [program, ...args] = command.split(" ");
@@ -123,14 +125,15 @@ async function factsOf(release: BuiltRelease, baseline: BuiltRelease): Promise<s
     });
     if (line.startsWith("?") && status !== 0) continue;
     if (release === baseline && (status === 0) === line.startsWith("!")) {
-      throw new Error(`"${command}" exits with ${status} on the baseline: ${stdout}${stderr}`);
+      mistakes.push(`"${command}" exits with ${status} on the baseline: ${stderr}`);
     }
     const found = [`exits with ${status}`, ...tableColumns(stdout)];
     if (command.endsWith("--help"))
       found.push(...((stdout + stderr).match(/(?<=^ +(?:-\w, )?)--[\w-]+/gm) ?? []));
-    if (command.endsWith("-w json") && status === 0) found.push(...jsonFields(parseJson(stdout)));
+    if (command.endsWith("-w json")) found.push(...jsonFields(parseJson(stdout)));
     facts.push(...found.map((fact) => `${command}: ${fact}`));
   }
+  if (mistakes.length > 0) throw new Error(mistakes.join("\n"));
   const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
   return [...facts, ...metricNames(metrics).map((name) => `metric ${name}`)];
 }

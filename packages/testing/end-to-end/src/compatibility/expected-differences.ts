@@ -61,4 +61,9 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
     finding: /^lost: kvorum top --once: column/,
     wrongResult: "kvorum top did not show which caller was delayed, or by which limit",
   },
+  {
+    releases: ["0.3.0"],
+    finding: /^test failed: rates apply through every API.*kv\/txn.*429/s,
+    wrongResult: "a transaction that deleted nothing bypassed the rate limits",
+  },
 ];

@@ -57,6 +57,8 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
     features,
     `export { decide, runKvorum, startTestMember, startWithApi } from ${current(features)};`,
   );
+  const terminal = "@kvorum/command-kit/testing";
+  override(terminal, `export { ScriptedTerminal } from ${current(terminal)};`);
   // Such a test would pass without examining the candidate.
   override(
     "@kvorum/server-core",
