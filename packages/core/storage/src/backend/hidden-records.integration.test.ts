@@ -57,6 +57,17 @@ function* readsOf(backend: LmdbBackend): Generator<() => number | Promise<number
   for (const bucket of bucketNames) yield scan(bucket, nameAt(1), nameAt(8));
   for (let i = 1; i < 10; i++)
     yield () => fastCrc32c(backend.get("auth", nameAt(i)) ?? EMPTY_BYTES, 0);
+  yield () => {
+    const range = { start: keyAt(0), end: keyAt(REVISIONS + 1) };
+    const limits = { maxRecords: Infinity, maxBytes: Infinity };
+    const hash = backend.checksumCommitted({
+      ...range,
+      ...limits,
+      checksum: 0,
+      includes: () => true,
+    });
+    return hash?.checksum ?? scan("key", range.start, range.end)();
+  };
   yield async () => {
     const view = backend.openView();
     try {

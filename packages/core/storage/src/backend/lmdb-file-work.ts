@@ -169,12 +169,14 @@ export class LmdbFileWork {
       files.takeName(path);
       files.syncNames();
     } catch (error) {
-      // Now or after a crash, the path could refer to the old or the new file, so it is not safe to
-      // commit to either one.
+      // Once the copy has been renamed, the path could refer to the old or the new file, now or
+      // after a crash. It is then not safe to commit to either one.
+      const isUnchanged = files.hasCopy(path);
       const failure = engineFailure("replace", files.path, error);
-      lifetime.fail(failure);
+      if (!isUnchanged) lifetime.fail(failure);
       oldFile.close();
       await engine.close();
+      if (isUnchanged) files.removeCopy(path);
       throw failure;
     }
     store.switchTo(engine, oldFile);

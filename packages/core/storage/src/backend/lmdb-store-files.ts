@@ -121,6 +121,16 @@ export class LmdbStoreFiles {
     }
   }
 
+  /** Whether a copy is certain to be still at its own path. */
+  hasCopy(copyPath: string): boolean {
+    try {
+      return this.fileSystem.status(copyPath) !== null;
+    } catch {
+      // The caller is already handling a failure of this disk, and reports that one.
+      return false;
+    }
+  }
+
   removeCopy(copyPath: string): void {
     this.fileSystem.remove(copyPath);
     this.fileSystem.remove(copyPath + LOCK_SUFFIX);

@@ -18,8 +18,8 @@ const flags = [
 
 for (const call of ["rename", "fsync", "fdatasync"]) {
   test(`a member loses nothing if any ${call} fails`, { skip: skipWithout("strace") }, (t) =>
-    withCluster({ programs: clusterPrograms(["kvorum"]), flags }, async (cluster) => {
-      const leader = cluster.members[0]!;
+    withCluster({ programs: clusterPrograms(["kvorum", "kvorum"]), flags }, async (cluster) => {
+      const leader = await cluster.leader();
       for (let i = 0; i < 10; i++) await put(leader, "key", "");
       await until(() => leader.output.includes("saved snapshot"));
       for (let nth = 1; ; nth++) {
@@ -28,12 +28,13 @@ for (const call of ["rename", "fsync", "fdatasync"]) {
           `-D -f --seccomp-bpf -y -e trace=/^${call} -e inject=/^${call}:error=EIO:when=${nth} -o`.split(
             " ",
           );
-        const member = await cluster.addMember(
-          { ...leader.command, argv: ["strace", ...strace, trace, ...leader.command.argv] },
-          { isLearner: true },
-        );
+        const member = await cluster.addMember({
+          ...leader.command,
+          argv: ["strace", ...strace, trace, ...leader.command.argv],
+        });
         const replicate = async (value: string) => {
-          await put(leader, "key", value);
+          // The write fails if the fault stops a member that has become the leader.
+          await until(() => put(leader, "key", value).then(Boolean, () => false));
           await until(
             async () =>
               member.pid === null ||
