@@ -1,6 +1,6 @@
 /** Writes the repaired member. It is built under a name with which no member starts, and then renamed. */
 
-import { existsSync, readdirSync, realpathSync } from "node:fs";
+import { chmodSync, existsSync, readdirSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { badArguments } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
@@ -8,6 +8,7 @@ import type { RecoveryIntent } from "@kvorum/member";
 import { ownerOf } from "@kvorum/offline";
 import {
   isVacantLogDirectory,
+  LMDB_FILE,
   type LogSurvey,
   openDataDirectory,
   RESTORED_PART,
@@ -53,6 +54,8 @@ export async function writeRepaired(
     await source.write(directory.snapDirectory);
     await convertDirectory(directory, intent, entries());
     session.signal.throwIfAborted();
+    // LMDB creates its file with the permissions that the umask allows.
+    chmodSync(join(directory.snapDirectory, LMDB_FILE), 0o600);
     const created = readdirSync(draft, { recursive: true, encoding: "utf8" }).map((name) =>
       join(draft, name),
     );

@@ -101,7 +101,7 @@ function describeLoss(bucket: BucketName, { gaps, lostCount, foundCount }: Bucke
       : [{ after: gaps[0]!.after, before: gaps.at(-1)!.before }];
   const ranges = listed.map(
     ({ after, before }) =>
-      `between ${after ? bound(after) : "the start"} and ${before ? bound(before) : "the end"}`,
+      `from ${after ? bound(after) : "the start"} to ${before ? bound(before) : "the end"}`,
   );
   const lost =
     lostCount === null ? "an unknown number of records" : `up to ${count(lostCount, "record")}`;

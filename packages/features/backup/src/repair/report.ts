@@ -54,7 +54,7 @@ export function describeLosses(
   if (lostCount > 0)
     tail = `All writes after index ${reach.index}: ${count(lostCount, "log record")} or more.`;
   else if (isLogWhole)
-    tail = `None of the log, which is intact and ends at index ${log.highest.index}.`;
+    tail = `${losses.length === 0 ? "No known write. " : ""}The log is intact, and ends at index ${log.highest.index}.`;
   // The lost entries may include the one that enabled authentication.
   const auth =
     lostCount > 0 || !isLogWhole

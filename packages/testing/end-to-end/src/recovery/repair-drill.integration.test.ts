@@ -75,7 +75,7 @@ function damageFile(path: string, random: SeededRandom): string {
 function isReportedLost({ revision }: Write, losses: readonly string[]): boolean {
   const line = losses.find((loss) => loss.startsWith("Keys:")) ?? "";
   const gaps = [
-    ...line.matchAll(/between (?:revision (\d+)|the start) and (?:revision (\d+)|the end)/g),
+    ...line.matchAll(/from (?:revision (\d+)|the start) to (?:revision (\d+)|the end)/g),
   ];
   return gaps.some(
     ([, from = 0, to = Infinity]) => Number(from) < revision && revision < Number(to),
