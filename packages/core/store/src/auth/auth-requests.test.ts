@@ -280,7 +280,7 @@ test("the 3.4 rules apply below cluster version 3.5", () => {
   assert.equal(h.login("u"), `AAAAAAAAAAAAAAAA.${h.index - 1}`);
 });
 
-test("tokens are invalidated by disabling auth, changing the password, deleting the user or reloading", () => {
+test("tokens are invalidated by disabling auth, changing the password, deleting the user or reloading other auth data", () => {
   const h = new AuthHarness();
   h.addUser("u");
   h.addUser("v");
@@ -305,6 +305,11 @@ test("tokens are invalidated by disabling auth, changing the password, deleting 
   assert.equal(alive(token), false);
   token = h.login("v");
   h.store.reload(h.backend);
+  assert.equal(alive(token), true);
+  const changed = new AuthHarness();
+  changed.addUser("v");
+  changed.enable();
+  h.store.auth.reload(changed.backend);
   assert.equal(alive(token), false);
 });
 

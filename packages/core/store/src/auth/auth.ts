@@ -47,14 +47,15 @@ export class Auth implements AuthLayer {
 
   /**
    * Reloads the auth state from `backend`, for example after a snapshot is installed. Invalidates
-   * all tokens, because their users may have changed in the meantime.
+   * all tokens if the auth state differs, because their users may have changed.
    */
   reload(backend: Backend): void {
-    this.tokens.dropAll();
+    const { revision } = this;
     const parts = this.#restore(backend);
     this.#records = parts.records;
     this.#checks = parts.checks;
     this.#requests = parts.requests;
+    if (this.revision !== revision || !this.isEnabled) this.tokens.dropAll();
   }
 
   #restore(backend: Backend) {
