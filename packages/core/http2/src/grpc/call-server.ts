@@ -18,6 +18,7 @@ export interface CallServer {
   readonly clockMs: () => number;
   /** Unary calls that take longer than this are reported. Infinity disables reporting. */
   readonly slowCallMs: number;
+  suspendClient(durationMs: number): void;
   reportCallEnd(path: string, status: number, durationMs: number): void;
   reportSlowCall(call: Omit<SlowCall, "address">): void;
   reportHandlerError(path: string, error: unknown): void;

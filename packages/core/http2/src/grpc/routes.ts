@@ -110,10 +110,10 @@ export interface StreamCall extends CallContext {
    */
   markMessageCheap?(): void;
   /**
-   * Resets a bidirectional stream with REFUSED_STREAM, which lets gRPC retry it transparently. Does
-   * nothing for other calls, or if a response has been sent.
+   * Takes this server out of the client's rotation for `durationMs`: sends GOAWAY, and delays the next
+   * connection from the client's address. Open calls continue.
    */
-  refuse?(): void;
+  suspendClient?(durationMs: number): void;
   /** Pauses both message delivery and the replenishment of the flow-control window. */
   pauseReading(): void;
   resumeReading(): void;

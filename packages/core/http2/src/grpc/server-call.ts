@@ -493,11 +493,8 @@ export class ServerCall
     this.releaseSlot();
   }
 
-  refuse(): void {
-    if (!this.isOpen || !this.route.isBidi || this.#headersSent) return;
-    this.#finish(GrpcStatus.Unavailable);
-    this.#http.resetStream(this, ErrorCode.REFUSED_STREAM);
-    this.releaseSlot();
+  suspendClient(durationMs: number): void {
+    this.#server.suspendClient(durationMs);
   }
 
   /**

@@ -40,6 +40,8 @@ export interface ServerConnectionOptions extends ConnectionOptions {
   readonly clockMs: () => number;
   /** Handles non-gRPC requests. If null, they get a 415 response, as in grpc-go. */
   readonly onHttpRequest: HttpHandler | null;
+  /** Delays the next connection from the client's address. */
+  readonly delayReconnect?: (durationMs: number) => void;
 }
 
 /**
@@ -72,6 +74,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   #contiguousFrom = 1;
   /** Streams with a higher ID arrived after our final GOAWAY and are dropped. */
   #lastAcceptedId = MAX_INT31;
+  readonly #delayReconnect: ServerConnectionOptions["delayReconnect"];
   #drainSinceMs = 0;
   #isFinalGoawaySent = false;
 
@@ -85,6 +88,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
     this.clockMs = options.clockMs;
     this.measuresCalls = observer.callEnded !== undefined || observer.slowCalls !== undefined;
     this.#routes = options.routes;
+    this.#delayReconnect = options.delayReconnect;
     this.#observer = observer;
     this.#onHttpRequest = options.onHttpRequest;
     this.#resetPingLimits = new ResetPingLimits(limits, options.nowMs);
@@ -274,6 +278,11 @@ export class ServerConnection implements ConnectionRole, CallServer {
     }
     http.writer.goaway(MAX_INT31, ErrorCode.NO_ERROR, "");
     http.writer.ping(0, DRAIN_PING);
+  }
+
+  suspendClient(durationMs: number): void {
+    if (!this.isDraining) this.#delayReconnect?.(durationMs);
+    this.drain();
   }
 
   /**

@@ -21,6 +21,7 @@ import type { HttpHandler } from "../grpc/http-stream.ts";
 import type { GrpcRoutes, Peer } from "../grpc/routes.ts";
 import { ServerConnection } from "../grpc/server-connection.ts";
 import { FlushQueue } from "./flush-queue.ts";
+import { ReconnectDelays } from "./reconnect-delays.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
 import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
@@ -47,6 +48,7 @@ export class Http2Server {
   readonly #options: Http2ServerOptions;
   readonly #clock: Clock;
   readonly #timers: Timers;
+  readonly #reconnectDelays: ReconnectDelays;
   readonly #wheel: TimerWheel;
   readonly #memory: MemoryBudget;
   readonly #owner: LinkOwner;
@@ -68,6 +70,7 @@ export class Http2Server {
     });
     this.#clock = options.clock ?? systemClock;
     this.#timers = options.timers ?? systemTimers;
+    this.#reconnectDelays = new ReconnectDelays(this.#timers);
     this.#wheel = new TimerWheel({ clock: this.#clock, timers: this.#timers });
     this.#memory = new MemoryBudget(this.limits.maxTotalMemoryBytes);
     const scheduler = Scheduler.of({ clock: this.#clock, timers: this.#timers });
@@ -111,6 +114,13 @@ export class Http2Server {
    */
   accept(socket: Socket | TLSSocket | Duplex, firstBytes: Uint8Array | null): void {
     const address = (socket as Socket).remoteAddress ?? "";
+    if (this.#reconnectDelays.defer(address, () => this.#serve(socket, address, null))) {
+      socket.pause().on("error", () => socket.destroy());
+      if (firstBytes !== null) socket.unshift(Buffer.from(firstBytes));
+    } else this.#serve(socket, address, firstBytes);
+  }
+
+  #serve(socket: Duplex, address: string, firstBytes: Uint8Array | null): void {
     const limits = this.limits;
     if (this.#isShutdown || this.#links.size >= limits.maxConnections) {
       if (!this.#isShutdown) this.#onLimit(address, "connections");
@@ -142,6 +152,7 @@ export class Http2Server {
       observer: this.#options.observer ?? {},
       clockMs: () => this.#clock.monotonicMs(),
       onHttpRequest: this.#httpHandlerOf(socket),
+      delayReconnect: (durationMs) => this.#reconnectDelays.add(address, durationMs),
     });
     this.#links.set(link, connection);
     this.#unfinished.add(link, address, nowMs);

@@ -152,6 +152,8 @@ export class FakeCallServer implements CallServer {
     this.slowCallMs = options.slowCallMs ?? Number.POSITIVE_INFINITY;
   }
 
+  suspendClient(): void {}
+
   reportCallEnd(path: string, status: number, durationMs: number): void {
     this.ended.push([path, status, durationMs]);
   }

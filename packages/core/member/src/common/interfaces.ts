@@ -16,6 +16,8 @@ import type {
 
 /** The client call that a request belongs to. */
 export interface RequestOrigin {
+  /** Identifies the connection. */
+  readonly peer?: object;
   metadata(name: string): string | undefined;
   /** Called, possibly repeatedly, while the request is held. See `CallContext.markDeferred`. */
   markDeferred?(): void;
@@ -52,6 +54,8 @@ export interface Waiter {
 }
 
 export interface Proposing {
+  /** False while overload or shutdown rejects new requests. */
+  readonly isAccepting: boolean;
   /** Number of requests waiting for their entries to be applied. */
   readonly pendingCount: number;
   /**

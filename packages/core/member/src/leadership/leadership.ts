@@ -39,7 +39,10 @@ export interface LeadershipOptions {
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run" | "leaderId" | "isVoting">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
-  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "newestIndex">;
+  readonly readIndexes: Pick<
+    ReadIndexes,
+    "add" | "tick" | "probe" | "unconfirmedTicks" | "newestIndex"
+  >;
   /** Whether a snapshot is being received or installed. */
   readonly isRestoring: () => boolean;
   readonly clock: Clock;
@@ -61,6 +64,8 @@ export class Leadership implements Leading {
   readonly #diskLag: DiskLag;
   readonly #diskStall: DiskLag;
   #lastLeaderId = 0n;
+  /** Whether this member was cut off, and has not yet had a response from the leader. */
+  #isRejoining = false;
   /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
   #nextHandoverMs = Number.NEGATIVE_INFINITY;
@@ -101,7 +106,7 @@ export class Leadership implements Leading {
         if (isInContact) this.#leaderContactMs = this.#previousTickMs;
         this.#previousTickMs = clock.monotonicMs();
         this.#onTick(times);
-        this.#watchIsolation(isInContact && this.hasLeader);
+        this.#watchIsolation(isInContact && this.hasLeader && !this.#isRejoining);
       },
     });
     this.configurationChanged();
@@ -219,7 +224,7 @@ export class Leadership implements Leading {
       this.#lastLeaderId = this.#isLeader ? 0n : leaderId;
       metrics.leaderChanges.increment();
       this.#elected = { term: node.term, atMs: nowMs };
-      this.isolation.leaderFound();
+      this.#rejoin(nowMs);
       return;
     }
     // A leader that steps down within its term has lost its quorum, so no election is in progress.
@@ -266,6 +271,24 @@ export class Leadership implements Leading {
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
+  }
+
+  /**
+   * After a partition, the stream from the leader can recover before the stream to it. The writes of
+   * returning clients would be lost, so the isolation lasts until a round trip has succeeded.
+   */
+  #rejoin(nowMs: number): void {
+    const { state } = this.isolation;
+    this.#isRejoining = !this.#isLeader && (state === "isolated" || state === "lost");
+    if (!this.#isRejoining) {
+      this.isolation.leaderFound();
+      return;
+    }
+    const finish = (error: RequestError | null): void => {
+      this.#isRejoining = false;
+      if (error === null) this.isolation.leaderFound();
+    };
+    this.#options.readIndexes.add(finish, nowMs, false);
   }
 
   #watchIsolation(isInContact: boolean): void {

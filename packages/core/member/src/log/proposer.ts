@@ -37,6 +37,10 @@ export class Proposer implements Proposing {
     this.#options = options;
   }
 
+  get isAccepting(): boolean {
+    return this.#rejection() === null;
+  }
+
   get pendingCount(): number {
     return this.#options.proposals.count;
   }

@@ -301,10 +301,8 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
     return this.call.sendJoined(head, body);
   }
 
-  refuse(): void {
-    if (!this.isOpen) return;
-    this.call.refuse?.();
-    if (!this.call.isOpen) this.report(GrpcStatus.Unavailable);
+  suspendClient(durationMs: number): void {
+    this.call.suspendClient?.(durationMs);
   }
 
   markMessageCheap(): void {

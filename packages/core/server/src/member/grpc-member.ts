@@ -157,7 +157,7 @@ export class GrpcMember implements ServedMember {
   // Writes and reads -------------------------------------------------------------------------
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
-    if (this.redirects.takes(call, request)) return;
+    if (this.redirects.takesWrite(call, request)) return;
     const canonical = canonicalRequest(field, request);
     const nowMs = this.#clock.monotonicMs();
     const callWaiter = new CallWaiter(this, call, field, nowMs);

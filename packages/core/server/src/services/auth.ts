@@ -158,15 +158,14 @@ export function registerAuth(
   );
 
   gated.unary("Authenticate", etcdserverpb.decodeAuthenticateRequest, (request, call) => {
-    if (member.canReadNow) {
-      authenticate(member, request, call, options);
-      return;
-    }
+    const check = (): void => authenticate(member, request, call, options);
     // The stored password must reflect all changes made before the call.
-    member.afterReadIndex(
-      orFail(member, call, () => authenticate(member, request, call, options)),
-      call,
-    );
+    const checkWhenCurrent = (): void => member.afterReadIndex(orFail(member, call, check), call);
+    if (member.canReadNow) check();
+    else if (!member.redirects.isBehind) checkWhenCurrent();
+    // A member that is behind waits only once. Applying the login's entry also reveals such changes.
+    else if (!member.redirects.takesWrite(call))
+      authenticate(member, request, call, options, checkWhenCurrent);
   });
 }
 
@@ -200,22 +199,34 @@ function checkName({ name }: { readonly name: string }): void {
 /**
  * Verifies the password, then distributes a token to every member through the log. Retries if users
  * or roles changed concurrently, because the verified password may be stale.
+ * @param recheck - if given, it is called instead of rejecting the credentials.
  */
 function authenticate(
   member: ServedMember,
   request: etcdserverpb.AuthenticateRequest,
   call: UnaryCall,
   options: AuthServiceOptions,
+  recheck?: () => void,
 ): void {
   const { auth } = member.store;
   const { name, password } = request;
-  if (!auth.isEnabled) throw new RequestError("AuthNotEnabled");
+  const reject = (code: RequestError["code"]): void => {
+    if (recheck === undefined) throw new RequestError(code);
+    recheck();
+  };
+  if (!auth.isEnabled) {
+    reject("AuthNotEnabled");
+    return;
+  }
   const user = auth.user(name);
-  if (user?.options?.noPassword === true) throw new RequestError("NoPasswordUser");
+  if (user?.options?.noPassword === true) {
+    reject("NoPasswordUser");
+    return;
+  }
   const { revision } = auth;
   const stored = user === undefined ? null : bytesToUtf8(user.password);
   settle(member, call, options.passwords.verify(password, stored, call), (isRight) => {
-    if (!isRight) throw new RequestError("AuthFailed");
+    if (!isRight) return reject("AuthFailed");
     // A caller that logs in as another user fetches a token to pass it on.
     const sender = member.callers.principalOf(call);
     const isRenewal = isRepeatedLogin(call) && (sender.auth !== "token" || sender.user === name);
@@ -225,13 +236,14 @@ function authenticate(
     });
     // Go's client closes a watch if the login for its new stream fails. Repeating a login is safe,
     // because the token of a lost attempt is never handed out.
-    if (member.redirects.takes(call)) return;
+    if (member.redirects.takesWrite(call)) return;
     member.redirects.track(call);
     member.propose(AuthField.AUTHENTICATE, entry, (error, response) => {
       member.redirects.untrack(call);
       try {
-        if (error?.code === "TimeoutDueToLeaderFail" && call.isOpen) {
-          authenticate(member, request, call, options);
+        const isLate = member.redirects.isBehind && error?.code.startsWith("Timeout");
+        if ((isLate || error?.code === "TimeoutDueToLeaderFail") && call.isOpen) {
+          authenticate(member, request, call, options, recheck);
           return;
         }
         if (error !== null) throw error;

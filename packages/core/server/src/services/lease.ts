@@ -59,6 +59,7 @@ export function registerLease(
 
   const renewals = { count: 0 };
   routes.bidiStream(`${service}/LeaseKeepAlive`, (call) => {
+    member.redirects.streamOpened(call);
     const rejection = gateError(member, call, resumableStreamGate);
     if (rejection !== null) {
       failCall(member, call, rejection);

@@ -10,8 +10,9 @@
 import { type Clock, EMPTY_BYTES, type Random, type TimerHandle, type Timers } from "@kvorum/base";
 import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
-import { errorTable, REDIRECT_METADATA } from "@kvorum/proto";
+import { errorTable, isGoClient, REDIRECT_METADATA } from "@kvorum/proto";
 import { RetryStreaks } from "./retry-streaks.ts";
+import { ReturningClients } from "./returning-clients.ts";
 
 /** The minimum hold. It grows with the election timeout, so that 100 attempts outlast an election. */
 const MIN_HOLD_MS = 100;
@@ -19,7 +20,9 @@ const MIN_HOLD_MS = 100;
 const BEHIND_HOLDS = 0.25;
 /** A request that has been returning for this many holds probably has nowhere else to go. */
 const STREAK_HOLDS = 5;
-/** A cut-off member holds such a call for this share of the time since its first attempt. */
+/** The time in which such a request is recognized, including its round trips. */
+const PROBE_HOLDS = STREAK_HOLDS + 3;
+/** A member that cannot serve such a call holds it for this share of the time since its first attempt. */
 const HELD_AGE_SHARE = 0.1;
 /** How many holds a cut-off member waits for the leader's response to a forwarded call. */
 const FORWARDED_HOLDS = 3;
@@ -32,6 +35,8 @@ const UNRESUMABLE_STAY_MS = 30_000;
 
 /** The minimum number of calls that are tracked between two sweeps for closed calls. */
 const MIN_SWEPT = 64;
+/** Covers the 500 ms after which Go's client reopens a keep-alive stream, and its login. */
+const SUSPENSION_MS = 1500;
 
 /** An open call that has no effects, or whose client can resume it on another member. */
 export interface MovableCall {
@@ -49,6 +54,7 @@ export interface RedirectsOptions {
   readonly electionTimeoutMs: number;
   readonly replica: {
     readonly isolation: IsolationView;
+    readonly proposals: { readonly isAccepting: boolean };
     redirect(isSelected: RedirectFilter): void;
   };
   readonly clock: Pick<Clock, "monotonicMs">;
@@ -61,8 +67,6 @@ export interface RedirectsOptions {
 type Call = UnaryCall | StreamCall;
 type Mode = "serving" | "behind" | "cut off";
 
-const LOGIN_PATH = "/etcdserverpb.Auth/Authenticate";
-
 export class Redirects {
   readonly #options: RedirectsOptions;
   readonly #isolation: IsolationView;
@@ -73,8 +77,9 @@ export class Redirects {
   readonly #timers = new Map<TimerHandle, (() => void) | null>();
   /** The calls that this member serves although it is behind. */
   readonly #admitted = new WeakSet<RequestOrigin>();
-  /** The connections whose login was admitted. Go's client logs in before it opens a stream. */
-  #loggedIn = new WeakSet<Peer>();
+  #clients = new ReturningClients();
+  /** The token of each connection's last stream. */
+  readonly #streamTokens = new WeakMap<Peer, string>();
   #mode: Mode = "serving";
   #sweepAt = MIN_SWEPT;
 
@@ -88,6 +93,10 @@ export class Redirects {
   /** Whether this member has been out of contact with a leader for longer than a normal election. */
   get isCutOff(): boolean {
     return this.#mode === "cut off";
+  }
+
+  get isBehind(): boolean {
+    return this.#mode === "behind";
   }
 
   get isLost(): boolean {
@@ -108,17 +117,29 @@ export class Redirects {
    * Takes over a new call if this member is isolated and the client will retry. Call before the
    * request has any effect, and drop the request if this returns true.
    * @param request - identifies the attempts of one call. Null if the client retries indefinitely.
+   * @param canServe - false if this member would reject the request for overload.
    */
-  takes(call: Call, request: Uint8Array | null = EMPTY_BYTES): boolean {
+  takes(call: Call, request: Uint8Array | null = EMPTY_BYTES, canServe = true): boolean {
+    if (!canServe) this.#admitted.delete(call);
     if (this.#mode === "serving" || !this.#isSelected(call)) return false;
+    const client = this.#clients.of(call);
+    const { hasNoOtherEndpoint } = client;
     const streakMs = request === null ? 0 : this.#streakMs(call, request, this.#holdOf);
-    if (streakMs > 0 && this.#mode === "behind") {
+    if (this.isBehind && canServe && (streakMs > 0 || hasNoOtherEndpoint)) {
       this.#admitted.add(call);
-      if (call.path === LOGIN_PATH) this.#loggedIn.add(call.peer);
+      client.returned(call);
       return false;
     }
     this.hold(call, this.#holdOf(streakMs));
     return true;
+  }
+
+  /** Like `takes`, for a request that needs a log entry. */
+  takesWrite(call: Call, request?: Uint8Array): boolean {
+    return (
+      this.#mode !== "serving" &&
+      this.takes(call, request, this.#options.replica.proposals.isAccepting)
+    );
   }
 
   /**
@@ -127,12 +148,26 @@ export class Redirects {
    */
   takesWatch(call: StreamCall): boolean {
     if (this.#mode === "serving" || !followsRedirects(call)) return false;
-    if (this.#mode === "behind" && this.#loggedIn.has(call.peer)) return false;
+    if (this.#clients.of(call).hasLoggedIn) return false;
     const stayOf = (streakMs: number) => Math.min(streakMs, MAX_STREAM_STAY_MS);
     const stayMs = stayOf(this.#streakMs(call, EMPTY_BYTES, stayOf));
     if (stayMs === 0) this.hold(call);
     else this.#after(stayMs, () => this.#moveAfter(call, this.#jitter(stayMs / 2)));
     return stayMs === 0;
+  }
+
+  /**
+   * Call for each new watch or keep-alive stream. Go's client logs in before it opens one, so with
+   * two endpoints its logins would always go to the other member, and its streams to this one. This
+   * member therefore leaves the rotation of a client that has logged in elsewhere.
+   */
+  streamOpened(call: StreamCall): void {
+    const token = call.metadata("token");
+    if (token === undefined || !followsRedirects(call) || asksToMove(call)) return;
+    const last = this.#streamTokens.get(call.peer) ?? token;
+    this.#streamTokens.set(call.peer, token);
+    if (this.#mode !== "serving" && token !== last && !this.#clients.of(call).hasLoggedIn)
+      call.suspendClient?.(SUSPENSION_MS);
   }
 
   /** Fails a call that has had no effect with Redirected, after a delay. */
@@ -144,10 +179,6 @@ export class Redirects {
   /** Like `hold`, without the delay. */
   fail(call: Call): void {
     if (call.isOpen) this.#options.count(call.path.slice(call.path.lastIndexOf("/") + 1));
-    // With two endpoints, the logins of Go's client would always go to the other member, and its
-    // streams to this one. gRPC retries a refused stream on the next endpoint without a login.
-    if ("refuse" in call && !asksToMove(call) && call.metadata("token") !== undefined)
-      call.refuse?.();
     call.fail(errorTable.Redirected.status, errorTable.Redirected.text);
   }
 
@@ -169,7 +200,7 @@ export class Redirects {
   /** Fails the held calls immediately, and leaves the tracked calls open. */
   release(): void {
     this.#mode = "serving";
-    this.#loggedIn = new WeakSet();
+    this.#clients = new ReturningClients();
     this.#streaks.clear();
     const pending = [...this.#timers];
     this.#timers.clear();
@@ -186,18 +217,36 @@ export class Redirects {
     this.release();
     this.#mode = mode;
     if (mode === "serving") return;
-    this.#options.replica.redirect(this.#isSelected);
+    if (mode === "behind") this.#redirectPendingInSteps();
+    else this.#options.replica.redirect(this.#isSelected);
     for (const [call, { isForwarded }] of this.#movable) {
       if (this.isCutOff || (!isForwarded && this.#isSelected(call)))
         this.#moveAfter(call, this.#jitter(2 * this.#holdMs));
     }
   }
 
+  /**
+   * A pending read that returns has to wait from the start. So only one call of each connection is
+   * redirected first, and the others follow unless that call keeps returning.
+   */
+  #redirectPendingInSteps(): void {
+    const { replica } = this.#options;
+    const probed = new Set<object | undefined>();
+    replica.redirect((call) => {
+      if (!this.#isSelected(call) || probed.has(call.peer)) return false;
+      probed.add(call.peer);
+      return true;
+    });
+    this.#after(PROBE_HOLDS * this.#holdMs, () =>
+      replica.redirect((call) => this.#isSelected(call) && !this.#clients.of(call).hasReturned),
+    );
+  }
+
   readonly #isSelected: RedirectFilter = (call) =>
     followsRedirects(call) && (this.isCutOff || !this.#admitted.has(call));
 
   readonly #holdOf = (streakMs: number): number => {
-    if (this.#mode === "behind") return BEHIND_HOLDS * this.#holdMs;
+    if (this.isBehind && streakMs === 0) return BEHIND_HOLDS * this.#holdMs;
     return Math.min(Math.max(this.#holdMs, HELD_AGE_SHARE * streakMs), MAX_HOLDS * this.#holdMs);
   };
 
@@ -211,11 +260,11 @@ export class Redirects {
     if (this.isCutOff && requiresLeader(call)) return 0;
     const streakOf = (ageMs: number) => (ageMs < STREAK_HOLDS * this.#holdMs ? 0 : ageMs);
     const nowMs = this.#options.clock.monotonicMs();
-    return streakOf(
-      this.#streaks.attempt(call, request, nowMs, (ageMs) =>
-        Math.max(this.#holdOf(0), keptMsOf(streakOf(ageMs))),
-      ),
+    const ageMs = this.#streaks.attempt(call, request, nowMs, (ageMs) =>
+      Math.max(this.#holdOf(0), keptMsOf(streakOf(ageMs))),
     );
+    if (ageMs === 0) this.#clients.of(call).redirected(call);
+    return streakOf(ageMs);
   }
 
   #moveAfter(call: Call, delayMs: number): void {
@@ -255,9 +304,7 @@ export class Redirects {
 /** Whether the caller is etcd's Go client or has opted in. Other clients would report the error. */
 function followsRedirects(call: RequestOrigin): boolean {
   const choice = call.metadata(REDIRECT_METADATA);
-  if (choice !== undefined) return choice === "true";
-  const isGo = call.metadata("user-agent")?.includes("grpc-go/") === true;
-  return isGo && call.metadata("client-api-version") !== undefined;
+  return choice === undefined ? isGoClient(call) : choice === "true";
 }
 
 export function asksToMove(call: RequestOrigin): boolean {

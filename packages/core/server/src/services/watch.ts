@@ -88,6 +88,7 @@ export function registerWatch(
 ): WatchStreamsGauge {
   const gauge: WatchStreamsGauge = { openStreams: 0 };
   routes.bidiStream(PATH, (call) => {
+    member.redirects.streamOpened(call);
     const rejection = gateError(member, call, resumableStreamGate);
     if (rejection !== null) {
       failStream(member, call, rejection);

@@ -67,6 +67,7 @@ export class ServedMemberAlone implements ServedMember {
     electionTimeoutMs: 1000,
     replica: {
       isolation: { state: "connected", onChange() {}, whenLost: () => () => {} },
+      proposals: { isAccepting: true },
       redirect() {},
     },
     clock: { monotonicMs: () => 0 },

@@ -49,15 +49,14 @@ export interface WireOptions {
 
 export type CallMetadata = Readonly<Record<string, string>>;
 
-/** The message of a stream that the server has reset with REFUSED_STREAM. */
-export const REFUSED = "stream refused";
-
 let connectionsCount = 0;
 
 /**
  * A connection from one client to one member incarnation. Delivery is ordered in both directions.
  */
 export class ClientConnection {
+  /** Until this time, a client with other endpoints does not use this one. */
+  suspendedUntilMs = 0;
   readonly #life: ServingIncarnation;
   readonly #wire: WireOptions;
   readonly #peer: Peer = { address: `simulated:${++connectionsCount}`, tlsCommonName: null };
@@ -170,6 +169,9 @@ export class ClientConnection {
         ended: (how) => this.#back(() => end(how)),
       },
     );
+    server.suspendClient = (durationMs) => {
+      this.suspendedUntilMs = this.#wire.scheduler.nowMs + durationMs;
+    };
     this.#there(() => {
       if (!server.isOpen) return;
       const route = this.#life.find(path);
@@ -333,13 +335,13 @@ class ServerUnary extends ServerCall implements UnaryCall {
 }
 
 export class ServerStream extends ServerCall implements StreamCall {
+  suspendClient: (durationMs: number) => void = () => {};
   readonly #windowBytes: number;
   readonly #client: {
     message(message: Uint8Array): void;
     ended(end: { readonly status: number | null; readonly message: string }): void;
   };
   bufferedBytes = 0;
-  #hasSent = false;
   #isBlocked = false;
   #isReading = true;
   readonly #unread: Uint8Array[] = [];
@@ -380,16 +382,11 @@ export class ServerStream extends ServerCall implements StreamCall {
   sendJoined(head: Uint8Array, body: Uint8Array): boolean {
     if (!this.isOpen || !this.process.isAlive) return true;
     const message = joined(head, body);
-    this.#hasSent = true;
     this.bufferedBytes += message.length;
     this.#client.message(message);
     if (this.bufferedBytes <= this.#windowBytes) return true;
     this.#isBlocked = true;
     return false;
-  }
-
-  refuse(): void {
-    if (!this.#hasSent) this.fail(GrpcStatus.Unavailable, REFUSED);
   }
 
   pauseReading(): void {

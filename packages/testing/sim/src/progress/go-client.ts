@@ -4,7 +4,7 @@
  */
 
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
-import { type ClientConnection, type ClientStream, REFUSED } from "../cluster/calls.ts";
+import { type ClientConnection, type ClientStream } from "../cluster/calls.ts";
 import { WATCH_PATH } from "../cluster/rpc.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 
@@ -121,8 +121,7 @@ export class GoClient {
       });
     for (;;) {
       await this.logIn();
-      // gRPC itself retries a refused stream once.
-      if ((await run()) === REFUSED) await run();
+      await run();
       await this.sleep(backoffMs);
     }
   }
@@ -141,7 +140,9 @@ export class GoClient {
   }
 
   #pick(): ClientConnection {
-    const open = this.#connections.filter(({ life }) => life.isServing);
+    const open = this.#connections.filter(
+      ({ life, suspendedUntilMs }) => life.isServing && suspendedUntilMs <= this.#scheduler.nowMs,
+    );
     const candidates = open.length > 0 ? open : this.#connections;
     return candidates[this.#picksCount++ % candidates.length]!;
   }

@@ -1,7 +1,11 @@
+import assert from "node:assert/strict";
 import { after, test } from "node:test";
+import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
 import { testSeeds } from "@kvorum/testkit";
 import { setWalDefaults } from "../environment/wal-settings.ts";
+import { RANGE } from "../testing/scripted-cluster.ts";
 import { callsFinish, canceledLocksLeave, leasesSurvive, replayFitsQuota } from "./invariants.ts";
+import { startScenario } from "./scenario.ts";
 import { STEADY_FAULTS } from "./steady-faults.ts";
 
 after(setWalDefaults(65_536));
@@ -17,3 +21,25 @@ for (const invariant of [callsFinish, leasesSurvive, canceledLocksLeave, replayF
     });
   }
 }
+
+test("a member that is behind accepts only the current password", async () => {
+  const { network, leader, victim, connect, finish, keepWriting, must, run } =
+    await startScenario(2);
+  const client = await connect([victim]);
+  await must("Auth/UserAdd", pb.encodeAuthUserAddRequest({ name: "a", password: "old" }));
+  await run(100);
+  void keepWriting();
+  network.delayAppends(leader.name, victim.name, 4000);
+  await run(500);
+  await finish(client.call("KV/Range", RANGE));
+  assert.ok(victim.life!.member!.redirects.isBehind);
+  await must(
+    "Auth/UserChangePassword",
+    pb.encodeAuthUserChangePasswordRequest({ name: "a", password: "new" }),
+  );
+  const logIn = (password: string) =>
+    client.call("Auth/Authenticate", pb.encodeAuthenticateRequest({ name: "a", password }));
+  const [outdated, current] = await finish(Promise.all([logIn("old"), logIn("new")]));
+  assert.equal(outdated, errorTable.AuthFailed.text);
+  assert.ok(current instanceof Uint8Array, String(current));
+});

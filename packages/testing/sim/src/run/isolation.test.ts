@@ -138,6 +138,17 @@ test("a follower whose messages are lost redirects until they arrive again", asy
   assert.equal(victim.life!.member!.replica.isolation.state, "connected");
 });
 
+test("a member that receives heartbeats again redirects until it also reaches the leader", async () => {
+  const { network, leader, victim, isolate, call, run } = await setUp();
+  isolate();
+  await run(3000);
+  network.heal(leader.name, victim.name);
+  await run(300);
+  const write = call(victim, "KV/Put", PUT, GO);
+  await run(200);
+  assert.equal(write.error, REDIRECTED);
+});
+
 test("--redirect-when-isolated=false lets calls and watches wait", async () => {
   const { victim, isolate, call, watch, run } = await setUp("follower", {
     redirectWhenIsolated: false,
