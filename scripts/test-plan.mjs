@@ -65,6 +65,7 @@ export const LONGEST = [
   "testing/end-to-end/src/cluster/crash",
   "testing/end-to-end/src/cluster/mixed",
   "testing/end-to-end/src/cluster/network-faults",
+  "testing/end-to-end/src/fault-matrix/selection",
   "testing/bench/src/scenarios/scenarios",
   "commands/etcdutl/src/take-over",
 ];

@@ -20,6 +20,8 @@ const MAX_MEMBERS = 9;
 const HARNESS_HOST = 254;
 const NAME_PREFIX = "kvorum-";
 const LINK_PREFIX = "kv";
+/** The longest delay in the queue of a throttled link. */
+const QUEUE_SECONDS = 0.2;
 
 let networksMade = 0;
 
@@ -34,6 +36,7 @@ export class NamespaceNetwork {
   /** Packet loss percentage of each directed link, indexed by [to][from]. */
   readonly #lossPercent: number[][];
   readonly #onExit = (): void => this.dispose();
+  #isThrottled = false;
   #isDisposed = false;
 
   private constructor(membersCount: number) {
@@ -128,16 +131,41 @@ export class NamespaceNetwork {
     }
   }
 
-  /** Randomly drops `percent` percent of the packets on every link between members. */
-  lose(percent: number): void {
+  /** Randomly drops `percent` percent of the packets between members, or only to and from `member`. */
+  lose(percent: number, member?: number): void {
     for (const [to, row] of this.#lossPercent.entries()) {
-      row.fill(percent);
+      if (member === undefined || member === to) row.fill(percent);
+      else row[member] = percent;
       this.#applyFilters(to);
     }
   }
 
-  /** Removes all partitions and packet loss. */
+  /** Limits the bandwidth of each link to and from `member`. It needs `tc`. */
+  throttle(member: number, bytesPerSecond: number): void {
+    for (let from = 0; from < this.membersCount; from++) {
+      const classes = ["qdisc add dev eth0 root handle 1: htb"];
+      const rules = [];
+      for (let to = 0; to < this.membersCount; to++) {
+        if (to === from || (to !== member && from !== member)) continue;
+        classes.push(
+          `class add dev eth0 parent 1: classid 1:${to + 1} htb rate ${bytesPerSecond}bps quantum 1500`,
+          `qdisc add dev eth0 parent 1:${to + 1} bfifo limit ${Math.ceil(bytesPerSecond * QUEUE_SECONDS)}`,
+        );
+        rules.push(`ip daddr ${this.address(to)} meta priority set "1:${to + 1}"`);
+      }
+      this.#runInside(from, ["ip", "link", "set", "eth0", "gso_max_size", "1500"]);
+      this.#runInside(from, ["tc", "-batch", "-"], classes.join("\n"));
+      this.#replaceRules(from, "output", rules);
+    }
+    this.#isThrottled = true;
+  }
+
+  /** Removes all partitions, packet loss and bandwidth limits. */
   heal(): void {
+    for (let from = 0; this.#isThrottled && from < this.membersCount; from++) {
+      this.#runInside(from, ["tc", "qdisc", "delete", "dev", "eth0", "root"]);
+    }
+    this.#isThrottled = false;
     for (let to = 0; to < this.membersCount; to++) {
       this.#isCut[to]!.fill(false);
       this.#lossPercent[to]!.fill(0);
@@ -211,18 +239,27 @@ export class NamespaceNetwork {
         rules.push(`ip saddr ${this.address(from)} numgen random mod 100 < ${percent} drop`);
       }
     }
+    this.#replaceRules(to, "input", rules);
+  }
+
+  #replaceRules(member: number, hook: "input" | "output", rules: readonly string[]): void {
+    const table = `table inet faults_${hook}`;
     const script = [
-      "table inet faults",
-      "delete table inet faults",
-      "table inet faults {",
-      "chain arriving { type filter hook input priority 0; policy accept;",
+      table,
+      `delete ${table}`,
+      `${table} {`,
+      `chain faults { type filter hook ${hook} priority 0; policy accept;`,
       ...rules,
       "}",
       "}",
       "",
     ].join("\n");
-    const [program, ...args] = [...this.launcher(to), "nft", "-f", "-"];
-    run(program!, args, script);
+    this.#runInside(member, ["nft", "-f", "-"], script);
+  }
+
+  #runInside(member: number, command: readonly string[], input = ""): void {
+    const [program, ...args] = [...this.launcher(member), ...command];
+    run(program!, args, input);
   }
 }
 

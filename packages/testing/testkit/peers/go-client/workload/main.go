@@ -1,6 +1,6 @@
 // Command etcd-go-workload uses Go's clientv3 as an application would, while a test injects faults.
 //
-// Usage: etcd-go-workload [-password ROOT_PASSWORD] ENDPOINT...
+// Usage: etcd-go-workload ENDPOINT...
 //
 // It prints "ready", and then puts and gets keys at a fixed rate until stdin is closed. Other clients
 // keep watches and leases. Finally it prints a JSON report. It must be the cluster's only writer.
@@ -40,10 +40,9 @@ type sample struct {
 }
 
 var (
-	password = flag.String("password", "", "the password of the user root")
-	ctx      = context.Background()
-	mutex    sync.Mutex
-	samples  []sample
+	ctx     = context.Background()
+	mutex   sync.Mutex
+	samples []sample
 )
 
 func main() {
@@ -141,9 +140,6 @@ func record(kind string, start time.Time, err error) {
 
 func connect() *clientv3.Client {
 	config := clientv3.Config{Endpoints: flag.Args(), Logger: zap.NewNop()}
-	if *password != "" {
-		config.Username, config.Password = "root", *password
-	}
 	return must(clientv3.New(config))
 }
 

@@ -1,0 +1,143 @@
+/** The faults of the matrix. Each one resolves after it has been healed. */
+
+import { randomBytes } from "node:crypto";
+import type { Etcd } from "@kvorum/library";
+import {
+  type ClusterMember,
+  type NamespaceNetwork,
+  pause,
+  SystemCallFaults,
+  until,
+} from "@kvorum/testkit";
+
+/** Longer than the TTL of the leases. */
+const FAULT_MS = 14_000;
+const QUORUM_LOSS_MS = 6000;
+const SLOW_LINK_BYTES_PER_SECOND = 500_000;
+const BULK_VALUE_BYTES = 250_000;
+
+/** The indexes of the members in the network. */
+const VICTIM = 0;
+const OTHERS = [1, 2];
+
+export interface FaultTarget {
+  readonly network: NamespaceNetwork;
+  readonly victim: ClusterMember;
+  readonly others: readonly ClusterMember[];
+  /** A client of a healthy member. */
+  readonly admin: Etcd;
+}
+
+export interface Fault {
+  readonly name: string;
+  readonly flags?: readonly string[];
+  /** Runs before the clients start. */
+  prepare?(target: FaultTarget): Promise<void>;
+  run(target: FaultTarget): Promise<void>;
+}
+
+export interface Cell {
+  readonly name: string;
+  readonly fault: Fault;
+  readonly role: "follower" | "leader";
+}
+
+const FAULTS: readonly Fault[] = [
+  {
+    name: "killed",
+    async run({ victim }) {
+      await victim.kill();
+      await pause(FAULT_MS);
+      victim.launch();
+    },
+  },
+  { name: "frozen", run: ({ victim }) => freeze([victim], FAULT_MS) },
+  networkFault("cut off", (network) => network.cut([VICTIM], OTHERS)),
+  networkFault("one-way link", (network) => {
+    for (const to of OTHERS) network.cutOneWay({ from: VICTIM, to });
+  }),
+  {
+    name: "slow link",
+    async run({ network, admin }) {
+      network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
+      // A burst puts a follower 3.5 s behind, and further writes at the link's rate keep it there.
+      const startMs = performance.now();
+      for (let dueMs = -3000; performance.now() - startMs < FAULT_MS; dueMs += 525) {
+        await pause(Math.max(0, startMs + dueMs - performance.now()));
+        await Promise.allSettled([putBulk(admin, "bulk")]);
+      }
+      network.heal();
+    },
+  },
+  {
+    name: "stalled disk",
+    async run({ victim }) {
+      const effect = `delay_exit=${2 * FAULT_MS * 1000}`;
+      const tracer = await SystemCallFaults.attach(victim.pid!, {
+        calls: "fsync,fdatasync",
+        effect,
+      });
+      await pause(FAULT_MS);
+      await tracer.detach();
+    },
+  },
+  networkFault("packet loss", (network) => network.lose(20, VICTIM), 2 * FAULT_MS),
+  {
+    name: "snapshot",
+    flags: ["--snapshot-count=200", "--snapshot-catchup-entries=400"],
+    async prepare({ admin }) {
+      for (let index = 0; index < 14; index++) await putBulk(admin, `bulk/${index}`);
+    },
+    async run({ network, victim, admin }) {
+      const logStart = victim.output.length;
+      network.cut([VICTIM], OTHERS);
+      // The peer streams time out, so that the entries in their buffers are lost.
+      await pause(5500);
+      await Promise.allSettled(Array.from({ length: 800 }, () => admin.put("filler", "")));
+      await pause(500);
+      network.heal();
+      network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
+      await pause(FAULT_MS / 2);
+      network.heal();
+      await until(() => victim.output.includes("applied snapshot", logStart), {
+        what: "a snapshot",
+        limitMs: 30_000,
+        intervalMs: 250,
+      });
+    },
+  },
+  { name: "quorum loss", run: ({ others }) => freeze(others, QUORUM_LOSS_MS) },
+];
+
+export const CELLS: readonly Cell[] = FAULTS.flatMap((fault) =>
+  (["follower", "leader"] as const).map((role) => ({
+    name: `${role}: ${fault.name}`,
+    fault,
+    role,
+  })),
+);
+
+function networkFault(
+  name: string,
+  inject: (network: NamespaceNetwork) => void,
+  durationMs = FAULT_MS,
+): Fault {
+  return {
+    name,
+    async run({ network }) {
+      inject(network);
+      await pause(durationMs);
+      network.heal();
+    },
+  };
+}
+
+async function freeze(members: readonly ClusterMember[], durationMs: number): Promise<void> {
+  for (const member of members) member.pause();
+  await pause(durationMs);
+  for (const member of members) member.resume();
+}
+
+function putBulk(admin: Etcd, key: string): Promise<unknown> {
+  return admin.bytes().put(key, randomBytes(BULK_VALUE_BYTES));
+}

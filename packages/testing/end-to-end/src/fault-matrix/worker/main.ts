@@ -1,0 +1,27 @@
+/**
+ * Runs one cell on one build, for run-cell.ts. It sends a message when it is ready, waits for a
+ * message, and then sends the outcomes. It cleans up and exits when the parent disconnects.
+ */
+
+import { once } from "node:events";
+import { deploy } from "../deployment.ts";
+import { CELLS } from "../faults.ts";
+import { measure } from "../measure.ts";
+
+const [name, server] = process.argv.slice(2);
+const cell = CELLS.find((one) => one.name === name)!;
+const cleanups: (() => unknown)[] = [];
+
+async function run(): Promise<void> {
+  const deployment = await deploy(JSON.parse(server!), cell, (cleanup) => cleanups.push(cleanup));
+  process.send!("ready");
+  await once(process, "message");
+  process.send!(await measure(cell, deployment));
+}
+
+// Ctrl-C stops the parent, and this process then cleans up.
+process.on("SIGINT", () => {});
+const disconnected = once(process, "disconnect");
+await Promise.race([disconnected, run().then(() => disconnected)]).catch(console.error);
+for (const cleanup of cleanups.reverse()) await cleanup();
+process.exit();
