@@ -103,7 +103,11 @@ export function checkDocuments(report) {
     const known = namesFor(file, paths);
     const text = readFileSync(file, "utf8");
     if (/\n\n\|.*\n(?!\|[ :-]*-)/.test(text)) report(file, "a blank line splits a table");
-    if (/^(README|docs\/[^/]+)\.md$/.test(relative(root, file)))
+    if (
+      /^(README|docs\/(?!spec\/|decisions\/|reference\/commands\/).+)\.md$/.test(
+        relative(root, file),
+      )
+    )
       checkCommands(file, text, code, report);
     for (const [, target, anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
       if (/^[a-z]+:/.test(target)) continue;

@@ -19,10 +19,10 @@ function filledPage(name) {
 
 const pages = {
   ...commandPages(),
-  "docs/library-api.md": libraryPage(),
-  "docs/metrics.md": await metricsPage(),
+  "docs/reference/library-api.md": libraryPage(),
+  "docs/reference/metrics.md": await metricsPage(),
 };
-for (const file of readdirSync(join(root, "docs"))) {
+for (const file of readdirSync(join(root, "docs"), { recursive: true })) {
   if (file.endsWith(".md")) pages[`docs/${file}`] ??= filledPage(`docs/${file}`);
 }
 for (const [name, text] of Object.entries(pages)) {

@@ -1,4 +1,4 @@
-# docs/clustering.md describes scaling, lost volumes and upgrades.
+# docs/operate/clustering.md describes scaling, lost volumes and upgrades.
 
 image:
   repository: kvorum
@@ -48,14 +48,14 @@ serviceMonitor:
 quotaBackendBytes: 2147483648
 autoCompactionRetention: 8h
 
-# See docs/maintenance.md.
+# See docs/operate/maintenance.md.
 maintenance:
   autoDefrag: false
   # Near the quota, compacts history older than minHistory, defragments and disarms the alarm.
   autoSpaceRecovery: false
   minHistory: 5m
 
-# Continuous backup. Set url or claimName to enable it. See docs/backup.md.
+# Continuous backup. Set url or claimName to enable it. See docs/operate/backup.md.
 backup:
   # s3://BUCKET/PREFIX
   url: ""
@@ -78,7 +78,7 @@ backup:
     sse: ""
     sseKmsKeyId: ""
 
-# Creates the cluster from an archive. It applies only to a new installation without data. See docs/backup.md.
+# Creates the cluster from an archive. It applies only to a new installation without data. See docs/operate/backup.md.
 restore:
   enabled: false
   # Default: the archive of the backup section. backup.s3 applies in either case.
@@ -96,14 +96,14 @@ restore:
 # A member with corrupt data replaces itself. Its volume needs space for a second copy of the data.
 joinAfterDamage: false
 
-# Recovers a cluster that has lost its quorum from one survivor. See docs/disaster-recovery.md.
+# Recovers a cluster that has lost its quorum from one survivor. See docs/operate/disaster-recovery.md.
 recover:
   # The survivor's member ID. It takes a new ID, so the value has no effect afterwards.
   memberId: ""
   # Names of lost members whose peer URLs still accept connections, as behind a service mesh.
   assumeLost: []
 
-# Writes the audit log to the containers' stdout. See docs/audit.md.
+# Writes the audit log to the containers' stdout. See docs/operate/audit.md.
 audit:
   enabled: false
   # drop or strict.
@@ -111,7 +111,7 @@ audit:
   # The contents of the policy file. Members reload it without a restart.
   policy: {}
 
-# Serves the web console and the plain HTTP API on the client port. See docs/console.md.
+# Serves the web console and the plain HTTP API on the client port. See docs/operate/console.md.
 console:
   enabled: false
   readOnly: false

@@ -164,7 +164,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} cannot recover space ({{ $labels.reason }}). See docs/maintenance.md."
+          summary: "{{ $labels.instance }} cannot recover space ({{ $labels.reason }}). See docs/operate/maintenance.md."
       - alert: KvorumMaintenanceDelayed
         expr: max_over_time(kvorum_space_blocked{reason=~"min_history|unhealthy"}[1m]) == 1
         for: 15m

@@ -1,4 +1,4 @@
-// The reference pages of the commands: docs/flags.md and docs/commands.
+// The reference pages of the commands: docs/reference/flags.md and docs/reference/commands.
 
 import {
   etcdctl,
@@ -14,18 +14,18 @@ import { blocks, escaped, NOTICE, table } from "./markdown.mjs";
 
 export function commandPages() {
   return {
-    "docs/flags.md": flagsPage(),
-    "docs/commands/etcdctl.md": toolPage(
+    "docs/reference/flags.md": flagsPage(),
+    "docs/reference/commands/etcdctl.md": toolPage(
       etcdctl,
       `Sends requests to a cluster. Each global flag has an environment variable: \`--endpoints\` is \`ETCDCTL_ENDPOINTS\`.
 The flag takes precedence. The [v2 commands](etcdctl-v2.md) have a separate page.`,
     ),
-    "docs/commands/etcdctl-v2.md": v2Page(),
-    "docs/commands/etcdutl.md": toolPage(
+    "docs/reference/commands/etcdctl-v2.md": v2Page(),
+    "docs/reference/commands/etcdutl.md": toolPage(
       etcdutl,
       "Works offline, on snapshot files and on the data directory of a stopped member.",
     ),
-    "docs/commands/kvorum.md": toolPage(
+    "docs/reference/commands/kvorum.md": toolPage(
       kvorum,
       "Runs the commands that Kvorum adds to etcd's. The global flags read etcdctl's `ETCDCTL_*` variables.",
     ),
@@ -39,7 +39,7 @@ function flagsPage() {
   return blocks(
     "# Flags",
     NOTICE,
-    `These are the flags of \`etcd\`. A member also reads them from [environment variables or a file](configuration.md); the
+    `These are the flags of \`etcd\`. A member also reads them from [environment variables or a file](../start/configuration.md); the
 two proxy commands do not. [etcdctl](commands/etcdctl.md), [etcdutl](commands/etcdutl.md) and
 [kvorum](commands/kvorum.md) have separate pages.`,
     ...[...memberFlags].map(([group, flags]) => blocks(`## ${group}`, flagTable(flags))),
@@ -81,7 +81,7 @@ function v2Page() {
   const root = { name: "etcdctl", subcommands: etcdctlV2.commands.map(commandOf) };
   return toolPage(
     { root, globalFlags: etcdctlV2.globalOptions.map(flagOf) },
-    `\`etcdctl\` uses the [v2 API](../v2.md) if \`ETCDCTL_API=2\` is set, or if the command exists only on this page. Global
+    `\`etcdctl\` uses the [v2 API](../../develop/v2.md) if \`ETCDCTL_API=2\` is set, or if the command exists only on this page. Global
 flags go before the command.`,
     "etcdctl for the v2 API",
   );

@@ -1,4 +1,4 @@
-// docs/library-api.md: the declarations and doc comments of the npm package.
+// docs/reference/library-api.md: the declarations and doc comments of the npm package.
 
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -60,7 +60,7 @@ export function libraryPage() {
 
 ${NOTICE}
 
-[library.md](library.md) introduces the library, and [library-reference.md](library-reference.md) has an example of
+[library.md](../develop/library.md) introduces the library, and [library-reference.md](../develop/library-examples.md) has an example of
 each call.
 
 ${sections.join("\n")}`;

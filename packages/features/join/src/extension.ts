@@ -1,7 +1,7 @@
 import type { Extension, ExtensionSettings } from "@kvorum/server-core/extension";
 import { type Flags, flags } from "./flags.ts";
 
-/** `--join`: adds this member to a running cluster. See docs/clustering.md. */
+/** `--join`: adds this member to a running cluster. See docs/operate/clustering.md. */
 export const join: Extension<Flags> = {
   name: "join",
   flags,

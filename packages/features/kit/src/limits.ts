@@ -1,4 +1,4 @@
-/** Limits that all HTTP features share. docs/plain-api.md lists the limits that users may run into. */
+/** Limits that all HTTP features share. docs/develop/plain-api.md lists the limits that users may run into. */
 
 export const API_PREFIX = "/api/v1";
 

@@ -8,7 +8,7 @@ const flags = {
   "limits-file": flag(GROUP, "text", "", "YAML file with quotas per key prefix and rate limits per caller. It is reloaded when it changes. Implies --usage-tracking."),
 };
 
-/** Usage tracking, quotas and rate limits. See docs/limits.md. */
+/** Usage tracking, quotas and rate limits. See docs/operate/quotas.md. */
 export const limits: Extension<typeof flags> = {
   name: "limits",
   flags,

@@ -2,7 +2,7 @@ import { isPlainApiEnabled, type PlainApiFlags, plainApiFlags } from "@kvorum/fe
 import type { Extension } from "@kvorum/server-core/extension";
 import { start } from "./start.ts";
 
-/** The v3 keys over plain HTTP, without base64. See docs/plain-api.md. */
+/** The v3 keys over plain HTTP, without base64. See docs/develop/plain-api.md. */
 export const plainApi: Extension<PlainApiFlags> = {
   name: "plain-api",
   flags: plainApiFlags,

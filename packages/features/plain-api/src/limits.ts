@@ -1,4 +1,4 @@
-/** Limits of the plain API. docs/plain-api.md lists the limits that users may run into. */
+/** Limits of the plain API. docs/develop/plain-api.md lists the limits that users may run into. */
 
 /** Items in a page of a range or a history. */
 export const DEFAULT_PAGE_ITEMS = 100;

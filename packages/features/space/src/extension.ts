@@ -1,7 +1,7 @@
 import type { Extension } from "@kvorum/server-core/extension";
 import { type Flags, flags } from "./flags.ts";
 
-/** Automatic defragmentation and recovery from a full quota. See docs/maintenance.md. */
+/** Automatic defragmentation and recovery from a full quota. See docs/operate/maintenance.md. */
 export const space: Extension<Flags> = {
   name: "space",
   flags,

@@ -62,7 +62,7 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
   --resume FILE         continue the run in FILE with its options: run its failed and missing cases,
                         or those of --case; the commit must be unchanged
   --json                print all measurements as JSON, and progress on standard error
-  --save                replace all figures in docs/benchmarks.md and the README with this run's
+  --save                replace all figures in docs/reference/benchmarks.md and the README with this run's
   --render              regenerate those pages and the charts from the stored results, and exit
   --help
 

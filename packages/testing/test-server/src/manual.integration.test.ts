@@ -14,8 +14,8 @@ import { transformSync } from "esbuild";
 import { startEtcd, type TestEtcd } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../../..", import.meta.url));
-const manual = ["library.md", "library-reference.md"]
-  .map((page) => readFileSync(join(root, "docs", page), "utf8"))
+const manual = ["library.md", "library-examples.md"]
+  .map((page) => readFileSync(join(root, "docs/develop", page), "utf8"))
   .join("\n");
 const modules: Readonly<Record<string, string>> = {
   kvorum: import.meta.resolve("@kvorum/library"),

@@ -1,4 +1,4 @@
-/** The timing and limits of health checking. docs/service-discovery.md documents them. */
+/** The timing and limits of health checking. docs/service-discovery/catalog.md documents them. */
 
 /** The delay between a failed probe and the probe that confirms it. */
 export const CONFIRMATION_DELAY_MS = 1000;

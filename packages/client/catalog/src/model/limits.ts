@@ -1,4 +1,4 @@
-/** Limits and defaults of the catalog. docs/service-discovery.md documents them. */
+/** Limits and defaults of the catalog. docs/service-discovery/catalog.md documents them. */
 
 /**
  * Limits on a definition. A new definition that exceeds any of them is rejected, and a stored

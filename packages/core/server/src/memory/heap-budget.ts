@@ -41,7 +41,7 @@ const UNMEASURED_BYTES = 256 * 1024;
 const COLLECTION_DELAY_FACTOR = 5;
 const MIN_COLLECTION_DELAY_MS = 1000;
 
-/** Approximate heap bytes per item, excluding its key. See docs/sizing.md. */
+/** Approximate heap bytes per item, excluding its key. See docs/operate/sizing.md. */
 export const HEAP_COSTS = {
   watcher: 750,
   stream: 1500,

@@ -1,7 +1,7 @@
 import type { Extension } from "@kvorum/server-core/extension";
 import { type Flags, flags, validate } from "./flags.ts";
 
-/** Continuous backup to a directory or S3. See docs/backup.md. */
+/** Continuous backup to a directory or S3. See docs/operate/backup.md. */
 export const backup: Extension<Flags> = {
   name: "backup",
   flags,

@@ -8,7 +8,7 @@ const flags = {
   "enable-console": flag(PLAIN_API_GROUP, "boolean", true, "Serve the web console under /console/ if the plain HTTP API is enabled."),
 };
 
-/** The static files of the web console. See docs/console.md. */
+/** The static files of the web console. See docs/operate/console.md. */
 export const webConsole: Extension<typeof flags> = {
   name: "console",
   flags,

@@ -110,7 +110,10 @@ for (const seed of seeds) {
 }
 
 test("every difference that the comparison tolerates is in the manual", () => {
-  const manual = readFileSync(new URL("../../../../../docs/consul.md", import.meta.url), "utf8");
+  const manual = readFileSync(
+    new URL("../../../../../docs/service-discovery/consul.md", import.meta.url),
+    "utf8",
+  );
   const table = manual.slice(manual.indexOf("## Differences from Consul"));
   for (const row of Object.keys(differences)) assert.ok(table.includes(`\n| ${row} |`), row);
 });

@@ -1,7 +1,7 @@
 import type { Extension } from "@kvorum/server-core/extension";
 import { type Flags, flags } from "./flags.ts";
 
-/** The part of Consul's HTTP API that service discovery clients use. See docs/consul.md. */
+/** The part of Consul's HTTP API that service discovery clients use. See docs/service-discovery/consul.md. */
 export const consul: Extension<Flags> = {
   name: "consul",
   flags,

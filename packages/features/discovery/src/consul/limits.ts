@@ -1,4 +1,4 @@
-/** Limits of the Consul API. docs/consul.md lists the limits that users may run into. */
+/** Limits of the Consul API. docs/service-discovery/consul.md lists the limits that users may run into. */
 
 /** The default and maximum `wait` of a blocking query. Both values match Consul's. */
 export const DEFAULT_WAIT_MS = 5 * 60_000;

@@ -3,7 +3,7 @@ import type { Extension } from "@kvorum/server-core/extension";
 import { dnsFlags, type Flags, flags } from "./flags.ts";
 import { parseSettings } from "./settings.ts";
 
-/** An authoritative DNS server for the service catalog. See docs/dns.md. */
+/** An authoritative DNS server for the service catalog. See docs/service-discovery/dns.md. */
 export const dns: Extension<Flags> = {
   name: "dns",
   flags,

@@ -1,4 +1,4 @@
-/** Limits of the DNS server. docs/dns.md lists the limits that users may run into. */
+/** Limits of the DNS server. docs/service-discovery/dns.md lists the limits that users may run into. */
 
 /** The size of a UDP response to a client without EDNS0 (RFC 1035, 4.2.1). */
 export const MIN_UDP_BYTES = 512;

@@ -8,7 +8,7 @@ const flags = {
   "enable-diagnosis": flag(PLAIN_API_GROUP, "boolean", false, "Let administrators measure the history of keys ('kvorum usage') and run doctor from the console. On by default if the plain HTTP API is on."),
 };
 
-/** The server side of `kvorum usage` and of the console's Doctor page. See docs/diagnosis.md. */
+/** The server side of `kvorum usage` and of the console's Doctor page. See docs/operate/diagnosis.md. */
 export const diagnosis: Extension<typeof flags> = {
   name: "diagnosis",
   flags,

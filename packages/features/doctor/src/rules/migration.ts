@@ -13,7 +13,7 @@ import { estimateImportedBytes } from "../evidence/store-size.ts";
 import { groupBy, type Reached, type Report, type Rule, reached } from "./rule.ts";
 import { clusterCommand, names, shellWord } from "./text.ts";
 
-/** Allowances that round up the figures in docs/sizing.md. */
+/** Allowances that round up the figures in docs/operate/sizing.md. */
 const BASE_MEMORY_BYTES = 512e6;
 const KEY_MEMORY_BYTES = 300;
 const REVISION_MEMORY_BYTES = 50;

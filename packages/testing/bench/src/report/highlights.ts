@@ -1,4 +1,4 @@
-/** The figures of the summary in docs/benchmarks.md, of its charts and of the README. */
+/** The figures of the summary in docs/reference/benchmarks.md, of its charts and of the README. */
 
 export interface Highlight {
   readonly title: string;

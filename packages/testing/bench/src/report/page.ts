@@ -1,4 +1,4 @@
-/** Generates the published results, charts, and the marked regions of docs/benchmarks.md and the README. */
+/** Generates the published results, charts, and the marked regions of docs/reference/benchmarks.md and the README. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import type { Setup } from "./setup.ts";
 import { renderTable, table } from "./tables.ts";
 
 const RESULTS = "packages/testing/bench/results.json";
-const PAGE = "docs/benchmarks.md";
+const PAGE = "docs/reference/benchmarks.md";
 const SERVERS = ["kvorum", "etcd"];
 
 export interface Results extends Setup {
@@ -66,7 +66,7 @@ export function generateFiles(results: Results): Map<string, string> {
       "README.md",
       fillRegions("README.md", read("README.md"), { benchmarks: summary(inReadme, rows) }),
     ],
-    ["docs/benchmark-results.md", allResults(results)],
+    ["docs/reference/benchmark-results.md", allResults(results)],
     ["docs/images/benchmark-throughput.svg", chart("throughput", "Throughput", "Higher")],
     ["docs/images/benchmark-costs.svg", chart("costs", "Time, CPU and memory", "Lower")],
   ]);
@@ -102,7 +102,7 @@ ${describeRun(results)}
 
 A figure without a range was measured once. A ratio above 1 means that Kvorum is better.
 [Benchmarks](benchmarks.md) has the summary and the method, and the
-[benchmark package](../packages/testing/bench/README.md) describes each case.
+[benchmark package](../../packages/testing/bench/README.md) describes each case.
 
 ${renderTable(results.rows, SERVERS)}
 `;

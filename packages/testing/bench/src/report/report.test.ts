@@ -85,7 +85,10 @@ test("resultsOf() omits the previous release and cases that are incomplete or no
     results.rows.map((row) => [row.case, ...Object.keys(row.values)]),
     [["idle", "kvorum", "etcd"]],
   );
-  assert.match(generateFiles(results).get("docs/benchmarks.md")!, /Not measured: .*; flood;/);
+  assert.match(
+    generateFiles(results).get("docs/reference/benchmarks.md")!,
+    /Not measured: .*; flood;/,
+  );
 });
 
 test("checkSameSetup() rejects another commit, but not another date", () => {
@@ -132,7 +135,7 @@ test("the page of a full run has fewer than 1,500 words", () => {
     ),
   );
   const words = generateFiles({ ...setup, rows })
-    .get("docs/benchmarks.md")!
+    .get("docs/reference/benchmarks.md")!
     .split(/\s+/).length;
   assert.ok(words < 1500, `${words} words`);
 });

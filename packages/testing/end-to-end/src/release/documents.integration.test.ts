@@ -53,16 +53,18 @@ function runScript(script: string): string {
   });
 }
 
-test("the commands in docs/clustering.md grow and shrink a cluster", { skip }, () => {
+test("the commands in docs/operate/clustering.md grow and shrink a cluster", { skip }, () => {
   const hosts = [10, 11, 12, 13, 14].map((host) => `ip addr add 10.0.1.${host}/32 dev lo`);
   const before = ["ip link set lo up", ...hosts].join("\n");
-  const printed = runPage({ page: "docs/clustering.md", before });
+  const printed = runPage({ page: "docs/operate/clustering.md", before });
   assert.match(printed, /greeting\nhello\n/);
   assert.match(printed, /Remaining voters: infra\d, infra\d, infra\d\. Tolerated failures: 1\.\n$/);
 });
 
-test("the commands in docs/disaster-recovery.md keep the data through each loss", { skip }, () => {
-  const [compare, recover, plan, repair, ...others] = blocksOf("docs/disaster-recovery.md");
+test("the commands in docs/operate/disaster-recovery.md keep the data through each loss", {
+  skip,
+}, () => {
+  const [compare, recover, plan, repair, ...others] = blocksOf("docs/operate/disaster-recovery.md");
   assert.deepEqual(others, []);
   const printed = runScript(`
     ip link set lo up
@@ -95,31 +97,34 @@ test("the commands in docs/disaster-recovery.md keep the data through each loss"
 });
 
 for (const [page, expected] of [
-  ["docs/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
-  ["docs/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
-  ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
-  ["docs/consul.md", /"Port": 8080,.*"Status": "passing",.*consul\/app\/color\nblue\n$/s],
-  ["docs/dns.md", /\n1 1 80 0a000007\.addr\.dc1\.kvorum\.internal\.\n$/],
-  ["docs/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
-  ["docs/migration.md", /^OK\n/],
-  ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
+  ["docs/operate/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
+  ["docs/operate/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
+  ["docs/start/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
   [
-    "docs/plain-api.md",
+    "docs/service-discovery/consul.md",
+    /"Port": 8080,.*"Status": "passing",.*consul\/app\/color\nblue\n$/s,
+  ],
+  ["docs/service-discovery/dns.md", /\n1 1 80 0a000007\.addr\.dc1\.kvorum\.internal\.\n$/],
+  ["docs/operate/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
+  ["docs/start/migration.md", /^OK\n/],
+  ["docs/operate/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
+  [
+    "docs/develop/plain-api.md",
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
-  ["docs/secure-cluster.md", /etcdctl user delete join-infra2\n$/],
-  ["docs/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
-  ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\nOK\nteam-a\/color\nblue\n$/],
+  ["docs/start/secure-cluster.md", /etcdctl user delete join-infra2\n$/],
+  ["docs/develop/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
+  ["docs/operate/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\nOK\nteam-a\/color\nblue\n$/],
   [
-    "docs/json-gateway.md",
+    "docs/develop/json-gateway.md",
     /"value":"Ymx1ZQ==".*\},"count":"1".*"succeeded":true.*"TTL":"60".*"events":.*"deleted":"1"\}\n$/s,
   ],
   [
-    "docs/service-discovery.md",
+    "docs/service-discovery/catalog.md",
     /yes +passing\nweb-1: check http is critical: .*connection refused\n$/,
   ],
 ] as const) {
-  const needs = page === "docs/dns.md" ? ["dig"] : [];
+  const needs = page === "docs/service-discovery/dns.md" ? ["dig"] : [];
   test(`the commands in ${page} work`, { skip: skip || skipWithout(...needs) }, () => {
     assert.match(runPage({ page, before: "ip link set lo up" }), expected);
   });
@@ -131,7 +136,7 @@ test("the generated pages and blocks are up to date", () => {
 });
 
 test("the backup manual's commands restore the data", { skip }, () => {
-  const printed = runPage({ page: "docs/backup.md", before: "ip link set lo up" });
+  const printed = runPage({ page: "docs/operate/backup.md", before: "ip link set lo up" });
   assert.match(printed, /Wrote 1 keys?\.\n.*Restored index .*\ngreeting\nhello\n.*: ok /s);
   assert.match(printed, /greeting\nhello\n$/);
 });
@@ -139,12 +144,15 @@ test("the backup manual's commands restore the data", { skip }, () => {
 test("the security manual's walkthrough of roles, certificates and JWT works", {
   skip: skip || skipWithout("openssl"),
 }, () => {
-  const printed = runPage({ page: "docs/security.md", before: "ip link set lo up" });
+  const printed = runPage({ page: "docs/operate/security.md", before: "ip link set lo up" });
   assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
 });
 
-test("the commands in docs/certificates.md work", { skip }, () => {
-  const printed = runPage({ page: "docs/certificates.md", before: "kvorum init infra0=10.0.1.10" });
+test("the commands in docs/operate/certificates.md work", { skip }, () => {
+  const printed = runPage({
+    page: "docs/operate/certificates.md",
+    before: "kvorum init infra0=10.0.1.10",
+  });
   assert.match(printed, /ca\.renewed-1\.crt.*No problems found\.\n$/s);
 });
 

@@ -11,7 +11,7 @@ const NEWEST = "12.2.3";
 const VERSIONS = ["10.9.11", "11.19.1", NEWEST];
 
 /** Returns the first command on a page that starts with `prefix`. */
-function documented(prefix: string, page = "docs/installation.md"): string {
+function documented(prefix: string, page = "docs/start/installation.md"): string {
   const spans = readFileSync(join(repositoryRoot, page), "utf8").split(/[`\n]/);
   return spans.find((span) => span.startsWith(prefix)) ?? assert.fail(`${page} lacks ${prefix}`);
 }

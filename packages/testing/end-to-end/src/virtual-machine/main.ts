@@ -26,7 +26,7 @@ trap 'journalctl --no-pager -n 15 -o cat -u etcd -u docker' ERR`;
 
 /** Returns the code block of the installation manual that contains `text`. */
 function manual(text: string): string {
-  const blocks = [...read("docs/installation.md").matchAll(/^```\w+\n(.*?)^```/gms)];
+  const blocks = [...read("docs/start/installation.md").matchAll(/^```\w+\n(.*?)^```/gms)];
   const block = blocks.find(([, code]) => code!.includes(text));
   assert.ok(block, `the manual has no code block with ${text}`);
   return block[1]!;

@@ -1,6 +1,6 @@
 /**
  * Removes the intended differences between Kvorum and Consul from a response. Each rule is named
- * after its row in the table "Differences from Consul" in docs/consul.md, and a test verifies that.
+ * after its row in the table "Differences from Consul" in docs/service-discovery/consul.md, and a test verifies that.
  */
 
 import type { Received } from "./consul-member.ts";

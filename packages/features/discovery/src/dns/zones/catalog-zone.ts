@@ -1,4 +1,4 @@
-/** The names below one `--dns-domain`. docs/dns.md has the table of names. */
+/** The names below one `--dns-domain`. docs/service-discovery/dns.md has the table of names. */
 
 import type { Datacenter, Instance } from "@kvorum/catalog";
 import {

@@ -1,6 +1,6 @@
 /**
  * Reproduces the problems that involve several members. The test numbers refer to the causes in
- * docs/diagnosis.md.
+ * docs/operate/diagnosis.md.
  */
 
 import assert from "node:assert/strict";

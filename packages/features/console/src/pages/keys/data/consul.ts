@@ -1,4 +1,4 @@
-/** The header line that holds the flags and the lock of a Consul key. See docs/consul.md. */
+/** The header line that holds the flags and the lock of a Consul key. See docs/service-discovery/consul.md. */
 
 export const CONSUL_PREFIX = "consul/";
 const MARKER = "\udcffkvorum-consul-kv/1 ";
