@@ -64,6 +64,6 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     releases: ["0.3.0"],
     finding: /^test failed: rates apply through every API.*kv\/txn.*429/s,
-    wrongResult: "a transaction that deleted nothing bypassed the rate limits",
+    wrongResult: "a delete that deleted nothing did not count toward writes-per-second",
   },
 ];

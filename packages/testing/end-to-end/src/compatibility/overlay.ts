@@ -58,7 +58,8 @@ export function buildOverlay({ baseline, candidate }: Comparison, root: string):
     `export { decide, runKvorum, startTestMember, startWithApi } from ${current(features)};`,
   );
   const terminal = "@kvorum/command-kit/testing";
-  override(terminal, `export { ScriptedTerminal } from ${current(terminal)};`);
+  const releasedTerminal = baseline.server.label === "0.3.0" ? "@kvorum/etcdctl/testing" : terminal;
+  override(releasedTerminal, `export { ScriptedTerminal } from ${current(terminal)};`);
   // Such a test would pass without examining the candidate.
   override(
     "@kvorum/server-core",
