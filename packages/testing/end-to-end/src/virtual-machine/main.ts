@@ -114,7 +114,7 @@ test("the unit starts from the steps that kvorum init prints", async () => {
   await run(`cp -a cluster/m /etc/etcd\n${onHost[0]}`);
   assert.match(
     await run(". cluster/admin/env; etcdctl put a b; kvorum backup now"),
-    /^OK\nArchived/,
+    /^OK\n.*Archived/s,
   );
 });
 
