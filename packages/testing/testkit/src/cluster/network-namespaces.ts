@@ -279,7 +279,7 @@ function freeSubnet(): string {
 /** Removes namespaces and links left by processes that have exited. */
 function removeLeftovers(): void {
   const isOrphan = (tag: string): boolean => {
-    const pid = Number.parseInt(tag.split("x")[0]!, 36);
+    const pid = Number.parseInt(tag.slice(0, tag.lastIndexOf("x")), 36);
     return Number.isInteger(pid) && !existsSync(`/proc/${pid}`);
   };
   for (const line of run("ip", ["netns", "list"]).split("\n")) {
