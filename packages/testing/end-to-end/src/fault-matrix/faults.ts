@@ -84,20 +84,22 @@ const FAULTS: readonly Fault[] = [
   networkFault("packet loss", (network) => network.lose(20, VICTIM), 2 * FAULT_MS),
   {
     name: "snapshot",
-    flags: ["--snapshot-count=200", "--snapshot-catchup-entries=400"],
+    flags: ["--snapshot-count=100", "--snapshot-catchup-entries=200"],
     async prepare({ admin }) {
-      for (let index = 0; index < 14; index++) await putBulk(admin, `bulk/${index}`);
+      for (let index = 0; index < 10; index++) await putBulk(admin, `bulk/${index}`);
     },
     async run({ network, victim, admin }) {
       const logStart = victim.output.length;
-      network.cut([VICTIM], OTHERS);
-      // The peer streams time out, so that the entries in their buffers are lost.
-      await pause(5500);
-      await Promise.allSettled(Array.from({ length: 800 }, () => admin.put("filler", "")));
-      await pause(500);
-      network.heal();
+      network.refuse(VICTIM);
       network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
-      await pause(FAULT_MS / 2);
+      const elapsed = pause(FAULT_MS);
+      await pause(2500);
+      await Promise.all([
+        pause(2000),
+        Promise.allSettled(Array.from({ length: 400 }, () => admin.put("filler", ""))),
+      ]);
+      network.accept(VICTIM);
+      await elapsed;
       network.heal();
       await until(() => victim.output.includes("applied snapshot", logStart), {
         what: "a snapshot",

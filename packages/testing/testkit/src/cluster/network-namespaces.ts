@@ -140,6 +140,19 @@ export class NamespaceNetwork {
     }
   }
 
+  /** Resets the connections between `member` and its peers, so that their buffered data is lost. */
+  refuse(member: number): void {
+    const peers = `ip saddr != ${this.harnessAddress}`;
+    this.#replaceRules(member, "input", [
+      `iif eth0 ${peers} meta l4proto tcp reject with tcp reset`,
+    ]);
+  }
+
+  /** Ends `refuse`, and keeps the other faults. */
+  accept(member: number): void {
+    this.#applyFilters(member);
+  }
+
   /** Limits the bandwidth of each link to and from `member`. It needs `tc`. */
   throttle(member: number, bytesPerSecond: number): void {
     for (let from = 0; from < this.membersCount; from++) {
