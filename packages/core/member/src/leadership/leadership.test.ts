@@ -50,6 +50,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     node: node as unknown as RawNode,
     loop: {
       run: (change) => change(),
+      confirmLeader() {},
       isVoting: false,
       get leaderId() {
         return site.leaderId;

@@ -37,7 +37,7 @@ const PROBE_TICKS = 3;
 export interface LeadershipOptions {
   readonly id: bigint;
   readonly node: RawNode;
-  readonly loop: Pick<EffectLoop, "run" | "leaderId" | "isVoting">;
+  readonly loop: Pick<EffectLoop, "run" | "confirmLeader" | "leaderId" | "isVoting">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
   readonly readIndexes: Pick<
     ReadIndexes,
@@ -260,6 +260,7 @@ export class Leadership implements Leading {
     const { links, loop, node, readIndexes, settings } = this.#options;
     const isLate = sinceMs > 2 * settings.heartbeatIntervalMs;
     if (this.#isLeader && isLate) this.#onLateHeartbeat(sinceMs);
+    if (sinceMs > settings.electionTimeoutMs && !this.#isOnlyVoter) loop.confirmLeader();
     if (node.term > this.#elected.term && links.hasQuorumSince(nowMs))
       this.#pause.observeTerm(node.term, node.status().hardState.vote !== 0n);
     loop.run(() => {

@@ -297,6 +297,19 @@ export class EffectLoop {
     this.#readIndexes.redirect(isSelected);
   }
 
+  /**
+   * Holds proposals for one read index round. Call after a pause of this process, during which the
+   * leader may have been replaced and clients may have left.
+   */
+  confirmLeader(): void {
+    const { contact } = this.#queue;
+    contact.isUnconfirmed = true;
+    const release = (): void => {
+      contact.isUnconfirmed = false;
+    };
+    this.#readIndexes.add(release, this.#clock.monotonicMs(), false);
+  }
+
   /** Retries queued proposals, for example because a leadership transfer may have been aborted. */
   retryProposals(): void {
     if (!this.#queue.isEmpty) this.schedule();

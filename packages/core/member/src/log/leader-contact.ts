@@ -11,6 +11,8 @@ import type { RawNode } from "@kvorum/raft";
 import { MAX_MISSED_HEARTBEATS } from "../common/limits.ts";
 
 export class LeaderContact {
+  /** True from a pause of this process until a quorum has confirmed the leader. */
+  isUnconfirmed = false;
   readonly #node: Pick<RawNode, "lead" | "leadSilenceTicks">;
   /** ID of the leader if a delivery to it failed and it has sent nothing since. Otherwise 0. */
   #lostId = 0n;
@@ -19,10 +21,10 @@ export class LeaderContact {
     this.#node = node;
   }
 
-  /** Whether the leader appears reachable. Always true on the leader itself. */
+  /** Whether the leader appears reachable. A leader can reach itself. */
   get isReachable(): boolean {
     const { lead, leadSilenceTicks } = this.#node;
-    return leadSilenceTicks < MAX_MISSED_HEARTBEATS && this.#lostId !== lead;
+    return !this.isUnconfirmed && leadSilenceTicks < MAX_MISSED_HEARTBEATS && this.#lostId !== lead;
   }
 
   /** Records a failed delivery to member `id`. */

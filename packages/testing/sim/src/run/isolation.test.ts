@@ -149,6 +149,20 @@ test("a member that receives heartbeats again redirects until it also reaches th
   assert.equal(write.error, REDIRECTED);
 });
 
+test("a leader that was frozen and replaced does not lose the writes that it finds waiting", async () => {
+  const { victim, isolate, heal, put, run } = await setUp("leader");
+  isolate();
+  victim.life!.process.pause();
+  await run(5000);
+  const write = put(victim);
+  await run(1000);
+  victim.life!.process.resume();
+  await run(200);
+  heal();
+  await run(2000);
+  assert.equal(pb.decodePutResponse(write.response).header?.revision, 2, write.error);
+});
+
 test("--redirect-when-isolated=false lets calls and watches wait", async () => {
   const { victim, isolate, call, watch, run } = await setUp("follower", {
     redirectWhenIsolated: false,
