@@ -84,7 +84,7 @@ const FAULTS: readonly Fault[] = [
   networkFault("packet loss", (network) => network.lose(20, VICTIM), 2 * FAULT_MS),
   {
     name: "snapshot",
-    flags: ["--snapshot-count=100", "--snapshot-catchup-entries=200"],
+    flags: ["--snapshot-count=40", "--snapshot-catchup-entries=100"],
     async prepare({ admin }) {
       for (let index = 0; index < 10; index++) await putBulk(admin, `bulk/${index}`);
     },
@@ -96,7 +96,7 @@ const FAULTS: readonly Fault[] = [
       await pause(2500);
       await Promise.all([
         pause(2000),
-        Promise.allSettled(Array.from({ length: 400 }, () => admin.put("filler", ""))),
+        Promise.allSettled(Array.from({ length: 140 }, () => admin.put("filler", ""))),
       ]);
       network.accept(VICTIM);
       await elapsed;
