@@ -324,5 +324,7 @@ export class LeaseForwarding implements Leases {
   /** Fails waiting callers with Stopped. */
   stop(): void {
     this.#forwarding.stop();
+    this.#immediate.stop();
+    this.#afterApply.stop();
   }
 }

@@ -38,6 +38,7 @@ export class RenewalBatcher {
   /** The batches that were sent and have no result yet, oldest first. */
   readonly #unsettled = new Set<Batch>();
   #hedgeTimer: TimerHandle | null = null;
+  #isStopped = false;
 
   constructor(options: RenewalBatcherOptions) {
     this.#options = options;
@@ -52,6 +53,12 @@ export class RenewalBatcher {
     });
   }
 
+  /** Stops sending additional batches. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#hedgeTimer?.cancel();
+  }
+
   #flush(): void {
     const { isForwarded, timers } = this.#options;
     const limit = isForwarded() ? MAX_FORWARDED_BATCHES : Infinity;
@@ -62,7 +69,7 @@ export class RenewalBatcher {
     if (oldest === undefined) {
       this.#hedgeTimer?.cancel();
       this.#hedgeTimer = null;
-    } else if (isForwarded()) {
+    } else if (isForwarded() && !this.#isStopped) {
       this.#hedgeTimer ??= timers.after(HEDGE_INTERVAL_MS, () => {
         this.#hedgeTimer = null;
         if (this.#unsettled.has(oldest)) this.#hedge();
