@@ -160,6 +160,7 @@ export class MemberIncarnation implements ServingIncarnation {
             receiver,
             discovered: (id, url) => this.transport!.addRemote(id, [url]),
             services: () => peerServices(this.member!),
+            serverVersion: settings.serverVersion,
             startedMs: network.scheduler.nowMs,
           };
           return this.transport;

@@ -45,6 +45,7 @@ export interface Station {
   /** Records a sender's URL, so that the member can respond to peers that it does not know yet. */
   readonly discovered: (id: bigint, url: string) => void;
   readonly services: () => PeerServices;
+  readonly serverVersion: string;
   readonly startedMs: number;
 }
 
