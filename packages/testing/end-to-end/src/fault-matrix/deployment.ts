@@ -61,7 +61,7 @@ export async function deploy(
 
   const tickTimes: number[] = [];
   const tick = () => admin.put(TICK_KEY, "").then(() => tickTimes.push(performance.now()));
-  const ticker = setInterval(() => Promise.allSettled([tick()]), TICK_INTERVAL_MS);
+  const ticker = setInterval(() => void Promise.allSettled([tick()]), TICK_INTERVAL_MS);
   defer(() => clearInterval(ticker));
 
   const urls = cluster.members.map(({ clientUrl }) => clientUrl);

@@ -64,7 +64,7 @@ export function gatewayClient(url: string, retryUrl: string, token: string): Mat
       lease = ID;
       // Failed renewals show as an expired lease.
       const timer = setInterval(
-        () => Promise.allSettled([call("lease/keepalive", { ID })]),
+        () => void Promise.allSettled([call("lease/keepalive", { ID })]),
         (1000 * TTL) / 3,
       ).unref();
       closing.signal.addEventListener("abort", () => clearInterval(timer));

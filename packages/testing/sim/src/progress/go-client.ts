@@ -4,7 +4,7 @@
  */
 
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
-import { type ClientConnection, type ClientStream } from "../cluster/calls.ts";
+import type { ClientConnection, ClientStream } from "../cluster/calls.ts";
 import { WATCH_PATH } from "../cluster/rpc.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 
