@@ -59,12 +59,15 @@ export function generateFiles(results: Results): Map<string, string> {
     cores: coresEstimate(rows),
   });
   const inReadme = all.filter((one) => one.isInReadme);
+  const versions = `Measured at commit ${results.commit} on Node.js ${results.node}, with Go etcd ${results.etcd}.`;
   return new Map([
     [RESULTS, formatResults(results)],
     [PAGE, page],
     [
       "README.md",
-      fillRegions("README.md", read("README.md"), { benchmarks: summary(inReadme, rows) }),
+      fillRegions("README.md", read("README.md"), {
+        benchmarks: `${summary(inReadme, rows)}\n\n${versions}`,
+      }),
     ],
     ["docs/reference/benchmark-results.md", allResults(results)],
     ["docs/images/benchmark-throughput.svg", chart("throughput", "Throughput", "Higher")],
