@@ -1,4 +1,4 @@
-# docs/operate/clustering.md describes scaling, lost volumes and upgrades.
+# docs/operate/helm.md describes scaling, lost volumes and upgrades.
 
 image:
   repository: kvorum
@@ -78,7 +78,7 @@ backup:
     sse: ""
     sseKmsKeyId: ""
 
-# Creates the cluster from an archive. It applies only to a new installation without data. See docs/operate/backup.md.
+# Creates the cluster from an archive. It applies only to a new installation without data. See docs/operate/helm.md.
 restore:
   enabled: false
   # Default: the archive of the backup section. backup.s3 applies in either case.
@@ -96,7 +96,7 @@ restore:
 # A member with corrupt data replaces itself. Its volume needs space for a second copy of the data.
 joinAfterDamage: false
 
-# Recovers a cluster that has lost its quorum from one survivor. See docs/operate/disaster-recovery.md.
+# Recovers a cluster that has lost its quorum from one survivor. See docs/operate/helm.md.
 recover:
   # The survivor's member ID. It takes a new ID, so the value has no effect afterwards.
   memberId: ""

@@ -60,7 +60,7 @@ export function libraryPage() {
 
 ${NOTICE}
 
-[library.md](../develop/library.md) introduces the library, and [library-reference.md](../develop/library-examples.md) has an example of
+[The guide](../develop/library.md) introduces the library, and [Library examples](../develop/library-examples.md) has an example of
 each call.
 
 ${sections.join("\n")}`;

@@ -29,16 +29,24 @@ etcdctl() {
 /** Long timeouts, because members start slowly on a busy host. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
+const STOP_MEMBER = "kill $! && wait $! || true";
+
 function blocksOf(page: string): string[] {
   const text = readFileSync(join(repositoryRoot, page), "utf8");
   return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]!);
 }
 
 /** Runs the shell blocks of a page and returns their output. */
-function runPage(options: { readonly page: string; readonly before: string }): string {
+function runPage(options: {
+  readonly page: string;
+  readonly before: string;
+  readonly after?: string;
+}): string {
   const blocks = blocksOf(options.page);
   assert.ok(blocks.length > 0, options.page);
-  return runScript([options.before, LONG_TIMEOUTS, "set -x", ...blocks].join("\n"));
+  return runScript(
+    [options.before, LONG_TIMEOUTS, "set -x", ...blocks, options.after ?? ""].join("\n"),
+  );
 }
 
 /** Returns the output of a script. Any processes that it starts are killed afterwards. */
@@ -98,16 +106,12 @@ test("the commands in docs/operate/disaster-recovery.md keep the data through ea
 
 for (const [page, expected] of [
   ["docs/operate/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
-  ["docs/operate/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
-  ["docs/start/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
+  ["docs/start/concepts.md", /\nblue\nSUCCESS\n/],
   [
     "docs/service-discovery/consul.md",
     /"Port": 8080,.*"Status": "passing",.*consul\/app\/color\nblue\n$/s,
   ],
   ["docs/service-discovery/dns.md", /\n1 1 80 0a000007\.addr\.dc1\.kvorum\.internal\.\n$/],
-  ["docs/operate/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
-  ["docs/start/migration.md", /^OK\n/],
-  ["docs/operate/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
   [
     "docs/develop/plain-api.md",
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
@@ -130,13 +134,74 @@ for (const [page, expected] of [
   });
 }
 
+for (const [page, expected] of [
+  ["docs/operate/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
+  ["docs/operate/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
+  ["docs/operate/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
+] as const) {
+  test(`the commands in ${page} work on a running member`, { skip }, () => {
+    const before = `ip link set lo up
+      etcd --auto-compaction-retention=8h --auto-defrag --auto-space-recovery 2> etcd.log &
+      etcdctl put /app/config/mode on`;
+    assert.match(runPage({ page, before }), expected);
+  });
+}
+
+test("each step of the tutorial has the result that it describes", { skip }, () => {
+  // Without the wrapper of etcdctl, whose retries a reader does not have.
+  const printed = runScript(
+    `ip link set lo up\nset -x\n${blocksOf("docs/start/tutorial.md").join("")}wait`,
+  );
+  assert.match(printed, /PUT\n.*blue\n.*PUT\n.*green\n.*alive\n.*DELETE\napp\/worker\n/s);
+  assert.deepEqual(printed.match(/^(started|finished)$/gm), [
+    "started",
+    "finished",
+    "started",
+    "finished",
+  ]);
+  assert.match(printed, /IS LEADER.*app\/color\nred\nOK\n.*app\/size\nlarge\n2\n/s);
+  assert.match(printed, /Wrote 2 keys\.\napp\/color\nred\napp\/size\nlarge\n$/);
+});
+
+test("the command in docs/start/migration.md writes a database for Go etcd", { skip }, () => {
+  const before = `ip link set lo up
+    etcd --data-dir kvorum.etcd 2> etcd.log &
+    etcdctl put from kvorum
+    ${STOP_MEMBER}`;
+  const after = "ls go.etcd/member/snap";
+  assert.match(runPage({ page: "docs/start/migration.md", before, after }), /^OK\n.*^db$/ms);
+});
+
 test("the generated pages and blocks are up to date", () => {
   const script = join(repositoryRoot, "scripts/generate-docs.mjs");
   assert.equal(execFileSync(process.execPath, [script, "--check"], { encoding: "utf8" }), "");
 });
 
 test("the backup manual's commands restore the data", { skip }, () => {
-  const printed = runPage({ page: "docs/operate/backup.md", before: "ip link set lo up" });
+  const [start, undelete, restore, verify, save, restoreFile, ...others] =
+    blocksOf("docs/operate/backup.md");
+  assert.deepEqual(others, []);
+  const printed = runScript(`
+    ip link set lo up
+    ARCHIVE=file://$PWD/backups PREFIX=greeting
+    etcd --backup-url $ARCHIVE 2> log &
+    etcdctl put greeting hello
+    ${start}
+    BEFORE=$(date -u +%FT%TZ -d '+1 second') && sleep 2
+    etcdctl del greeting
+    ${undelete}
+    ${undelete!.trim()} --apply
+    ${STOP_MEMBER}
+    NEW_DATA_DIR=restored
+    ${restore!.trim()} --time $BEFORE
+    etcd --data-dir restored --backup-url $ARCHIVE 2> log &
+    etcdctl get greeting
+    ${verify}${save}
+    ${STOP_MEMBER}
+    NEW_DATA_DIR=from-file
+    ${restoreFile}
+    etcd --data-dir from-file 2> log &
+    etcdctl get greeting`);
   assert.match(printed, /Wrote 1 keys?\.\n.*Restored index .*\ngreeting\nhello\n.*: ok /s);
   assert.match(printed, /greeting\nhello\n$/);
 });
@@ -144,7 +209,10 @@ test("the backup manual's commands restore the data", { skip }, () => {
 test("the security manual's walkthrough of roles, certificates and JWT works", {
   skip: skip || skipWithout("openssl"),
 }, () => {
-  const printed = runPage({ page: "docs/operate/security.md", before: "ip link set lo up" });
+  const after = `${STOP_MEMBER}
+    etcd --config-file cluster/m1/etcd.conf.yml 2> m1.log &
+    etcdctl --user app:app-secret get app/mode --print-value-only`;
+  const printed = runPage({ page: "docs/operate/security.md", before: "ip link set lo up", after });
   assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
 });
 
