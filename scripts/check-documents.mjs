@@ -3,7 +3,10 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { headingAnchor } from "./docs/markdown.mjs";
 import { root, workspaces } from "./workspaces.mjs";
+
+const MANUAL_PAGE = /^(README|docs\/(?!spec\/|decisions\/|reference\/commands\/).+)\.md$/;
 
 function documents() {
   const manuals = readdirSync(join(root, "docs"), { recursive: true })
@@ -62,12 +65,7 @@ function namesFor(document, paths) {
 /** Returns the anchors of a document's headings, as GitHub derives them. */
 function anchorsOf(file) {
   const prose = readFileSync(file, "utf8").replace(/^```.*?^```/gms, "");
-  return [...prose.matchAll(/^#+ (.*)/gm)].map(([, title]) =>
-    title
-      .toLowerCase()
-      .replace(/[^\w -]/g, "")
-      .replaceAll(" ", "-"),
-  );
+  return [...prose.matchAll(/^#+ (.*)/gm)].map(([, title]) => headingAnchor(title));
 }
 
 /** Returns the concatenated contents of the files whose paths match. */
@@ -103,12 +101,7 @@ export function checkDocuments(report) {
     const known = namesFor(file, paths);
     const text = readFileSync(file, "utf8");
     if (/\n\n\|.*\n(?!\|[ :-]*-)/.test(text)) report(file, "a blank line splits a table");
-    if (
-      /^(README|docs\/(?!spec\/|decisions\/|reference\/commands\/).+)\.md$/.test(
-        relative(root, file),
-      )
-    )
-      checkCommands(file, text, code, report);
+    if (MANUAL_PAGE.test(relative(root, file))) checkCommands(file, text, code, report);
     for (const [, target, anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
       if (/^[a-z]+:/.test(target)) continue;
       const path = target === "" ? file : join(dirname(file), target);

@@ -44,13 +44,13 @@ export function unsetExtraCaCertificates() {
   delete process.env.NODE_EXTRA_CA_CERTS;
 }
 
-/** Installs the dependencies in the lockfile, unless they are up to date. */
-export function install() {
-  const lock = join(root, "package-lock.json");
-  const installed = join(root, "node_modules", ".package-lock.json");
+/** Installs the dependencies in a directory's lockfile, unless they are up to date. */
+export function install(directory = root) {
+  const lock = join(directory, "package-lock.json");
+  const installed = join(directory, "node_modules", ".package-lock.json");
   if (existsSync(installed) && statSync(installed).mtimeMs >= statSync(lock).mtimeMs) return;
   console.error("kvorum: installing packages; this takes about a minute, once");
-  run("npm", ["ci", "--no-audit", "--no-fund"]);
+  run("npm", ["ci", "--no-audit", "--no-fund"], { cwd: directory });
 }
 
 /**

@@ -23,3 +23,11 @@ export function blocks(...parts) {
   const present = parts.map((part) => part.trimEnd()).filter((part) => part !== "");
   return `${present.join("\n\n")}\n`;
 }
+
+/** Returns the anchor of a heading, as GitHub derives it. */
+export function headingAnchor(title) {
+  return title
+    .toLowerCase()
+    .replace(/[^\w -]/g, "")
+    .replaceAll(" ", "-");
+}
