@@ -31,8 +31,9 @@ const paths = new Set(["README.md"]);
 /** Returns the page for a path, and adds the targets of its links to `paths`. */
 function pageOf(path) {
   const isDirectory = fs.statSync(join(root, path)).isDirectory();
+  const language = extname(path).slice(1).replace("mjs", "js");
   if (!isDirectory && !path.endsWith(".md"))
-    return `# ${path}\n\n${FENCE}${extname(path).slice(1)}\n${read(path)}${FENCE}\n`;
+    return `# ${path}\n\n${FENCE}${language}\n${read(path)}${FENCE}\n`;
   const text = isDirectory ? listing(path) : read(path);
   return text.replace(/^<!--.*-->$/gm, "").replace(RELATIVE_LINK, (link) => {
     const target = join(dirname(path), link);
