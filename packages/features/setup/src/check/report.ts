@@ -20,13 +20,17 @@ export interface CheckedCertificate {
 
 const VERIFICATION_ERRORS = [CertificateError, TlsInputError, IdentityRejected, TlsRejected];
 
+export function namesOf(certificate: Certificate): string[] {
+  const { dnsNames, ipAddresses } = certificate.extensions.alternativeNames;
+  return [...dnsNames, ...ipAddresses.map(formatIp)];
+}
+
 export class Report {
   readonly certificates: CheckedCertificate[] = [];
   readonly findings: Finding[] = [];
 
   list(flag: string, file: string, certificate: Certificate): void {
-    const { dnsNames, ipAddresses } = certificate.extensions.alternativeNames;
-    const names = [...dnsNames, ...ipAddresses.map(formatIp)];
+    const names = namesOf(certificate);
     this.certificates.push({ flag, file, expires: expiryDate(certificate), names });
   }
 

@@ -16,6 +16,7 @@ test("check names each mistake in a configuration file", async () => {
     ["a/ca.crt", "a/missing.crt", 2, /--trusted-ca-file is unusable: .*no such file/],
     [/a\/server\./g, "admin/root.", 2, /root.crt is not valid for serverAuth/],
     [/(advertise-peer.*)127.0.0.1/, "$1db9", 2, /name db9.*\n.*cert issue NAME --peer --san db9/],
+    [/(advertise-client.*)127.0.0.1/, "$1db9", 2, /--san '?db9,localhost,127.0.0.1,::1/],
     ["name:", "peer-cert-allowed-cn: etcd\nname:", 1, /these allowed names reject/],
     ["name:", "client-crl-file: /missing\nname:", 2, /makes client connections fail/],
     [/ {2}(cert|key)-file.*\n/g, "", 2, /does not start: cannot listen on TLS/],

@@ -28,7 +28,7 @@ import {
 import { Logger } from "@kvorum/telemetry";
 import { parseChain, readCertificates } from "../files/pem-files.ts";
 import { DAY_MS, expiryDate } from "../x509/validity.ts";
-import { Report } from "./report.ts";
+import { namesOf, Report } from "./report.ts";
 
 /** The same notice as `kvorum doctor` gives. */
 const EXPIRY_WARNING_MS = 30 * DAY_MS;
@@ -177,7 +177,7 @@ class SideCheck {
       await this.#report.attempt(() => checkHost(leaf, host), {
         severity: "error",
         problem: `${this.#side.files.certFile} lacks the advertised name ${host}`,
-        advice: this.#reissue(),
+        advice: this.#reissue(namesOf(leaf)),
       });
     }
   }
@@ -192,7 +192,7 @@ class SideCheck {
     const usage = await this.#report.attempt(verifyWith([leaf]), {
       severity: "error",
       problem: `${file} is not valid for ${role}Auth`,
-      advice: this.#reissue(),
+      advice: this.#reissue(namesOf(leaf)),
     });
     if (name === "peer") {
       await this.#report.attempt(() => checkAllowedNames(leaf, files), {
@@ -232,9 +232,10 @@ class SideCheck {
     return this.#side.name === "peer" ? `--peer-${name}` : `--${name}`;
   }
 
-  #reissue(): string {
+  /** @param currentNames - the names of the old certificate, which clients may still use. */
+  #reissue(currentNames: readonly string[] = []): string {
     const peer = this.#side.name === "peer" ? " --peer" : "";
-    const names = shellWord(this.#hosts.join() || "ADDRESS");
+    const names = shellWord([...new Set([...this.#hosts, ...currentNames])].join() || "ADDRESS");
     return `For a new certificate, run: kvorum cert issue NAME${peer} --san ${names}`;
   }
 }
