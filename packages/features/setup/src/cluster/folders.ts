@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { shellWord } from "@kvorum/base";
 import type { Folder } from "../files/file-batch.ts";
 import { certificatePem, generatePassword, keyPem } from "../files/pem-files.ts";
-import type { Ca, Identity } from "../x509/ca.ts";
+import { type Ca, type Identity, isSelfSigned } from "../x509/ca.ts";
 import { encodePkcs12 } from "../x509/pkcs12.ts";
 import type { Validity } from "../x509/validity.ts";
 import { endpointsOf, type Member } from "./inventory.ts";
@@ -39,9 +39,9 @@ export async function memberFolder(
   };
 }
 
-/** Returns `NAME.crt` and `NAME.key`. An intermediate CA follows the certificate in its file. */
+/** Returns `NAME.crt` and `NAME.key`. Intermediate CAs follow the certificate in its file. */
 export function identityFiles(name: string, { certificate, key }: Identity, issuer: Ca): Folder {
-  const chain = issuer.isRoot ? [certificate] : [certificate, issuer.certificate];
+  const chain = [certificate, ...issuer.chain.filter((ca) => !isSelfSigned(ca))];
   return { [`${name}.crt`]: certificatePem(...chain), [`${name}.key`]: keyPem(key) };
 }
 
@@ -76,7 +76,7 @@ export function clientFolder(
   ];
   return {
     ...identityFiles(name, identity, ca),
-    "ca.crt": certificatePem(ca.certificate),
+    "ca.crt": certificatePem(...ca.chain),
     env: `${env.join("\n")}\n`,
   };
 }

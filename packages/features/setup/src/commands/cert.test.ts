@@ -75,6 +75,33 @@ test("an expired CA is signed into a new file, which later commands use", async 
   assert.equal(space.read("clients/app/ca.crt"), space.read("ca/ca.renewed-1.crt"));
 });
 
+test("issue copies the chain of an intermediate CA, or warns that its root is missing", {
+  skip: skipWithout("openssl"),
+}, async () => {
+  using space = new Workspace();
+  const shell = (script: string) =>
+    execFileSync("sh", ["-ec", script], { cwd: space.outside("."), stdio: "pipe" }).toString();
+  shell(`request() { openssl req -newkey ed25519 -nodes -subj /CN=$1 -keyout $1.key $2; }
+    sign() { openssl x509 -req -CA $1.pem -CAkey $1.key -set_serial 7 -extfile ext; }
+    echo basicConstraints=CA:true > ext
+    request root -x509 > root.pem
+    request other -x509 > other.pem
+    request upper | sign root > upper.pem
+    request lower | sign upper > lower.pem
+    cat root.pem other.pem lower.pem upper.pem > bundle.pem`);
+  space.nowMs = Date.now();
+  const issue = async (name: string) => {
+    const [out, key] = [space.outside(name), space.outside("lower.key")];
+    const flags = [`--out=${out}`, `--ca-cert=${out}.pem`, `--ca-key=${key}`];
+    return (await space.run(["cert", "issue", "app", ...flags])).stderr;
+  };
+  assert.match(await issue("lower"), /Append its root CA/);
+  assert.doesNotMatch(await issue("bundle"), /Append its root CA/);
+  assert.equal(shell("cat bundle/ca.crt"), shell("cat lower.pem upper.pem root.pem"));
+  const verify = "openssl verify -CAfile root.pem -untrusted bundle/app.crt bundle/app.crt";
+  assert.equal(shell(verify), "bundle/app.crt: OK\n");
+});
+
 for (const [kind, createCa] of [
   ["an encrypted RSA key", "openssl req -x509 -newkey rsa:2048 -passout file:password $ca"],
   ["an Ed25519 key", "openssl req -x509 -newkey ed25519 -nodes $ca"],

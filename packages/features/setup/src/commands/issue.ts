@@ -10,7 +10,7 @@ import { parseAlternativeName, parseName } from "../cluster/names.ts";
 import type { StoredCa } from "../files/ca-files.ts";
 import { FileBatch, requireUnused } from "../files/file-batch.ts";
 import { generatePassword } from "../files/pem-files.ts";
-import type { CertificateRequest, Identity } from "../x509/ca.ts";
+import { type CertificateRequest, type Identity, isSelfSigned } from "../x509/ca.ts";
 import { expiryDate, validFor } from "../x509/validity.ts";
 import { caSource, checkCaValidity } from "./ca-source.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
@@ -52,6 +52,11 @@ export const run: Run = defineOfflineRun([1, 1], async (session) => {
     ...stepLines(steps),
   ]);
   if (request.commonName === "root") session.note("Warning: this certificate has full access.");
+  if (!isServer && !issuer.ca.chain.some(isSelfSigned)) {
+    session.note(
+      `Warning: ${issuer.path} is an intermediate CA. Append its root CA to ${join(path, "ca.crt")} for clients that use OpenSSL.`,
+    );
+  }
 });
 
 function requestOf(label: string, flags: FlagSet): CertificateRequest {

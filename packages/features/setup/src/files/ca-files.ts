@@ -22,10 +22,11 @@ const RENEWAL_SUFFIX = /\.renewed-\d+(?=(\.[^./]*)?$)/;
 /** Loads the CA to which the key belongs. `certFile` may be a bundle. */
 export function loadCa(certFile: string, keyFile: string, passwordFile = ""): StoredCa {
   const key = readKey(keyFile, passwordFile);
+  const bundle = readCertificates(certFile);
   const matchesIn = (path: string): StoredCa[] =>
     readCertificates(path)
       .filter(({ raw }) => new X509Certificate(raw).checkPrivateKey(key))
-      .map((certificate) => ({ ca: new Ca({ certificate, key }), path }));
+      .map((certificate) => ({ ca: new Ca({ certificate, key }, bundle), path }));
   const matches = matchesIn(certFile);
   if (matches.length === 0) throw invalidInput(`${keyFile} is not the key of ${certFile}`);
   const latest = [...matches, ...renewalsOf(certFile).flatMap(matchesIn)].reduce((a, b) =>

@@ -31,10 +31,18 @@ export interface Identity {
 export class Ca implements Identity {
   readonly certificate: Certificate;
   readonly key: KeyObject;
+  /** The CA's certificate, followed by its direct and indirect issuers in `bundle`. */
+  readonly chain: readonly Certificate[];
 
-  constructor({ certificate, key }: Identity) {
+  constructor({ certificate, key }: Identity, bundle: readonly Certificate[] = []) {
     this.certificate = certificate;
     this.key = key;
+    const chain = new Set([certificate]);
+    for (const child of chain) {
+      if (isSelfSigned(child)) continue;
+      for (const parent of bundle) if (isIssuer(parent, child)) chain.add(parent);
+    }
+    this.chain = [...chain];
   }
 
   /** Creates a root CA that can sign only leaf certificates. */
@@ -55,7 +63,7 @@ export class Ca implements Identity {
   }
 
   get isRoot(): boolean {
-    return this.hasIssued(this.certificate);
+    return isSelfSigned(this.certificate);
   }
 
   /** Checks the issuer's name and the signature, but not the validity period. */
@@ -113,7 +121,11 @@ export class Ca implements Identity {
 /** A version 1 certificate has no extensions, and is a CA if it is self-signed. */
 export function isCa(certificate: Certificate): boolean {
   const { extensions, version } = certificate;
-  return extensions.basicConstraints?.isCa ?? (version < 3 && isIssuer(certificate, certificate));
+  return extensions.basicConstraints?.isCa ?? (version < 3 && isSelfSigned(certificate));
+}
+
+export function isSelfSigned(certificate: Certificate): boolean {
+  return isIssuer(certificate, certificate);
 }
 
 interface Contents {
