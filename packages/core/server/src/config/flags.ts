@@ -100,7 +100,7 @@ const table = {
   "grpc-keepalive-interval": of("Member", "duration", 2 * HOUR_MS, "Interval between server pings on an idle connection; 0 disables them."),
   "grpc-keepalive-timeout": of("Member", "duration", 20 * SECOND_MS, "Time to wait for a ping response before closing the connection; 0 disables it."),
   "socket-reuse-port": of("Member", "boolean", false, "Set SO_REUSEPORT on listeners."),
-  "socket-reuse-address": of("Member", "boolean", false, "Set SO_REUSEADDR on listeners.", "--socket-reuse-address has no effect: SO_REUSEADDR is always set"),
+  "socket-reuse-address": of("Member", "boolean", false, "Has no effect: SO_REUSEADDR is always set.", "--socket-reuse-address has no effect: SO_REUSEADDR is always set"),
   "enable-grpc-gateway": of("Member", "boolean", true, "Serve the JSON gateway under /v3/."),
   "enable-v2": of("Member", "boolean", true, "Serve the v2 API under /v2/. If set explicitly, v3 auth does not protect v2 keys."),
   "raft-read-timeout": of("Member", "duration", 5 * SECOND_MS, "Read timeout of peer connections; at least 5s."),
