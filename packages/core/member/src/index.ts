@@ -2,6 +2,7 @@
 
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/self-removal.ts";
+export { releaseRejection } from "./cluster/version-monitor.ts";
 export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
 export type {
   IsolationState,

@@ -46,7 +46,10 @@ interface RecoveryTask extends Pick<PreparationTask, "directory" | "snapshotFile
  * @param newMemberId - an ID that the cluster has never used. A voter that was added in the lost
  *   entries cannot be marked as removed, and could otherwise become this member's leader.
  */
-export function planRecovery(survivor: Survivor, newMemberId: bigint): RecoveryIntent {
+export function planRecovery(
+  survivor: Omit<Survivor, "clusterVersion">,
+  newMemberId: bigint,
+): RecoveryIntent {
   const local = survivor.members.find(({ id }) => id === survivor.memberId);
   assert(local !== undefined, "the survivor is not in its member list");
   return {

@@ -21,6 +21,7 @@ export interface Survivor {
   readonly term: number;
   /** The stored members. Those that only unapplied entries add are included as learners. */
   readonly members: readonly Member[];
+  readonly clusterVersion: string | null;
 }
 
 type LogLocation = Pick<Parameters<typeof LockedLog.open>[0], "fileSystem" | "directory">;
@@ -41,7 +42,8 @@ export function readSurvivor(wal: LogLocation, store: Pick<BackendView, "get" | 
   // The store is ahead of the log if the disk has lost synced writes.
   const last = applied.index > logged.index ? applied : logged;
 
-  const members = new Map(readMembership(store).members.map((member) => [member.id, member]));
+  const stored = readMembership(store);
+  const members = new Map(stored.members.map((member) => [member.id, member]));
   for (const member of addedMembers(entries.filter(({ Index }) => Index > applied.index))) {
     if (!members.has(member.id)) members.set(member.id, { ...member, isLearner: true });
   }
@@ -53,6 +55,7 @@ export function readSurvivor(wal: LogLocation, store: Pick<BackendView, "get" | 
     committedIndex: Math.max(hardState?.commit ?? 0, applied.index),
     term: Math.max(hardState?.term ?? 0, last.term),
     members: [...members.values()],
+    clusterVersion: stored.clusterVersion,
   };
 }
 

@@ -3,7 +3,11 @@ import { test } from "node:test";
 import { objectionTo, type PeerState } from "./objection.ts";
 
 /** Members 1 to 3 are voters, and 4 and 5 are learners. Peers are unreachable by default. */
-function objection(memberId: bigint, states: Record<string, Partial<PeerState>>) {
+function objection(
+  memberId: bigint,
+  states: Record<string, Partial<PeerState>>,
+  clusterVersion: string | null = null,
+) {
   const members = [1n, 2n, 3n, 4n, 5n].map((id) => ({
     id,
     name: `m${id}`,
@@ -24,7 +28,7 @@ function objection(memberId: bigint, states: Record<string, Partial<PeerState>>)
       }),
     );
   return objectionTo(
-    { clusterId: 9n, memberId, members, last, term: 3, committedIndex: 48 },
+    { clusterId: 9n, memberId, members, last, term: 3, committedIndex: 48, clusterVersion },
     peers,
   );
 }
@@ -39,6 +43,11 @@ test("a recovery needs the loss of a majority of the voters", () => {
   assert.match(objection(4n, { m5: { state: "has a quorum" } })!, /m5 confirms a quorum/);
   assert.match(objection(4n, { m1: { state: "unknown" } })!, /m1 may be running/);
   assert.match(objection(6n, {})!, /was removed/);
+});
+
+test("a cluster version that startup would reject prevents a recovery", () => {
+  assert.deepEqual([objection(1n, {}, "3.5.0"), objection(1n, {}, "3.7.0")], [null, null]);
+  assert.match(objection(1n, {}, "3.8.0")!, /cluster version is 3\.8\.0/);
 });
 
 test("a running member that does not report its log must be stopped and compared first", () => {

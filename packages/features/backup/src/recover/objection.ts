@@ -1,6 +1,6 @@
 /** Decides whether a cluster may be recovered from a survivor, given the state of its peers. */
 
-import type { Survivor } from "@kvorum/member";
+import { releaseRejection, SERVER_VERSION, type Survivor } from "@kvorum/member";
 
 /** The last entry of a log. */
 export type LogEnd = Survivor["last"];
@@ -26,6 +26,10 @@ export const EXAMINE_ON_HOST = "stop it and run 'kvorum recover --data-dir DIREC
 
 /** Returns why the recovery must not proceed, or null if it may. */
 export function objectionTo(survivor: Survivor, peers: readonly PeerState[]): string | null {
+  const { clusterVersion } = survivor;
+  if (releaseRejection({ ownServer: SERVER_VERSION, clusterVersion }) !== null) {
+    return `the cluster version is ${clusterVersion}, but this release implements etcd ${SERVER_VERSION} and cannot start on this data; recover with the release that the member ran`;
+  }
   const local = survivor.members.find(({ id }) => id === survivor.memberId);
   if (local === undefined) {
     return "this member was removed from its cluster, or has never caught up; use another survivor or a backup";
