@@ -20,7 +20,7 @@ import {
   shape,
   state,
 } from "../testing/wal-fixture.ts";
-import { readWalSnapshots, LockedLog } from "./locked-log.ts";
+import { LockedLog, readWalSnapshots } from "./locked-log.ts";
 import type { Repair } from "./repair.ts";
 import { listSegments } from "./segment-name.ts";
 import { Wal } from "./wal.ts";
@@ -31,7 +31,8 @@ test("a corrupt segment is rejected if it is needed, and only reported if it is 
   const needed = records(disk.fileSystem()).findLast(({ type }) => type === 5)!.file;
   disk.damage(`${directory}/${firstSegment}`, { offset: 400, mask: 1 });
   const at = { fileSystem: disk.fileSystem(), directory };
-  const isFirst = (error: unknown) => error instanceof CorruptionError && error.file.endsWith(firstSegment);
+  const isFirst = (error: unknown) =>
+    error instanceof CorruptionError && error.file.endsWith(firstSegment);
   assert.throws(() => open(disk), isFirst);
 
   const reported: unknown[] = [];
