@@ -47,9 +47,9 @@ envFrom:
   {{- end }}
 env:
   {{- $overrides := .Values.environment | default dict }}
-  {{- if hasKey $overrides "ETCD_NAME" }}{{ fail "environment.ETCD_NAME cannot be set: a member has the name of its pod" }}{{ end }}
   {{- range include "kvorum.chartVariables" . | fromYamlArray }}
-  {{- if not (hasKey $overrides .name) }}
+  {{- /* The URLs need the name of the pod, even if an override then renames the member. */}}
+  {{- if or (eq .name "ETCD_NAME") (not (hasKey $overrides .name)) }}
   - {{ toYaml . | indent 4 | trim }}
   {{- end }}
   {{- end }}

@@ -86,7 +86,10 @@ test("the chart passes values as they were typed, and each variable once", { ski
   }
   assert.match(JSON.stringify(set), /"image":"kvorum:20261228".*"secretName":"123"/);
   assert.throws(() => renderChart(CHART, { environment: { A: 2 ** 60 } }), /put it in quotes/);
-  assert.throws(() => renderChart(CHART, { environment: { ETCD_NAME: "a" } }), /name of its pod/);
+  assert.match(
+    JSON.stringify(renderChart(CHART, { environment: { ETCD_NAME: "a" } })),
+    /"fieldPath":"metadata.name".*"name":"ETCD_NAME","value":"a"/,
+  );
 });
 
 test("the chart rejects unknown values and an incomplete restore", { skip }, () => {
