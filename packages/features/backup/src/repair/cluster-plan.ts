@@ -20,7 +20,7 @@ export function clusterPlan(
 ): Refusal | null {
   const urls = members.list.flatMap((member) => (member === local ? [] : member.clientUrls));
   const endpoints = shellWord(urls.join() || "CLIENT_URL");
-  const rejoin = `Move this member's data and WAL away, and start it with: --join ${endpoints}`;
+  const rejoin = `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`;
   const voters = peers.filter(({ isLearner }) => !isLearner);
   const isRunning = ({ state }: PeerState): boolean => state === "running";
   const hasMajority =
