@@ -280,27 +280,29 @@ test("a reader process that was killed does not make the store grow", async () =
 test("LmdbBackend detects a record stored under the wrong key or in the wrong bucket", async () => {
   const { LmdbEngine } = await import("./lmdb-engine.ts");
   const { Batch } = await import("./batch.ts");
-  const directory = freshDirectory();
-  let backend = open(directory);
-  backend.put("members", new Uint8Array([1]), new Uint8Array([5, 6]));
-  await backend.close();
-  const engine = new LmdbEngine({ path: join(directory, LMDB_FILE) });
-  const stored = engine.get("members", new Uint8Array([1]), null)!.slice();
-  const batch = new Batch();
-  batch.put("members", new Uint8Array([2]), stored);
-  batch.put("auth", new Uint8Array([1]), stored);
-  batch.put("auth", new Uint8Array([3]), new Uint8Array([1, 2]));
-  await engine.write(batch);
-  await engine.close();
-  backend = open(directory);
-  assert.deepEqual(
-    Uint8Array.from(backend.get("members", new Uint8Array([1]))!),
-    new Uint8Array([5, 6]),
-  );
-  assert.throws(() => backend.get("members", new Uint8Array([2])), CorruptionError);
-  assert.throws(() => backend.get("auth", new Uint8Array([1])), CorruptionError);
-  assert.throws(() => backend.get("auth", new Uint8Array([3])), CorruptionError);
-  await backend.close();
+  for (const [bucket, key, value] of [
+    ["members", 2],
+    ["auth", 1],
+    ["auth", 3, Uint8Array.of(1, 2)],
+  ] as const) {
+    const directory = freshDirectory();
+    const backend = open(directory);
+    backend.put("members", Uint8Array.of(1), Uint8Array.of(5, 6));
+    await backend.close();
+    const engine = new LmdbEngine({ path: join(directory, LMDB_FILE) });
+    const batch = new Batch();
+    batch.put(
+      bucket,
+      Uint8Array.of(key),
+      value ?? engine.get("members", Uint8Array.of(1), null)!.slice(),
+    );
+    await engine.write(batch);
+    await engine.close();
+    assert.throws(() => open(directory), {
+      name: "CorruptionError",
+      message: new RegExp(`bucket ${bucket}, key 0x0${key}`),
+    });
+  }
 });
 
 test("LmdbBackend grows beyond its initial map size", async () => {
