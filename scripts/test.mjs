@@ -39,9 +39,12 @@ if (all.length === 0) {
   process.exit(0);
 }
 
-const integration = all.filter(isIntegrationTest);
+// Files that the caller runs separately, on another runtime.
+const deferred =
+  process.env.KVORUM_DEFERRED_TESTS?.split(" ").map((file) => join(root, file)) ?? [];
+const integration = all.filter((file) => isIntegrationTest(file) && !deferred.includes(file));
 const background = BACKGROUND.map(testFile).filter((file) => integration.includes(file));
-const unit = all.filter((file) => !integration.includes(file));
+const unit = all.filter((file) => !isIntegrationTest(file));
 
 // Unit tests need neither the bundles nor the type declarations.
 const bundles = runsChecks || integration.length > 0;

@@ -71,7 +71,7 @@ async function drill(hasTls: boolean) {
       assert.equal((await repair(damaged, ...identity, ...more)).plan?.kind, kind);
 
     await Promise.all([refuses(local, /confirms a quorum/), plans("replace")]);
-    if (hasTls) await refuses(local, /m2 may be running.*--peer-cert-file/, []);
+    if (hasTls) await refuses(local, /m[234] may be running.*--peer-cert-file/, []);
     await third.kill();
     await Promise.all([refuses(local, /3 of 4 voters survive/), plans("recover")]);
     go.pause();

@@ -20,7 +20,7 @@ test("every npm script reaches npm ci in a checkout without node_modules", (t) =
   t.after(() => directory.remove());
   const clone = directory.path;
   const filter = (path: string) => !["node_modules", "dist"].includes(basename(path));
-  for (const name of ["bin", "packages", "scripts", "package.json", "package-lock.json"]) {
+  for (const name of ["bin", "packages", "scripts", "site", "package.json", "package-lock.json"]) {
     cpSync(join(repositoryRoot, name), join(clone, name), { recursive: true, filter });
   }
   mkdirSync(join(clone, "tools"));
