@@ -126,7 +126,8 @@ export function* groupOrderFindings(table) {
  * no folder may import a top-level file.
  */
 export const folderLayers = {
-  "core/member": "common disk log snapshots peers leadership background reads leases cluster",
+  "core/member":
+    "common disk log snapshots peers leadership background reads leases cluster wiring",
   "core/server": `process config memory metrics auth tls cluster listeners services http gateway v2
     member extensions command`,
 };

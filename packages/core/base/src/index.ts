@@ -47,6 +47,7 @@ export { SeededRandom } from "./seeded-random.ts";
 export { SequenceMap } from "./sequence-map.ts";
 export { shellWord } from "./shell-word.ts";
 export { formatSize, parseSize } from "./size-text.ts";
+export { StopStack } from "./stop-stack.ts";
 export { decodeTextFile, LineReader } from "./text-file.ts";
 export { setSuspendAwareTimeout, unboundedTimers } from "./timers.ts";
 export { withoutUrlPasswords } from "./url-passwords.ts";

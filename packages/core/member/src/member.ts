@@ -8,7 +8,6 @@
  * more is acknowledged.
  */
 
-import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
 import type { LoopHolds } from "@kvorum/telemetry";
@@ -208,19 +207,15 @@ export class Member {
    * after a failure.
    */
   async stop(): Promise<void> {
-    const { backlog, failure, files, jobs, leadership, loop, transport, background } = this.#parts;
-    this.#stopTimers();
+    const { backlog, leadership, loop, notices, stops } = this.#parts;
+    stops.tasks.run();
     backlog.end(leadership);
-    jobs.close();
     await this.largeReads.close();
     await loop.settle();
     loop.stop();
-    this.#parts.notices.flush();
-    this.#failWaiting();
-    background.stopCommits();
-    await transport.stop();
-    await files.ended();
-    await this.disk.close({ isClean: !failure.hasOccurred });
+    notices.flush();
+    stops.afterLoop.run();
+    await stops.resources.runAsync();
   }
 
   /** Fails the selected reads, and the selected proposals that Raft has not seen, with Redirected. */
@@ -238,43 +233,12 @@ export class Member {
    * acknowledged.
    */
   #halt(): void {
-    const { jobs, loop, background } = this.#parts;
+    const { loop, stops } = this.#parts;
     loop.stop();
     // The batch may hold a partially applied entry; the log has the complete entry.
     this.disk.backend.discardBatch();
-    this.#stopTimers();
-    background.stopCommits();
-    jobs.close();
-    this.#failWaiting();
-  }
-
-  #failWaiting(): void {
-    const { membership, readIndexes, waiters } = this.#parts;
-    const error = new RequestError("Stopped");
-    waiters.failAll(error);
-    readIndexes.failAll(error);
-    this.largeReads.failAll(error);
-    membership.failAll(error);
-  }
-
-  #stopTimers(): void {
-    const { selfRemoval, duties, files, incoming, leadership, leaseExpiry, leases } = this.#parts;
-    const { failover, keyspaceExpiry, outgoing, promotions, replacement, background } = this.#parts;
-    selfRemoval.stop();
-    leadership.stop();
-    failover.stop();
-    leases.stop();
-    promotions.stop();
-    duties.stop();
-    outgoing.stop();
-    this.#parts.gate.stop();
-    this.#parts.walCatchUp.stop();
-    incoming.stop();
-    replacement.stop();
-    files.stop();
-    leaseExpiry.stop();
-    keyspaceExpiry.stop();
-    background.stop();
+    stops.tasks.run();
+    stops.afterLoop.run();
   }
 
   // State ------------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { resolve } from "node:path";
-import { messageOf, SeededRandom, type Timers } from "@kvorum/base";
+import { messageOf, SeededRandom, type StopStack, type Timers } from "@kvorum/base";
 import {
   type Bootstrap,
   DEFAULT_QUOTA_BYTES,
@@ -32,7 +32,6 @@ export interface OpenedMember {
   readonly member: GrpcMember;
   readonly transport: HttpTransport;
   readonly peerRequests: PeerRequests;
-  readonly closePeerRequests: () => void;
 }
 
 export interface MemberProcessEnvironment {
@@ -44,6 +43,7 @@ export interface MemberProcessEnvironment {
   readonly tokens: TokenAuthority | null;
   readonly names: CachingResolver;
   readonly proposalHooks: Pick<MemberEnvironment, "entryTimes" | "wrapWaiter">;
+  readonly stops: StopStack;
   /** Receives the error that stopped the member. */
   readonly report: (error: unknown) => void;
 }
@@ -52,7 +52,16 @@ export async function openMember(
   config: ServerConfig,
   logger: Logger,
   ports: ServerDependencies,
-  { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberProcessEnvironment,
+  {
+    metrics,
+    bootstrap,
+    tls,
+    tokens,
+    names,
+    proposalHooks,
+    stops,
+    report,
+  }: MemberProcessEnvironment,
 ): Promise<OpenedMember> {
   // Node.js seeds Math.random from system entropy, so there is no need to load `node:crypto` for
   // these seeds.
@@ -122,19 +131,15 @@ export async function openMember(
     bootstrap,
     { failed: report, removed: () => report(new MemberRemoved()) },
   );
-  opened.member = member;
+  opened.member = stops.use(member);
+  stops.defer(() => httpRequests.close());
   try {
     writeIdentity(fileSystem, member.disk.directory.path, member.disk);
   } catch (error) {
     // A member must be able to start on a full disk.
     logger.warn("failed to save a copy of the member's ID", { error: messageOf(error) });
   }
-  return {
-    member,
-    transport: opened.transport!,
-    peerRequests,
-    closePeerRequests: () => httpRequests.close(),
-  };
+  return { member, transport: opened.transport!, peerRequests };
 }
 
 function diskStorage(

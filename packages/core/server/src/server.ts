@@ -12,7 +12,7 @@
 
 import { readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { messageOf, Scheduler } from "@kvorum/base";
+import { messageOf, Scheduler, StopStack } from "@kvorum/base";
 import {
   type GrpcRoutes,
   Http2Server,
@@ -61,7 +61,7 @@ import {
   registerProcessMetrics,
 } from "./metrics/process-metrics.ts";
 import { wireMetrics } from "./metrics-wiring.ts";
-import { type OpenedMember, openMember } from "./open-member.ts";
+import { openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
 import type { ServerDependencies } from "./server-dependencies.ts";
@@ -274,27 +274,21 @@ async function serve(
   const longStartup = ports.timers.after(LONG_STARTUP_MS, () => {
     for (const listener of [...httpListeners, ...listeners.metrics]) listener.serveProbes();
   });
-  let opened: OpenedMember;
+  const stops = { streams: new StopStack(), components: new StopStack() };
+  stops.components.defer(() => longStartup.cancel());
   try {
     await startExtensions(extensions, logger, ports);
-    opened = await openMember(config, logger, ports, {
+    const { member, transport, peerRequests } = await openMember(config, logger, ports, {
       metrics,
       bootstrap,
       tls,
       tokens,
       names,
       proposalHooks: extensions.proposalHooks(),
+      stops: stops.components,
       report: ended.report,
     });
-  } catch (error) {
-    await extensions.stop();
-    throw error;
-  } finally {
     longStartup.cancel();
-  }
-  const { member, transport } = opened;
-  let hasStopped: Promise<void> | null = null;
-  try {
     const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }));
     const services = createServices(member, {
       timers: ports.timers,
@@ -307,7 +301,9 @@ async function serve(
       tokens,
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
     });
-    const routes = extensions.attach(member, services.routes, passwords, opened.peerRequests);
+    stops.components.use(services);
+    stops.streams.defer(() => services.endStreams());
+    const routes = extensions.attach(member, services.routes, passwords, peerRequests);
     const http2 = createHttp2(config, logger, ports, routes, member, {
       grpc,
       // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
@@ -339,6 +335,7 @@ async function serve(
         })
       : null;
     if (v2 !== null) {
+      stops.streams.defer(() => v2.close());
       const handler = extensions.intercepted(
         "v2",
         (...request) => v2.handle(...request),
@@ -406,24 +403,10 @@ async function serve(
     }
     routeClients(logger, listeners, http2, edges);
     extensions.setReady();
-    const stopWatching = watchLoop(member.loopHolds, { ...ports, files: linuxFiles });
-    const stop = (): Promise<void> => {
-      stopWatching();
-      hasStopped ??= shutDown({
-        config,
-        logger,
-        listeners,
-        http2,
-        edges,
-        member,
-        services,
-        v2,
-        extensions,
-        timers: ports.timers,
-        closePeerRequests: opened.closePeerRequests,
-      });
-      return hasStopped;
-    };
+    stops.components.defer(watchLoop(member.loopHolds, { ...ports, files: linuxFiles }));
+    const { timers } = ports;
+    const parts = { config, logger, timers, listeners, http2, edges, member, extensions, stops };
+    let stopped: Promise<void> | null = null;
     return {
       member,
       clientPorts: listeners.clientPorts(),
@@ -432,12 +415,11 @@ async function serve(
         http: httpRoutes.patterns,
       }),
       failure: ended.failure,
-      stop,
+      stop: () => (stopped ??= shutDown(parts)),
     };
   } catch (error) {
-    opened.closePeerRequests();
     await extensions.stop();
-    await member.stop();
+    await stops.components.runAsync();
     if (error instanceof OutdatedRelease) throw new StartRefused(error.message, PANIC_EXIT_CODE);
     throw error;
   }

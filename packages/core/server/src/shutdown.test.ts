@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Timers } from "@kvorum/base";
+import { StopStack, type Timers } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { type ServerParts, shutDown } from "./shutdown.ts";
 
@@ -11,12 +11,14 @@ function serverParts(
   timers: Timers,
   close: ServerParts["edges"]["client"]["close"],
 ): ServerParts {
+  const stops = { streams: new StopStack(), components: new StopStack() };
+  stops.streams.defer(() => steps.push("watches end"));
   const parts = {
     config: { name: "a", dataDir: "a", initialAdvertisePeerUrls: [], advertiseClientUrls: [] },
     logger: { info() {} },
     timers,
     extensions: { beginShutdown() {}, async stop() {} },
-    closePeerRequests() {},
+    stops,
     listeners: { all: [], peer: [] },
     http2: { shutdown: nothing },
     edges: {
@@ -29,7 +31,6 @@ function serverParts(
       isLeader: true,
       votersCount: 3,
       transferTarget: 2n,
-      stop: nothing,
       settings: { electionTimeoutMs: 1000 },
       replica: { leaseCheckpoints: { writeLast: nothing } },
       transferLeadership: (_target: bigint, done: () => void) => {
@@ -38,8 +39,6 @@ function serverParts(
         return () => {};
       },
     },
-    services: { endStreams() {}, stop() {} },
-    v2: { close: () => void steps.push("watches end") },
   };
   return parts as unknown as ServerParts;
 }

@@ -4,7 +4,12 @@
  * connections.
  */
 
-import { setSuspendAwareTimeout, type TimerHandle, type Timers } from "@kvorum/base";
+import {
+  type StopStack,
+  setSuspendAwareTimeout,
+  type TimerHandle,
+  type Timers,
+} from "@kvorum/base";
 import type { Http2Server } from "@kvorum/http2";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -13,8 +18,6 @@ import type { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import type { HttpServers } from "./http-servers.ts";
 import type { Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
-import type { Services } from "./services/index.ts";
-import type { V2Api } from "./v2/v2-api.ts";
 
 export interface ServerParts {
   readonly config: ServerConfig;
@@ -24,16 +27,14 @@ export interface ServerParts {
   readonly http2: Http2Server;
   readonly edges: HttpServers;
   readonly member: GrpcMember;
-  readonly services: Services;
-  /** Null if the v2 API is disabled. */
-  readonly v2: V2Api | null;
   readonly extensions: Pick<ExtensionRuntime, "beginShutdown" | "stop">;
-  readonly closePeerRequests: () => void;
+  /** `streams` closes long-lived streams. `components` runs once no request is in flight. */
+  readonly stops: { readonly streams: StopStack; readonly components: StopStack };
 }
 
 /** Shuts the server down. Resolves when all data is on disk and every socket is closed. */
 export async function shutDown(parts: ServerParts): Promise<void> {
-  const { config, logger, timers, listeners, http2, edges, member, closePeerRequests } = parts;
+  const { config, logger, timers, listeners, http2, edges, member, stops } = parts;
   const names = {
     name: config.name,
     "data-dir": config.dataDir,
@@ -57,14 +58,11 @@ export async function shutDown(parts: ServerParts): Promise<void> {
     edges.metrics.close(graceMs, after),
   ]);
   // By now, clients have been notified to reopen their long-lived streams on another member.
-  parts.v2?.close();
-  parts.services.endStreams();
+  stops.streams.run();
   await drained;
   await parts.extensions.stop();
   await Promise.all(listeners.peer.map((listener) => listener.close()));
-  closePeerRequests();
-  parts.services.stop();
-  await member.stop();
+  await stops.components.runAsync();
   // Skip the grace period. Peer streams would keep the server open, and the peers already know that
   // this member has stopped.
   await edges.peer.close(0, (delayMs, callback) => timers.after(delayMs, callback));

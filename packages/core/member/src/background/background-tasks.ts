@@ -3,12 +3,13 @@
  * deletion of compacted revisions, auto-compaction, record verification, and watcher catch-up.
  */
 
-import type { TimerHandle } from "@kvorum/base";
+import type { Clock, StopStack, TimerHandle, Timers } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { RequestField, scrubRecords } from "@kvorum/store";
-import type { Failure } from "../common/failure.ts";
+import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
-import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
+import type { MemberMetrics } from "../common/member-metrics.ts";
+import type { MemberSettings } from "../common/member-options.ts";
 import { BackendCommits } from "../disk/backend-commits.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { AppliedLog } from "../log/applied-log.ts";
@@ -27,7 +28,10 @@ import { ReplayPacing } from "./replay-pacing.ts";
 export interface BackgroundTasksOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly environment: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "metrics">;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  readonly metrics: MemberMetrics;
   readonly checkpoints: IndexCheckpoints;
   readonly leadership: Leading;
   /**
@@ -38,7 +42,9 @@ export interface BackgroundTasksOptions {
   readonly walCatchUp: Pick<WalCatchUp, "retentions">;
   readonly loop: Pick<EffectLoop, "schedule">;
   readonly appliedLog: Pick<AppliedLog, "retentions">;
-  readonly failure: Failure;
+  readonly guarded: (action: () => void) => void;
+  readonly failed: (error: unknown) => void;
+  readonly stops: { readonly tasks: StopStack; readonly afterLoop: StopStack };
 }
 
 export class BackgroundTasks {
@@ -60,78 +66,49 @@ export class BackgroundTasks {
 
   constructor(options: BackgroundTasksOptions) {
     this.#options = options;
-    const { checkpoints, disk, leadership, loop, proposer, settings } = options;
-    const { guard: guarded, report: failed } = options.failure;
-    const { clock, timers, logger, metrics } = options.environment;
-    const { store } = disk;
+    const { checkpoints, disk, leadership, loop, proposer, settings, stops } = options;
+    const { backend, store } = disk;
+    const shared = { ...options, backend, store, commit: () => this.commits.commitNow() };
     this.#confIndex = disk.snapshot.index;
-    this.snapshots = new Snapshots({
-      metrics,
-      disk,
-      clock,
-      settings,
-      logger,
-      guarded,
-      failed,
-      isAlone: () => store.members.list.length <= 1,
-      confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
-      // Schedule the effect loop, because the WAL has a new record to sync.
-      recorded: () => loop.schedule(),
-    });
-    this.commits = new BackendCommits({
-      timers,
-      settings,
-      guarded,
-      backend: disk.backend,
-      committed: () => {
-        this.#observeCommits();
-        this.snapshots.check();
-        // Check again when this commit is durable, even if no more writes arrive.
-        if (this.snapshots.isPostponed || checkpoints.isPending) this.commits.commitLater();
-        checkpoints.check();
-        const isPurgeDue = disk.wal.writtenBytes - this.#purgedAtBytes >= PURGE_INTERVAL_BYTES;
-        if (isPurgeDue && this.#purgeTimer !== null) this.#armPurge(0);
-      },
-    });
-    this.catchUp = new CatchUp({ hub: store.watchHub, timers, guarded });
-    this.compactions = new CompactionJobs({
-      metrics,
-      store,
-      backend: disk.backend,
-      timers,
-      clock,
-      settings,
-      guarded,
-      logger,
-      commit: () => this.commits.commitNow(),
-    });
-    this.pacing = new ReplayPacing({
-      store,
-      backend: disk.backend,
-      compactions: this.compactions,
-      timers,
-      guarded,
-    });
-    this.#keyspaceCleaning = new KeyspaceCleaning({
-      keyspace: store.keyspace,
-      timers,
-      guarded,
-      commit: () => this.commits.commitNow(),
-    });
-    this.#scrub = new RecordScrub({
-      store,
-      timers,
-      guarded,
-      newPass: () =>
-        scrubRecords(disk.backend, Math.min(store.revision, disk.backend.firstPendingRevision - 1)),
-    });
+    this.snapshots = stops.tasks.use(
+      new Snapshots({
+        ...shared,
+        isAlone: () => store.members.list.length <= 1,
+        confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
+        // Schedule the effect loop, because the WAL has a new record to sync.
+        recorded: () => loop.schedule(),
+      }),
+    );
+    // Applying entries requires commits, so they stop after the loop.
+    this.commits = stops.afterLoop.use(
+      new BackendCommits({
+        ...shared,
+        committed: () => {
+          this.#observeCommits();
+          this.snapshots.check();
+          // Check again when this commit is durable, even if no more writes arrive.
+          if (this.snapshots.isPostponed || checkpoints.isPending) this.commits.commitLater();
+          checkpoints.check();
+          const isPurgeDue = disk.wal.writtenBytes - this.#purgedAtBytes >= PURGE_INTERVAL_BYTES;
+          if (isPurgeDue && this.#purgeTimer !== null) this.#armPurge(0);
+        },
+      }),
+    );
+    this.catchUp = stops.tasks.use(new CatchUp({ ...shared, hub: store.watchHub }));
+    this.compactions = stops.tasks.use(new CompactionJobs(shared));
+    this.pacing = stops.tasks.use(new ReplayPacing({ ...shared, compactions: this.compactions }));
+    this.#keyspaceCleaning = stops.tasks.use(
+      new KeyspaceCleaning({ ...shared, keyspace: store.keyspace }),
+    );
+    const newPass = () =>
+      scrubRecords(backend, Math.min(store.revision, backend.firstPendingRevision - 1));
+    this.#scrub = stops.tasks.use(new RecordScrub({ ...shared, newPass }));
     this.#autoCompaction =
       settings.autoCompaction === null
         ? null
         : new AutoCompaction({
+            ...shared,
             policy: settings.autoCompaction,
-            clock,
-            timers,
             compact: (revision) => {
               const request = etcdserverpb.encodeCompactionRequest({ revision });
               proposer.proposeQuietly(RequestField.COMPACTION, request);
@@ -140,6 +117,11 @@ export class BackgroundTasks {
             revision: () => store.revision,
             compactRevision: () => store.compactRevision,
           });
+    stops.tasks.defer(() => this.#autoCompaction?.stop());
+    stops.tasks.defer(() => {
+      this.#purgeTimer?.cancel();
+      this.#purgeTimer = null;
+    });
   }
 
   start(): void {
@@ -152,26 +134,6 @@ export class BackgroundTasks {
   tick(): void {
     this.#options.disk.wal.tick();
     this.#observeCommits();
-  }
-
-  /**
-   * Stops all tasks except backend commits. Applying entries still requires commits, so they run
-   * until `stopCommits` is called.
-   */
-  stop(): void {
-    this.#purgeTimer?.cancel();
-    this.#purgeTimer = null;
-    this.#autoCompaction?.stop();
-    this.catchUp.stop();
-    this.#scrub.stop();
-    this.compactions.stop();
-    this.pacing.stop();
-    this.#keyspaceCleaning.stop();
-    this.snapshots.stop();
-  }
-
-  stopCommits(): void {
-    this.commits.stop();
   }
 
   configurationChanged(index: number): void {
@@ -198,24 +160,22 @@ export class BackgroundTasks {
   }
 
   #armPurge(delayMs: number = PURGE_INTERVAL_MS): void {
-    const { appliedLog, environment, failure, walCatchUp } = this.#options;
+    const { appliedLog, guarded, timers, walCatchUp } = this.#options;
     this.#purgeTimer?.cancel();
     this.#purgedAtBytes = this.#options.disk.wal.writtenBytes;
-    this.#purgeTimer = environment.timers.after(delayMs, () => {
+    this.#purgeTimer = timers.after(delayMs, () => {
       this.#armPurge();
-      failure.guard(() =>
-        this.snapshots.purge([...appliedLog.retentions, ...walCatchUp.retentions()]),
-      );
+      guarded(() => this.snapshots.purge([...appliedLog.retentions, ...walCatchUp.retentions()]));
     });
   }
 
   /** Records the duration of the backend's latest commit, once per commit. */
   #observeCommits(): void {
-    const { disk, environment } = this.#options;
+    const { disk, metrics } = this.#options;
     const { commitsCount, lastCommitMs } = disk.backend;
     if (commitsCount === this.#observedCommits) return;
     this.#observedCommits = commitsCount;
-    environment.metrics.backendCommitDuration.observe(lastCommitMs / 1000);
+    metrics.backendCommitDuration.observe(lastCommitMs / 1000);
   }
 
   #confState(): raftpb.ConfState | null {

@@ -1,9 +1,9 @@
 /** Creates a member's raft node, with its limits, tick counts and logging. */
 
 import { type LogArchive, RawNode } from "@kvorum/raft";
-import { flowLimits } from "./common/limits.ts";
-import type { MemberEnvironment, MemberSettings } from "./common/member-options.ts";
-import type { Disk } from "./disk/disk.ts";
+import { flowLimits } from "../common/limits.ts";
+import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
+import type { Disk } from "../disk/disk.ts";
 
 export function createRaftNode(
   disk: Disk,
