@@ -1,6 +1,6 @@
 /** Background retries of a cleanup that failed, such as the deletion of a lock's key. */
 
-import type { Timers } from "@kvorum/base";
+import { backoff, type Timers } from "@kvorum/base";
 import { ClientError, pause, withUnknownOutcome } from "@kvorum/client";
 import { CLEANUP_TIMEOUT_MS, MAX_CLEANUP_RETRY_MS, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
@@ -18,7 +18,9 @@ export async function retryCleanup(
   timers: Timers,
   firstDelayMs = RENEWAL_RETRY_MS,
 ): Promise<boolean> {
-  for (let delayMs = firstDelayMs; ; delayMs = Math.min(delayMs * 2, MAX_CLEANUP_RETRY_MS)) {
+  for (let retries = 0; ; retries++) {
+    const delayMs =
+      retries === 0 ? firstDelayMs : backoff(retries, firstDelayMs, MAX_CLEANUP_RETRY_MS);
     await pause(delayMs, signal, timers);
     if (signal.aborted) return false;
     try {

@@ -13,7 +13,14 @@
  * responds or a timeout expires. The same applies to learners and isolated members.
  */
 
-import { type Clock, messageOf, type Random, type TimerHandle, type Timers } from "@kvorum/base";
+import {
+  backoff,
+  type Clock,
+  messageOf,
+  type Random,
+  type TimerHandle,
+  type Timers,
+} from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import type { Channel, Connect } from "./channel.ts";
 import {
@@ -376,12 +383,13 @@ export class EndpointPool {
       "disconnected",
       connectionError("cannot connect to", slot.endpoint, error),
     );
-    const pauseMs = Math.min(
+    const pauseMs = backoff(
+      slot.failures++,
+      CONNECT_BACKOFF_FIRST_MS,
       CONNECT_BACKOFF_CAP_MS,
-      CONNECT_BACKOFF_FIRST_MS * CONNECT_BACKOFF_FACTOR ** slot.failures,
+      CONNECT_BACKOFF_FACTOR,
     );
     const jitter = (this.#random.below(JITTER_STEPS) / JITTER_STEPS) * BACKOFF_JITTER;
-    slot.failures++;
     slot.state = "pausing";
     slot.timer = this.#timers.after(pauseMs * (1 + jitter), () => {
       slot.timer = null;

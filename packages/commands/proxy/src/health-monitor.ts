@@ -1,6 +1,6 @@
 /** Monitors members through their `/health` endpoint, for the proxies that do not interpret gRPC. */
 
-import type { Timers } from "@kvorum/base";
+import { backoff, type Timers } from "@kvorum/base";
 import { CertificateError, type HttpClient, MemberMonitor } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -27,8 +27,8 @@ export function healthMonitor<Member>(options: {
     async isHealthy(member, timeoutMs) {
       const endpoint = urlOf(member);
       if (grpcOnly.has(endpoint)) return checkGrpc!(member, timeoutMs);
-      const backoff = backoffs.get(endpoint);
-      if (backoff !== undefined && backoff.skips-- > 0) return null;
+      const previous = backoffs.get(endpoint);
+      if (previous !== undefined && previous.skips-- > 0) return null;
       try {
         const response = await client.send(endpoint, {
           isIdempotent: true,
@@ -43,11 +43,9 @@ export function healthMonitor<Member>(options: {
           grpcOnly.add(endpoint);
           return true;
         }
-        const rejections = (backoff?.rejections ?? 0) + 1;
-        backoffs.set(endpoint, {
-          rejections,
-          skips: Math.min(2 ** (rejections - 1), MAX_SKIPPED_CHECKS),
-        });
+        const rejections = (previous?.rejections ?? 0) + 1;
+        const skips = backoff(rejections - 1, 1, MAX_SKIPPED_CHECKS);
+        backoffs.set(endpoint, { rejections, skips });
         if (rejections === REJECTIONS_BEFORE_WARNING)
           log.warn("cannot check the health of a member", {
             endpoint,

@@ -7,6 +7,7 @@ export {
   FeatureAssertionError,
   unreachable,
 } from "./assert.ts";
+export { backoff } from "./backoff.ts";
 export { bytesToText, byteToText, sequenceLength, textToBytes } from "./byte-text.ts";
 export {
   bytesToHex,

@@ -4,7 +4,7 @@
  * counted, and the start and end of an outage are logged.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
+import { backoff, type TimerHandle, type Timers } from "@kvorum/base";
 import type { Counter, Logger } from "@kvorum/telemetry";
 import {
   BATCH_INTERVAL_MS,
@@ -41,8 +41,8 @@ export class SpanExporter {
   #timer: TimerHandle | null = null;
   /** The export in flight. */
   #sending: Promise<void> | null = null;
-  /** The backoff before the next attempt while the collector is unavailable. */
-  #retryPauseMs = 0;
+  /** The number of consecutive exports that failed. */
+  #failures = 0;
   #isClosed = false;
 
   constructor(options: SpanExporterOptions) {
@@ -55,7 +55,7 @@ export class SpanExporter {
       this.#options.dropped.add(this.#queue.splice(0, BATCH_SPANS).length);
     }
     this.#queue.push(span);
-    if (this.#queue.length === BATCH_SPANS && this.#retryPauseMs === 0) this.#schedule(0);
+    if (this.#queue.length === BATCH_SPANS && this.#failures === 0) this.#schedule(0);
     else if (this.#timer === null) this.#schedule(BATCH_INTERVAL_MS);
   }
 
@@ -85,15 +85,16 @@ export class SpanExporter {
       this.#sending = this.#send().finally(() => {
         this.#sending = null;
         if (this.#queue.length === 0) return;
-        const isFull = this.#queue.length >= BATCH_SPANS;
-        this.#schedule(this.#retryPauseMs || (isFull ? 0 : BATCH_INTERVAL_MS));
+        if (this.#failures > 0) {
+          this.#schedule(backoff(this.#failures - 1, BATCH_INTERVAL_MS, MAX_RETRY_PAUSE_MS));
+        } else this.#schedule(this.#queue.length >= BATCH_SPANS ? 0 : BATCH_INTERVAL_MS);
       });
     });
   }
 
   async #sendAll(): Promise<void> {
     await this.#sending;
-    while (this.#queue.length > 0 && this.#retryPauseMs === 0) await this.#send();
+    while (this.#queue.length > 0 && this.#failures === 0) await this.#send();
   }
 
   /** Sends one batch, and requeues it if the collector did not respond. */
@@ -102,19 +103,16 @@ export class SpanExporter {
     const batch = this.#queue.splice(0, BATCH_SPANS);
     try {
       const { rejected, reason } = await collector.deliver(batch);
-      if (this.#retryPauseMs > 0) logger.info("the trace collector is back");
-      this.#retryPauseMs = 0;
+      if (this.#failures > 0) logger.info("the trace collector is back");
+      this.#failures = 0;
       if (rejected === 0) return;
       dropped.add(rejected);
       logger.warn("the trace collector refused spans", { count: rejected, error: reason });
     } catch (error) {
-      if (this.#retryPauseMs === 0) {
+      if (this.#failures === 0) {
         logger.warn("failed to export traces; trying again", { error: String(error) });
       }
-      this.#retryPauseMs = Math.min(
-        Math.max(2 * this.#retryPauseMs, BATCH_INTERVAL_MS),
-        MAX_RETRY_PAUSE_MS,
-      );
+      this.#failures++;
       if (this.#queue.length + batch.length <= MAX_QUEUED_SPANS) this.#queue.unshift(...batch);
       else dropped.add(batch.length);
     }

@@ -1,3 +1,4 @@
+import { backoff } from "@kvorum/base";
 import { worstState } from "../model/assessment.ts";
 import type { CheckStatus, Health } from "../model/records.ts";
 import {
@@ -28,7 +29,7 @@ export function nextHealth(
   if (isCritical !== (worstState(stored.checks) === "critical")) {
     const recent = changesMs.filter((atMs) => nowMs - atMs < FLAP_WINDOW_MS);
     const doublings = Math.floor((recent.length - FLAP_CHANGES) / 2);
-    heldUntilMs = doublings < 0 ? 0 : nowMs + Math.min(MIN_HOLD_MS * 2 ** doublings, MAX_HOLD_MS);
+    heldUntilMs = doublings < 0 ? 0 : nowMs + backoff(doublings, MIN_HOLD_MS, MAX_HOLD_MS);
     changesMs = [...recent, nowMs].slice(-MAX_STORED_CHANGES);
   }
   // A hold that exceeds the maximum was written by a member whose clock is ahead.

@@ -8,7 +8,7 @@
  * a create revision that no delayed delete matches.
  */
 
-import { bytesToLatin1 } from "@kvorum/base";
+import { backoff, bytesToLatin1 } from "@kvorum/base";
 import type { Key } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import { LATE_WRITE_CHECKS, RENEWAL_RETRY_MS } from "../limits.ts";
@@ -105,7 +105,7 @@ export class LeasedKey {
     this.#checks = new AbortController();
     const { signal, part } = joinSignals(this.#lease.signal, this.#checks.signal);
     for (let check = 0; check < LATE_WRITE_CHECKS; check++) {
-      const delayMs = RENEWAL_RETRY_MS * 2 ** check;
+      const delayMs = backoff(check, RENEWAL_RETRY_MS);
       if (!(await retryCleanup(this.deleteOrphan, signal, this.#store.ports.timers, delayMs)))
         break;
     }

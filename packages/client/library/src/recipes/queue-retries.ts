@@ -1,5 +1,6 @@
 /** The retry policy of a queue. */
 
+import { backoff } from "@kvorum/base";
 import { aliased, must, type Schema } from "@kvorum/base/options";
 import {
   DEFAULT_MAX_RETRY_DELAY_SECONDS,
@@ -66,11 +67,7 @@ export class RetryPolicy {
 
   /** Returns the exponential backoff after the recorded attempts. */
   delaySeconds({ attempts }: AttemptRecord): number {
-    // The exponent is capped because 0 * Infinity is NaN.
-    return Math.min(
-      this.#maxDelaySeconds,
-      this.#firstDelaySeconds * 2 ** Math.min(attempts - 1, 32),
-    );
+    return backoff(attempts - 1, this.#firstDelaySeconds, this.#maxDelaySeconds);
   }
 
   /** Decides what to do with an unclaimed item, whose last worker may have stopped without ack() or nack(). */

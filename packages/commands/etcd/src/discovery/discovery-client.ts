@@ -6,13 +6,13 @@
 
 import { unescape as unescapeQuery } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "@kvorum/base";
+import { backoff, messageOf } from "@kvorum/base";
 import { defaultCas, HttpClient, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
 const TIMEOUT_MS = 5000;
-/** The backoff starts at two seconds and doubles up to 2^MAX_BACKOFF_EXPONENT seconds. */
-const MAX_BACKOFF_EXPONENT = 8;
+const FIRST_BACKOFF_SECONDS = 2;
+const MAX_BACKOFF_SECONDS = 256;
 
 export interface HttpResponse {
   readonly status: number;
@@ -90,7 +90,7 @@ export class DiscoveryClient {
         const index = Number(headers["x-etcd-index"] ?? 0);
         return { status, text: body.toString(), index, isRepeated: attempt > 1 };
       } catch (error) {
-        const seconds = 2 ** Math.min(attempt, MAX_BACKOFF_EXPONENT);
+        const seconds = backoff(attempt - 1, FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS);
         this.#log.warn("failed to connect to discovery service; retrying", {
           url,
           error: messageOf(error),

@@ -9,7 +9,7 @@
  */
 
 import { setTimeout as pause } from "node:timers/promises";
-import { prefixEnd, utf8ToBytes } from "@kvorum/base";
+import { backoff, prefixEnd, utf8ToBytes } from "@kvorum/base";
 import {
   Client,
   ClientError,
@@ -116,12 +116,13 @@ class TokenDiscovery {
    * start together.
    */
   async #firstLook(): Promise<InitialMembers> {
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let retries = 0; ; retries++) {
       try {
         return await this.#readInitialMembers();
       } catch (error) {
         const isAway = error instanceof ClientError && AWAY.has(error.status);
         if (!isAway) throw error;
+        const pauseMs = backoff(retries, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
         this.#log.warn("failed to reach the discovery service; retrying", {
           reason: error.description,
           backoff: `${pauseMs / 1000}s`,

@@ -3,7 +3,7 @@
  * releases.
  */
 
-import type { Timers } from "@kvorum/base";
+import { backoff, type Timers } from "@kvorum/base";
 import { kv } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
 import type { Interval } from "../grpc/key-range.ts";
@@ -42,7 +42,7 @@ export class OwnershipRevocation {
    * @throws ClientError
    */
   async requestRelease(written: WrittenKeys, tries: number, call: CallContext): Promise<void> {
-    const waitMs = Math.min(MIN_RELEASE_WAIT_MS * 2 ** tries, MAX_RELEASE_WAIT_MS);
+    const waitMs = backoff(tries, MIN_RELEASE_WAIT_MS, MAX_RELEASE_WAIT_MS);
     // At the maximum backoff, repeat the request in case an owner missed it.
     const isAgain = waitMs === MAX_RELEASE_WAIT_MS;
     const revoke = (names: readonly string[]): Promise<Owners> =>

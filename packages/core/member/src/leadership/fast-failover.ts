@@ -8,7 +8,7 @@
  * running as the fallback.
  */
 
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { backoff, type Clock, type TimerHandle, type Timers } from "@kvorum/base";
 import type { RawNode } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import type { MemberSettings } from "../common/member-options.ts";
@@ -75,7 +75,6 @@ export class FastFailover {
     loop.run(() => node.forgetLeader());
     this.#campaignAfter(
       settings.heartbeatIntervalMs * (FIRST_DELAY + STAGGER * this.#earlierVotersCount()),
-      settings.heartbeatIntervalMs * RETRY_DELAY,
     );
   }
 
@@ -90,15 +89,16 @@ export class FastFailover {
     return voters.filter((voter) => voter > id && links.isActive(voter)).length;
   }
 
-  #campaignAfter(delayMs: number, retryDelayMs: number): void {
-    const { node, loop, timers } = this.#options;
+  #campaignAfter(delayMs: number, retries = 0): void {
+    const { node, loop, settings, timers } = this.#options;
     this.#timer?.cancel();
     this.#timer = timers.after(delayMs, () => {
       if (!this.#shouldCampaign()) return;
       loop.run(() => node.campaign());
       // Schedule a retry, because followers that have not yet noticed the leader's exit ignore the
       // pre-vote.
-      this.#campaignAfter(retryDelayMs, 2 * retryDelayMs);
+      const retryDelayMs = backoff(retries, settings.heartbeatIntervalMs * RETRY_DELAY);
+      this.#campaignAfter(retryDelayMs, retries + 1);
     });
   }
 

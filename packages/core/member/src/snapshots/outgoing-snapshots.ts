@@ -9,7 +9,7 @@
  * are therefore reported with exponential backoff.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
+import { backoff, type TimerHandle, type Timers } from "@kvorum/base";
 import type { PeerTransport, SnapshotBody } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import { StorageError, type StoreCopies } from "@kvorum/storage";
@@ -62,9 +62,9 @@ export class OutgoingSnapshots {
   /** Members with a snapshot queued or in flight. */
   readonly #sending = new Set<bigint>();
   /**
-   * Followers whose last transfer failed, with the backoff and the timer that reports the failure.
+   * Followers whose last transfer failed, with their retries and the timer that reports the failure.
    */
-  readonly #failing = new Map<bigint, { readonly pauseMs: number; readonly report: TimerHandle }>();
+  readonly #failing = new Map<bigint, { readonly retries: number; readonly report: TimerHandle }>();
 
   constructor(options: OutgoingSnapshotsOptions) {
     this.#options = options;
@@ -104,10 +104,10 @@ export class OutgoingSnapshots {
       reported(id, outcome);
       return;
     }
-    const pauseMs =
-      before === undefined ? 0 : Math.min(MAX_PAUSE_MS, before.pauseMs * 2 || FIRST_PAUSE_MS);
+    const retries = before === undefined ? 0 : before.retries + 1;
+    const pauseMs = retries === 0 ? 0 : backoff(retries - 1, FIRST_PAUSE_MS, MAX_PAUSE_MS);
     const report = timers.after(pauseMs, () => reported(id, outcome));
-    this.#failing.set(id, { pauseMs, report });
+    this.#failing.set(id, { retries, report });
   }
 
   /**

@@ -6,6 +6,7 @@
 
 import { setMaxListeners } from "node:events";
 import {
+  backoff,
   type Clock,
   CorruptionError,
   FeatureAssertionError,
@@ -128,8 +129,7 @@ export class Supervisor {
   async #retry(name: string, task: () => Promise<void>): Promise<void> {
     const { clock } = this.#options;
     const { stopping } = this;
-    let delayMs = TASK_RETRY_INITIAL_MS;
-    while (!stopping.aborted) {
+    for (let retries = 0; !stopping.aborted; retries++) {
       const startedMs = clock.monotonicMs();
       try {
         await task();
@@ -138,9 +138,8 @@ export class Supervisor {
         if (stopping.aborted) return;
         this.report(name, error);
       }
-      if (clock.monotonicMs() - startedMs >= TASK_RETRY_MAX_MS) delayMs = TASK_RETRY_INITIAL_MS;
-      await this.#sleep(delayMs);
-      delayMs = Math.min(2 * delayMs, TASK_RETRY_MAX_MS);
+      if (clock.monotonicMs() - startedMs >= TASK_RETRY_MAX_MS) retries = 0;
+      await this.#sleep(backoff(retries, TASK_RETRY_INITIAL_MS, TASK_RETRY_MAX_MS));
     }
   }
 

@@ -6,7 +6,7 @@
  * It is then proposed only promptly, and only after a quorum has confirmed the leader.
  */
 
-import type { Clock, Timers } from "@kvorum/base";
+import { backoff, type Clock, type Timers } from "@kvorum/base";
 import type { Member, Waiter } from "@kvorum/member";
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
@@ -53,16 +53,13 @@ export class Withdrawals {
     const untilMs =
       replica.leadership.leaderSilenceMs < promptMs ? canceledMs + promptMs : -Infinity;
     const isSafe = (): boolean => replica.peersClaimLockKeys || this.#clock.monotonicMs() < untilMs;
-    for (
-      let delayMs = MIN_RETRY_DELAY_MS;
-      isSafe();
-      delayMs = Math.min(2 * delayMs, MAX_RETRY_DELAY_MS)
-    ) {
+    for (let retries = 0; isSafe(); retries++) {
       if (!replica.peersClaimLockKeys) {
         const error = await new Promise((resolve) => replica.reads.afterReadIndex(resolve));
         if (error !== null || !isSafe()) return;
       }
       if (!(await this.#attempt(request, isSafe)).needsRetry) return;
+      const delayMs = backoff(retries, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
       await new Promise<void>((resolve) => void this.#timers.after(delayMs, resolve));
     }
   }

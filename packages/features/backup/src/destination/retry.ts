@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { backoff } from "@kvorum/base";
 import { S3_ATTEMPTS, S3_RETRY_MS } from "../limits.ts";
 
 /** Sends a request to an AWS service, and retries transient failures with exponential backoff. */
@@ -12,6 +13,6 @@ export async function withRetries<Result>(
     } catch (error) {
       if (attempt === S3_ATTEMPTS || !isTransient(error)) throw error;
     }
-    await sleep(S3_RETRY_MS * 2 ** (attempt - 1) * (0.5 + Math.random()));
+    await sleep(backoff(attempt - 1, S3_RETRY_MS) * (0.5 + Math.random()));
   }
 }

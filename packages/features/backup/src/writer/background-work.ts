@@ -1,5 +1,6 @@
 /** Schedules and runs the archiver's full snapshots, retention, verification and listing checks. */
 
+import { backoff } from "@kvorum/base";
 import { isAheadOf, isUsable } from "../archive/chains.ts";
 import { applyRetention } from "../archive/retention.ts";
 import { BackupError, type Damage } from "../errors.ts";
@@ -216,8 +217,9 @@ export class BackgroundWork {
     try {
       return await status.record(activity, work);
     } catch (error) {
-      const backoffMs = settings.segmentIntervalMs * 2 ** (status.errorOf(activity)?.count ?? 1);
-      const retryMs = environment.clock.monotonicMs() + Math.min(backoffMs, MAX_RETRY_MS);
+      const failures = status.errorOf(activity)?.count ?? 1;
+      const backoffMs = backoff(failures, settings.segmentIntervalMs, MAX_RETRY_MS);
+      const retryMs = environment.clock.monotonicMs() + backoffMs;
       this.#notBeforeMs[activity] = Math.max(this.#notBeforeMs[activity], retryMs);
       throw error;
     } finally {

@@ -1,5 +1,6 @@
 /** Keeps the agent's tasks running through outages of the cluster. */
 
+import { backoff } from "@kvorum/base";
 import { ClientError, pause, systemTimers } from "@kvorum/client";
 import { LeaseLostError } from "@kvorum/library";
 
@@ -21,7 +22,7 @@ export async function runTerms(
   log: Log,
   term: (end: AbortController) => Promise<void>,
 ): Promise<void> {
-  let backoffMs = MIN_BACKOFF_MS;
+  let retries = 0;
   let lastMessage = "";
   while (!signal.aborted) {
     const end = new AbortController();
@@ -40,8 +41,8 @@ export async function runTerms(
       end.abort();
     }
     const wasStable = performance.now() - startMs > 2 * MAX_BACKOFF_MS;
-    backoffMs = wasStable ? MIN_BACKOFF_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS);
-    await pause(backoffMs, signal, systemTimers);
+    retries = wasStable ? 0 : retries + 1;
+    await pause(backoff(retries, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal, systemTimers);
   }
 }
 
