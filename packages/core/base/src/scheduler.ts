@@ -19,6 +19,11 @@ const MAX_SHARES = {
   connections: 1,
   /** Writing large responses. */
   transfer: 3 / 8,
+  /**
+   * Compaction, v2 cleaning and watcher catch-up. They have to keep up with the writes, so they do
+   * not queue behind scans, of which clients can start any number.
+   */
+  history: 1 / 4,
   /** Scans, hashes and checkpoints. */
   background: 1 / 4,
 } as const;
@@ -26,7 +31,7 @@ const MAX_SHARES = {
 export type Priority = keyof typeof MAX_SHARES;
 
 /** The fraction of the budget reserved for each priority that has pending tasks. */
-const MIN_SHARE = 1 / Object.keys(MAX_SHARES).length;
+const MIN_SHARE = 1 / 5;
 
 /**
  * The reduced fraction of the budget that background work gets while the event loop is otherwise

@@ -3,7 +3,7 @@
  * deletion of compacted revisions, auto-compaction, record verification, and watcher catch-up.
  */
 
-import type { Clock, StopStack, TimerHandle, Timers } from "@kvorum/base";
+import type { Clock, StopStack, TimerHandle } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { RequestField, scrubRecords } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -22,14 +22,14 @@ import { CatchUp } from "./catch-up.ts";
 import { CompactionJobs } from "./compaction-jobs.ts";
 import type { IndexCheckpoints } from "./index-checkpoints.ts";
 import { KeyspaceCleaning } from "./keyspace-cleaning.ts";
+import type { PacedTaskOptions } from "./paced-task.ts";
 import { RecordScrub } from "./record-scrub.ts";
 import { ReplayPacing } from "./replay-pacing.ts";
 
-export interface BackgroundTasksOptions {
+export interface BackgroundTasksOptions extends PacedTaskOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
   readonly clock: Clock;
-  readonly timers: Timers;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
   readonly checkpoints: IndexCheckpoints;
@@ -42,7 +42,6 @@ export interface BackgroundTasksOptions {
   readonly walCatchUp: Pick<WalCatchUp, "retentions">;
   readonly loop: Pick<EffectLoop, "schedule">;
   readonly appliedLog: Pick<AppliedLog, "retentions">;
-  readonly guarded: (action: () => void) => void;
   readonly failed: (error: unknown) => void;
   readonly stops: { readonly tasks: StopStack; readonly afterLoop: StopStack };
 }

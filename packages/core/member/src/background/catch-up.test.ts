@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type { CatchUpState, WatchHub } from "@kvorum/store";
 import { CatchUp } from "./catch-up.ts";
@@ -9,6 +10,7 @@ import { CatchUp } from "./catch-up.ts";
  */
 function catchUp(...states: CatchUpState[]) {
   const time = new FakeTime();
+  const scheduler = new Scheduler({ clock: time, timers: time });
   const passesMs: number[] = [];
   const during = { pass: (): void => {} };
   const hub = {
@@ -18,7 +20,7 @@ function catchUp(...states: CatchUpState[]) {
       return states.length > 1 ? states.shift()! : states[0]!;
     },
   } as unknown as WatchHub;
-  const part = new CatchUp({ hub, timers: time, guarded: (run) => run() });
+  const part = new CatchUp({ hub, scheduler, timers: time, guarded: (run) => run() });
   return { time, passesMs, during, part };
 }
 

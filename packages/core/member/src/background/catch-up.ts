@@ -4,53 +4,33 @@
  * with full streams remain, it runs every RETRY_MS. Otherwise it is idle.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
 import type { WatchHub } from "@kvorum/store";
+import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /** Delay before retrying a full stream if it has not signaled that it has drained. */
 const RETRY_MS = 10;
 
 export class CatchUp {
   readonly #hub: WatchHub;
-  readonly #timers: Timers;
-  readonly #guarded: (action: () => void) => void;
-  #next: TimerHandle | null = null;
-  #isSoon = false;
-  #isStopped = false;
+  readonly #task: PacedTask;
 
-  constructor(options: {
-    hub: WatchHub;
-    timers: Timers;
-    guarded: (action: () => void) => void;
-  }) {
+  constructor(options: PacedTaskOptions & { readonly hub: WatchHub }) {
     this.#hub = options.hub;
-    this.#timers = options.timers;
-    this.#guarded = options.guarded;
+    this.#task = new PacedTask("history", options);
   }
 
   wake(): void {
-    if (this.#isStopped || (this.#next !== null && this.#isSoon)) return;
-    this.#next?.cancel();
-    this.#isSoon = true;
-    this.#next = this.#timers.soon(this.#pass);
+    this.#task.schedule(this.#pass);
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#next?.cancel();
+    this.#task.stop();
   }
 
   readonly #pass = (): void => {
-    this.#next = null;
-    this.#guarded(() => {
-      const state = this.#hub.catchUp();
-      if (this.#isStopped || this.#next !== null) return;
-      if (state === "behind") {
-        this.wake();
-      } else if (state === "blocked") {
-        this.#isSoon = false;
-        this.#next = this.#timers.after(RETRY_MS, this.#pass);
-      }
-    });
+    const state = this.#hub.catchUp();
+    if (state === "behind") this.wake();
+    else if (state === "blocked" && !this.#task.isPending)
+      this.#task.schedule(this.#pass, RETRY_MS);
   };
 }

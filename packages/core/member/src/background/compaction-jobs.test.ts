@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type { Store } from "@kvorum/store";
 import { Gauge, Histogram } from "@kvorum/telemetry";
@@ -7,9 +8,10 @@ import { recordLog } from "../testing/fakes.ts";
 import { CompactionJobs } from "./compaction-jobs.ts";
 
 /** Sets up a compaction to revision 10 that takes two slices. */
-function compaction(compactionBatchLimit = 1) {
+function compaction(compactionBatchLimit = 1, budgetMs?: number) {
   const steps: (number | "commit")[] = [];
   const time = new FakeTime();
+  const scheduler = new Scheduler({ clock: time, timers: time }, budgetMs);
   const state = { slicesLeft: 2, finishedCompactRevision: 0 };
   const backend = { commitsCount: 0, pendingBytes: 1 };
   const store = {
@@ -36,6 +38,7 @@ function compaction(compactionBatchLimit = 1) {
       dbCompactionDuration: new Histogram([]),
       dbCompactionLast: new Gauge(),
     },
+    scheduler,
     timers: time,
     logger: recordLog().log,
     settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },
@@ -45,7 +48,7 @@ function compaction(compactionBatchLimit = 1) {
   const told: number[] = [];
   for (const revision of [10, 11]) jobs.whenDone(revision, () => told.push(revision));
   jobs.wake();
-  return { jobs, state, steps, time, told, store, backend };
+  return { jobs, state, steps, time, told, store, backend, scheduler };
 }
 
 test("compaction waiters are notified when the deletions are done", () => {
@@ -91,4 +94,19 @@ test("a large store's compaction waits for commits, but keeps ahead of the write
   assert.equal(batches(), 2);
   backend.pendingBytes = 0;
   assert.equal(batches(), 93);
+});
+
+test("a compaction yields when the scheduler's budget is spent, unless writes would outrun it", () => {
+  const { scheduler, state, steps, time, store } = compaction(1000, 0);
+  store.isLarge = true;
+  state.slicesLeft = 100;
+  const stepsPerIteration: number[] = [];
+  const observe = (): boolean => {
+    if (steps.length > 0 && stepsPerIteration.push(steps.splice(0).length) === 2)
+      store.revision += 50;
+    return stepsPerIteration.length < 4;
+  };
+  time.after(10, () => scheduler.post("background", observe));
+  time.advance(10);
+  assert.deepEqual(stepsPerIteration, [1, 1, 4, 1]);
 });

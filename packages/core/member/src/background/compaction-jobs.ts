@@ -4,13 +4,14 @@
  * docs/spec/api.md 3.8.
  */
 
-import { BUDGET_MS, type Clock, type TimerHandle, type Timers } from "@kvorum/base";
+import { BUDGET_MS, type Clock } from "@kvorum/base";
 import type { Backend } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
+import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /**
  * The batches that a large store may add to one commit, in addition to two deletions per concurrent
@@ -21,13 +22,11 @@ const COMMIT_CHECK_MS = 2;
 /** A large store checks the time after this many revisions, because each may need a disk read. */
 const STEP_REVISIONS = 25;
 
-export interface CompactionJobsOptions {
+export interface CompactionJobsOptions extends PacedTaskOptions {
   readonly store: Store;
   readonly backend: Pick<Backend, "commitsCount" | "pendingBytes">;
-  readonly timers: Timers;
   readonly clock: Clock;
   readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
-  readonly guarded: (action: () => void) => void;
   readonly logger: Logger;
   readonly metrics: Pick<
     MemberMetrics,
@@ -41,16 +40,18 @@ export class CompactionJobs {
   /** While true, batches run without a delay, because applying is waiting for them. */
   isUrgent = false;
   readonly #options: CompactionJobsOptions;
-  #timer: TimerHandle | null = null;
-  #isStopped = false;
+  readonly #task: PacedTask;
   #startedMs = 0;
   #batchStartedMs = Number.NEGATIVE_INFINITY;
   /** The last durable commit, the revision at that time, and the batches started since then. */
   #lastCommit = { count: -1, revision: 0, batches: 0 };
+  /** The store's revision at the time of the last slice. */
+  #sliceRevision = Number.POSITIVE_INFINITY;
   #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
     this.#options = options;
+    this.#task = new PacedTask("history", options);
   }
 
   /**
@@ -60,7 +61,7 @@ export class CompactionJobs {
   wake(): void {
     const { store, clock, settings } = this.#options;
     this.#notifyWaiters();
-    if (this.#isStopped || this.#timer !== null || !store.isCompactionDue) return;
+    if (this.#task.isPending || !store.isCompactionDue) return;
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     // A large store would otherwise spend half of its compaction sleeping.
     const elapsedMs = store.isLarge ? clock.monotonicMs() - this.#batchStartedMs : 0;
@@ -79,24 +80,20 @@ export class CompactionJobs {
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#task.stop();
     this.#waiting = [];
   }
 
   #scheduleBatch(delayMs: number): void {
-    const { store, timers, clock, settings, guarded } = this.#options;
-    this.#timer = timers.after(delayMs, () =>
-      guarded(() => {
-        this.#timer = null;
-        if (store.isLarge && !this.#admitBatch()) {
-          this.#scheduleBatch(COMMIT_CHECK_MS);
-          return;
-        }
-        this.#batchStartedMs = clock.monotonicMs();
-        this.#slice(settings.compactionBatchLimit);
-      }),
-    );
+    const { store, clock, settings } = this.#options;
+    this.#task.schedule((deadlineMs) => {
+      if (store.isLarge && !this.#admitBatch()) {
+        this.#scheduleBatch(COMMIT_CHECK_MS);
+        return;
+      }
+      this.#batchStartedMs = clock.monotonicMs();
+      this.#slice(settings.compactionBatchLimit, deadlineMs);
+    }, delayMs);
   }
 
   /** Counts a new batch, or returns false if it has to wait for a commit to finish. */
@@ -112,35 +109,40 @@ export class CompactionJobs {
     return true;
   }
 
-  /** Visits up to `maxRevisions` within the time of one iteration, and returns their number. */
-  #visit(maxRevisions: number): number {
+  /**
+   * Visits up to `maxRevisions`, and returns their number. To keep ahead of the writes, it may pass
+   * the deadline until it has visited two revisions for each write since the last slice.
+   */
+  #visit(maxRevisions: number, deadlineMs: number): number {
     const { store, clock, metrics } = this.#options;
     const before = store.finishedCompactRevision;
     const stepRevisions = store.isLarge ? STEP_REVISIONS : maxRevisions;
     const startMs = clock.monotonicMs();
-    const deadlineMs = startMs + BUDGET_MS;
+    const minRevisions = 2 * (store.revision - this.#sliceRevision);
+    this.#sliceRevision = store.revision;
     let count = 0;
     do {
       const step = Math.min(stepRevisions, maxRevisions - count);
       count += step;
       if (!store.runCompactionSlice(step) || store.finishedCompactRevision !== before) break;
-    } while (count < maxRevisions && clock.monotonicMs() < deadlineMs);
+    } while (
+      count < maxRevisions &&
+      clock.monotonicMs() < (count < minRevisions ? startMs + BUDGET_MS : deadlineMs)
+    );
     metrics.dbCompactionPause.observe(clock.monotonicMs() - startMs);
     return count;
   }
 
   /** @param revisions - the number of revisions left in the batch */
-  #slice(revisions: number): void {
-    const { store, clock, commit, guarded, logger, metrics, timers } = this.#options;
+  #slice(revisions: number, deadlineMs: number): void {
+    const { store, clock, commit, logger, metrics } = this.#options;
     const before = store.finishedCompactRevision;
-    const left = revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS));
+    const left =
+      revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS), deadlineMs);
     const isDue = store.isCompactionDue;
     const finished = store.finishedCompactRevision;
     if (isDue && finished === before && left > 0) {
-      this.#timer = timers.soon(() => {
-        this.#timer = null;
-        guarded(() => this.#slice(left));
-      });
+      this.#task.schedule((nextDeadlineMs) => this.#slice(left, nextDeadlineMs));
       return;
     }
     commit();

@@ -3,25 +3,23 @@
  * subtree has been applied. The deletion runs in time slices with a delay between them.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
 import type { Keyspace } from "@kvorum/store";
 import { CLEANING_PAUSE_MS, CLEANING_SLICE_NODES } from "../common/limits.ts";
+import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
-export interface KeyspaceCleaningOptions {
+export interface KeyspaceCleaningOptions extends PacedTaskOptions {
   readonly keyspace: Pick<Keyspace, "hasLeftovers" | "deleteLeftovers">;
-  readonly timers: Timers;
-  readonly guarded: (action: () => void) => void;
   /** Commits the backend's batch. */
   readonly commit: () => void;
 }
 
 export class KeyspaceCleaning {
   readonly #options: KeyspaceCleaningOptions;
-  #timer: TimerHandle | null = null;
-  #isStopped = false;
+  readonly #task: PacedTask;
 
   constructor(options: KeyspaceCleaningOptions) {
     this.#options = options;
+    this.#task = new PacedTask("history", options);
   }
 
   /**
@@ -29,20 +27,16 @@ export class KeyspaceCleaning {
    * remain.
    */
   wake(): void {
-    const { keyspace, timers, guarded, commit } = this.#options;
-    if (this.#isStopped || this.#timer !== null || !keyspace.hasLeftovers) return;
-    this.#timer = timers.after(CLEANING_PAUSE_MS, () => {
-      this.#timer = null;
-      guarded(() => {
-        keyspace.deleteLeftovers(CLEANING_SLICE_NODES);
-        commit();
-        this.wake();
-      });
-    });
+    const { keyspace, commit } = this.#options;
+    if (this.#task.isPending || !keyspace.hasLeftovers) return;
+    this.#task.schedule(() => {
+      keyspace.deleteLeftovers(CLEANING_SLICE_NODES);
+      commit();
+      this.wake();
+    }, CLEANING_PAUSE_MS);
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.cancel();
+    this.#task.stop();
   }
 }

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RecordScrub } from "./record-scrub.ts";
 
 function startScrub(store: { isLarge: boolean }) {
   const time = new FakeTime();
+  const scheduler = new Scheduler({ clock: time, timers: time });
   const slices: number[] = [];
   function* newPass() {
     for (let slice = 0; slice < 3; slice++) {
@@ -12,7 +14,13 @@ function startScrub(store: { isLarge: boolean }) {
       yield;
     }
   }
-  const scrub = new RecordScrub({ store, newPass, timers: time, guarded: (action) => action() });
+  const scrub = new RecordScrub({
+    store,
+    newPass,
+    scheduler,
+    timers: time,
+    guarded: (action) => action(),
+  });
   scrub.start();
   time.advance(60_000);
   return { time, slices, scrub };

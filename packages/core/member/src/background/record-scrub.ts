@@ -3,8 +3,8 @@
  * In a smaller store, every compaction reads them. A corrupt record stops the member.
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
 import type { Store } from "@kvorum/store";
+import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /** The delay before the first pass, and between checks of whether the store has become large. */
 const START_DELAY_MS = 60_000;
@@ -12,49 +12,40 @@ const PASS_DELAY_MS = 3_600_000;
 /** The delay between slices, which limits a pass to about 25 MB/s. */
 const SLICE_DELAY_MS = 10;
 
-export interface RecordScrubOptions {
+export interface RecordScrubOptions extends PacedTaskOptions {
   readonly store: Pick<Store, "isLarge">;
   /** Starts a pass, which yields after each slice. */
   readonly newPass: () => Iterator<void, void>;
-  readonly timers: Timers;
-  readonly guarded: (action: () => void) => void;
 }
 
 export class RecordScrub {
   readonly #options: RecordScrubOptions;
-  #timer: TimerHandle | null = null;
+  readonly #task: PacedTask;
 
   constructor(options: RecordScrubOptions) {
     this.#options = options;
+    this.#task = new PacedTask("background", options);
   }
 
   start(delayMs: number = START_DELAY_MS): void {
-    this.#after(delayMs, () => {
+    this.#task.schedule(() => {
       const { store, newPass } = this.#options;
       if (store.isLarge) this.#verify(newPass());
       else this.start();
-    });
+    }, delayMs);
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
+    this.#task.stop();
   }
 
   /** Abandons the current pass. Call after the store has been replaced. */
   restart(): void {
-    if (this.#timer === null) return;
-    this.stop();
-    this.start();
+    if (this.#task.isPending) this.start();
   }
 
   #verify(pass: Iterator<void, void>): void {
     if (pass.next().done === true) this.start(PASS_DELAY_MS);
-    else this.#after(SLICE_DELAY_MS, () => this.#verify(pass));
-  }
-
-  #after(delayMs: number, action: () => void): void {
-    const { timers, guarded } = this.#options;
-    this.#timer = timers.after(delayMs, () => guarded(action));
+    else this.#task.schedule(() => this.#verify(pass), SLICE_DELAY_MS);
   }
 }

@@ -106,10 +106,7 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
 
 // Work per event-loop iteration ----------------------------------------------------------------
 
-/**
- * The number of revisions that a compaction visits per event-loop iteration. Visiting them takes
- * one or two milliseconds.
- */
+/** The number of revisions in one step of a compaction, which takes one or two milliseconds. */
 export const COMPACTION_TURN_REVISIONS = 250;
 
 /**
