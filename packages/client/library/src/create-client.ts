@@ -1,18 +1,20 @@
 /** Creates a client from the application's connection options. */
 
+import { warnOnce } from "@kvorum/base/options";
 import {
   Client,
   type Connect,
   DEFAULT_MAX_REQUEST_BYTES,
   grpcConnector,
   renewingConnector,
+  syncEndpoints,
   type TlsOptions,
 } from "@kvorum/client";
 import { normalizeTlsCredentials } from "@kvorum/net";
-import { syncEndpoints } from "./endpoint-sync.ts";
 import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
+import { isTransient } from "./transient-errors.ts";
 
 export function createClient(options: EtcdOptions): Client {
   const { endpoints = "localhost:2379", user, password, token } = options;
@@ -38,7 +40,13 @@ export function createClient(options: EtcdOptions): Client {
   };
   const { onCall, autoSyncIntervalMs } = options;
   const client = onCall == null ? new Client(all) : new InstrumentedClient(all, onCall);
-  if (autoSyncIntervalMs != null) void syncEndpoints(client, autoSyncIntervalMs);
+  if (autoSyncIntervalMs != null) {
+    const onError = (error: unknown): void => {
+      if (isTransient(error)) return;
+      warnOnce(`cannot read the member list for autoSyncIntervalMs: ${String(error)}`);
+    };
+    void syncEndpoints(client, { intervalMs: autoSyncIntervalMs, onError });
+  }
   return client;
 }
 

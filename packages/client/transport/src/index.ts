@@ -25,6 +25,7 @@ export {
   usesTls,
 } from "./endpoint.ts";
 export type { ConnectionChange } from "./endpoint-pool.ts";
+export { syncEndpoints } from "./endpoint-sync.ts";
 export {
   ClientError,
   type ClientErrorCode,

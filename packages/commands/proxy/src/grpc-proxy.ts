@@ -3,8 +3,8 @@
  */
 
 import type { Server as HttpServer } from "node:http";
-import { type Clock, type Timers, utf8ToBytes } from "@kvorum/base";
-import { Client, type ReadTls, renewingConnector } from "@kvorum/client";
+import { type Clock, messageOf, type Timers, utf8ToBytes } from "@kvorum/base";
+import { Client, type ReadTls, renewingConnector, syncEndpoints } from "@kvorum/client";
 import { GrpcRoutes, type Http2Limits, Http2Server } from "@kvorum/http2";
 import { createMetrics, gauge, type Logger, MetricsRegistry } from "@kvorum/telemetry";
 import { type EndpointSource, followEndpoints } from "./endpoints/member-endpoints.ts";
@@ -78,7 +78,7 @@ export class GrpcProxy {
   readonly #client: Client;
   readonly #own: Client | null;
   readonly #registration: Registration | null;
-  readonly #follower: { stop(): void } | null;
+  readonly #follower: { stop(): void } | null = null;
 
   constructor(options: GrpcProxyOptions) {
     const { clock, timers, log, tls, advertiseClientUrl } = options;
@@ -147,15 +147,18 @@ export class GrpcProxy {
       onHttpRequest: frontend.http2,
       servesPlainHttp: false,
     });
-    this.#follower = followEndpoints({
-      source: options.source,
-      current: options.endpoints,
-      syncIntervalMs: options.endpointsSyncIntervalMs,
-      client,
-      timers,
-      log,
-      onChange: (endpoints) => client.setEndpoints(endpoints),
-    });
+    const { source, endpoints: current, endpointsSyncIntervalMs: intervalMs } = options;
+    if (intervalMs > 0) {
+      void syncEndpoints(client, {
+        intervalMs,
+        timeoutMs: intervalMs,
+        onChange: (endpoints) => log.info("endpoints changed", { endpoints }),
+        onError: (error) => log.warn("failed to sync endpoints", { error: messageOf(error) }),
+      });
+    } else {
+      const onChange = (endpoints: readonly string[]): void => client.setEndpoints(endpoints);
+      this.#follower = followEndpoints({ source, current, timers, log, onChange });
+    }
     this.leasing?.start();
     if (this.#registration !== null && record !== null) {
       void this.#registration.hold(record, options.resolverTtlSeconds);

@@ -258,8 +258,6 @@ test("both proxies keep working after all of their initial members are replaced"
     const follower = followEndpoints({
       source,
       current,
-      syncIntervalMs: 0,
-      client: null,
       timers: time,
       log: viaDns.log,
       onChange: (endpoints) => remotes.replace(endpoints.map(parseRemote)),

@@ -79,10 +79,8 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   followEndpoints({
     source,
     current: endpoints,
-    client: null,
     timers,
     log,
-    syncIntervalMs: 0,
     onChange: (changed) => members.replace(changed.map(parseRemote)),
   });
   notifyReady(process, log);

@@ -1,10 +1,7 @@
-/**
- * Tracks the endpoints of the members behind a proxy. They come from a static list, from DNS or,
- * optionally, from the cluster itself. The load balancer is notified of each change.
- */
+/** Finds the endpoints of the members behind a proxy, in a static list or in DNS. */
 
 import type { Timers } from "@kvorum/base";
-import { type Client, cluster, findEndpoints, pause, type ResolveSrv } from "@kvorum/client";
+import { findEndpoints, pause, type ResolveSrv } from "@kvorum/client";
 import type { Logger } from "@kvorum/telemetry";
 import { SRV_REFRESH_MS } from "../limits.ts";
 import { secureEndpoints } from "./secure-endpoints.ts";
@@ -42,41 +39,24 @@ function keyOf(endpoints: readonly string[]): string {
   return [...endpoints].sort().join(",");
 }
 
-/**
- * Returns the client URLs of all voting members. Learners are excluded because they reject most
- * calls.
- */
-export async function memberUrls(client: Client, timeoutMs: number): Promise<readonly string[]> {
-  const { members } = await client.unary(cluster.memberList, {}, { timeoutMs });
-  return members.filter(({ isLearner }) => !isLearner).flatMap(({ clientURLs }) => clientURLs);
-}
-
-/** Starts polling for endpoint changes. Returns null for a static list. */
+/** Starts polling DNS for endpoint changes. Returns null for a static list. */
 export function followEndpoints(options: {
   readonly source: EndpointSource;
   readonly current: readonly string[];
-  /** How often to fetch the member list from the cluster; 0 to disable. */
-  readonly syncIntervalMs: number;
-  readonly client: Client | null;
   readonly timers: Timers;
   readonly log: Logger;
   readonly onChange: (endpoints: readonly string[]) => void;
 }): { stop(): void } | null {
-  const { source, syncIntervalMs, client, timers, log, onChange } = options;
-  const isSynced = syncIntervalMs > 0 && client !== null;
-  if (!isSynced && source.srvDomain === "") return null;
+  const { source, timers, log, onChange } = options;
+  if (source.srvDomain === "") return null;
   const stopped = new AbortController();
   const poll = async (): Promise<void> => {
     let current = keyOf(options.current);
     for (;;) {
-      await pause(isSynced ? syncIntervalMs : SRV_REFRESH_MS, stopped.signal, timers);
+      await pause(SRV_REFRESH_MS, stopped.signal, timers);
       if (stopped.signal.aborted) return;
       try {
-        const endpoints = isSynced
-          ? await memberUrls(client, syncIntervalMs)
-          : await initialEndpoints(source, log);
-        // Ignore an empty result. The members may not have published their URLs yet, or DNS may
-        // have returned no records.
+        const endpoints = await initialEndpoints(source, log);
         if (endpoints.length === 0 || keyOf(endpoints) === current) continue;
         current = keyOf(endpoints);
         log.info("endpoints changed", { endpoints });

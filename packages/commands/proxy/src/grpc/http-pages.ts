@@ -89,15 +89,20 @@ function healthResponse(health: Health): PageResponse {
   return pageResponse(status, "application/json", utf8ToBytes(JSON.stringify(health)));
 }
 
+/** The endpoint to try first, so that a configured member that was replaced delays only one page. */
+const lastResponders = new WeakMap<Client, string>();
+
 /** Returns a public page of the first member that responds. */
 async function memberPage(path: string, { client, tls }: PagesOptions): Promise<PageResponse> {
   let failure = "no endpoints available";
-  for (const endpoint of client.endpoints) {
+  const last = client.endpoints.filter(({ text }) => text === lastResponders.get(client));
+  for (const endpoint of new Set([...last, ...client.endpoints])) {
     const url = endpointUrl(endpoint, usesTls([endpoint], tls !== null));
     try {
       const request = { path, idleTimeoutMs: PAGE_TIMEOUT_MS };
       const { status, headers, body } = await new HttpClient({ tls }).send(url, request);
       if (status !== 200) throw new Error(`status ${status}`);
+      lastResponders.set(client, endpoint.text);
       return pageResponse(200, headers["content-type"] ?? "text/plain", body);
     } catch (error) {
       failure = `${url}${path}: ${messageOf(error)}`;

@@ -1,29 +1,32 @@
 /** Keeps a client's endpoints in step with the cluster's member list. */
 
-import { warnOnce } from "@kvorum/base/options";
-import {
-  addressText,
-  type Client,
-  cluster,
-  type Endpoint,
-  EndpointError,
-  parseEndpoint,
-  pause,
-} from "@kvorum/client";
 import type { etcdserverpb as pb } from "@kvorum/proto";
-import { isTransient } from "./transient-errors.ts";
+import type { CallOptions, Client } from "./client.ts";
+import { addressText, type Endpoint, EndpointError, parseEndpoint } from "./endpoint.ts";
+import { cluster } from "./methods.ts";
+import { pause } from "./pause.ts";
+
+interface SyncOptions extends Pick<CallOptions, "timeoutMs"> {
+  readonly intervalMs: number;
+  readonly onChange?: (endpoints: readonly string[]) => void;
+  readonly onError: (error: unknown) => void;
+}
 
 /** Reads the member list now and then every `intervalMs`, until the client is closed. */
-export async function syncEndpoints(client: Client, intervalMs: number): Promise<void> {
+export async function syncEndpoints(client: Client, options: SyncOptions): Promise<void> {
+  const { intervalMs, onChange, onError, ...call } = options;
   const { closing, timers, endpoints: configured } = client;
   while (!closing.aborted) {
     try {
-      const { members } = await client.unary(cluster.memberList, { linearizable: true });
-      if (!closing.aborted) client.setEndpoints(mergeEndpoints(configured, members));
-    } catch (error) {
-      if (!closing.aborted && !isTransient(error)) {
-        warnOnce(`cannot read the member list for autoSyncIntervalMs: ${String(error)}`);
+      const { members } = await client.unary(cluster.memberList, { linearizable: true }, call);
+      if (closing.aborted) return;
+      const endpoints = mergeEndpoints(configured, members);
+      if (endpoints.join() !== client.endpoints.map(({ text }) => text).join()) {
+        client.setEndpoints(endpoints);
+        onChange?.(endpoints);
       }
+    } catch (error) {
+      if (!closing.aborted) onError(error);
     }
     await pause(intervalMs, closing, timers);
   }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseEndpoint } from "@kvorum/client";
+import { parseEndpoint } from "./endpoint.ts";
 import { mergeEndpoints } from "./endpoint-sync.ts";
 
 const voter = (...clientURLs: string[]) => ({ isLearner: false, clientURLs });
