@@ -265,9 +265,16 @@ export class ReplicaView {
     return { ...database, read };
   }
 
-  /** Resolves with null once this member has applied everything that was committed before the call. */
-  readIndex(): Promise<RequestError | null> {
-    return new Promise((resolve) => this.#member.afterReadIndex(resolve));
+  /**
+   * Resolves with null once this member has applied everything that was committed before the call.
+   * @param sender - the HTTP client that waits. It is notified if the wait is long.
+   */
+  readIndex(sender?: { markDeferred(): void }): Promise<RequestError | null> {
+    const origin = sender && {
+      metadata: () => undefined,
+      markDeferred: () => sender.markDeferred(),
+    };
+    return new Promise((resolve) => this.#member.replica.reads.afterReadIndex(resolve, origin));
   }
 
   /** Verifies the credentials of an HTTP request. */

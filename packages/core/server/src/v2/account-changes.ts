@@ -28,6 +28,7 @@ import {
   type User,
   userPath,
 } from "./accounts.ts";
+import type { ExchangeOrigin } from "./exchange-origin.ts";
 import type { V2Member } from "./v2-member.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
@@ -63,6 +64,8 @@ export interface AccountChangesOptions {
   readonly writes: Pick<WriteAdmission, "propose">;
   readonly accounts: Accounts;
   readonly passwords: Passwords;
+  /** The request on whose behalf the changes are made. */
+  readonly origin: ExchangeOrigin;
 }
 
 export class AccountChanges {
@@ -192,8 +195,8 @@ export class AccountChanges {
   // Entries ----------------------------------------------------------------------------------
 
   async #hash(password: string): Promise<string> {
-    const hash = await this.#options.passwords.hash(password, { isOpen: true });
-    if (hash === null) throw new RequestError("Stopped");
+    const hash = await this.#options.passwords.hash(password, this.#options.origin);
+    if (hash === null) throw new RequestError("Canceled");
     return hash;
   }
 
@@ -239,7 +242,7 @@ export class AccountChanges {
   #send(request: KeyspaceRequest): Promise<KeyspaceOutcome> {
     return new Promise((resolve, reject) => {
       const change = { ...request, area: ACCOUNTS_ROOT } as const;
-      this.#options.writes.propose(change, (error, outcome) => {
+      this.#options.writes.propose(change, this.#options.origin, (error, outcome) => {
         if (error === null) resolve(outcome);
         else reject(error);
       });
@@ -248,10 +251,10 @@ export class AccountChanges {
 
   #readIndex(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#options.member.afterReadIndex((error) => {
+      this.#options.member.replica.reads.afterReadIndex((error) => {
         if (error === null) resolve();
         else reject(error);
-      });
+      }, this.#options.origin);
     });
   }
 }

@@ -25,7 +25,7 @@ import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
 export interface AuthApiOptions {
   readonly accounts: Accounts;
   readonly access: Access;
-  readonly changes: AccountChanges;
+  readonly changesOf: (exchange: HttpExchange) => AccountChanges;
   readonly bodies: BodyReading;
   readonly clusterId: bigint;
 }
@@ -57,13 +57,14 @@ export class AuthApi {
 
   #switch(exchange: HttpExchange): void {
     if (!allowsMethod(exchange, ITEM_METHODS)) return;
-    const { accounts, changes } = this.#options;
+    const { accounts, changesOf } = this.#options;
     if (exchange.method === "GET") {
       exchange.setHeader("X-Etcd-Cluster-Id", memberIdText(this.#options.clusterId));
       respondJson(exchange, 200, `{"enabled":${accounts.isEnabled}}\n`);
       return;
     }
     this.#asRoot(exchange, async () => {
+      const changes = changesOf(exchange);
       await (exchange.method === "PUT" ? changes.enable() : changes.disable());
       respondJson(exchange, 200, "");
     });
@@ -90,14 +91,14 @@ export class AuthApi {
 
   #user(exchange: HttpExchange, name: string): void {
     if (!allowsMethod(exchange, ITEM_METHODS)) return;
-    const { accounts, changes } = this.#options;
+    const { accounts, changesOf } = this.#options;
     if (exchange.method === "PUT") {
       this.#withBody(exchange, (body) => this.#putUser(exchange, name, body));
       return;
     }
     this.#asRoot(exchange, async () => {
       if (exchange.method === "DELETE") {
-        await changes.deleteUser(name);
+        await changesOf(exchange).deleteUser(name);
         respondJson(exchange, 200, "");
         return;
       }
@@ -110,7 +111,7 @@ export class AuthApi {
   }
 
   async #putUser(exchange: HttpExchange, name: string, body: JsonRecord): Promise<void> {
-    const { changes } = this.#options;
+    const changes = this.#options.changesOf(exchange);
     const change = {
       user: textField(body, "user"),
       password: textField(body, "password"),
@@ -134,14 +135,14 @@ export class AuthApi {
 
   #role(exchange: HttpExchange, name: string): void {
     if (!allowsMethod(exchange, ITEM_METHODS)) return;
-    const { accounts, changes } = this.#options;
+    const { accounts, changesOf } = this.#options;
     if (exchange.method === "PUT") {
       this.#withBody(exchange, (body) => this.#putRole(exchange, name, body));
       return;
     }
     this.#asRoot(exchange, async () => {
       if (exchange.method === "DELETE") {
-        await changes.deleteRole(name);
+        await changesOf(exchange).deleteRole(name);
         respondJson(exchange, 200, "");
         return;
       }
@@ -152,7 +153,7 @@ export class AuthApi {
   }
 
   async #putRole(exchange: HttpExchange, name: string, body: JsonRecord): Promise<void> {
-    const { changes } = this.#options;
+    const changes = this.#options.changesOf(exchange);
     const permissions = permissionsOf(body, "permissions") ?? NO_PERMISSIONS;
     const grant = permissionsOf(body, "grant");
     const revoke = permissionsOf(body, "revoke");

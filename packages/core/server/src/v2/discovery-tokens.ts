@@ -9,6 +9,7 @@ import { KeyspaceError, type KeyspaceRequest, USER_ROOT } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
+import { ExchangeOrigin } from "./exchange-origin.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { TOKEN_TTL_SECONDS } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";
@@ -43,6 +44,7 @@ export function respondNewToken(
       { method: "PUT", path, isDirectory: true, previousExists: false, expiration },
       { method: "PUT", path: `${path}/_config/size`, value: size },
     ];
+    const origin = new ExchangeOrigin(exchange);
     const carryOut = (step: number): void => {
       if (step === steps.length) {
         const scheme = exchange.isSecure ? "https" : "http";
@@ -50,7 +52,7 @@ export function respondNewToken(
         exchange.respond(200, `${scheme}://${exchange.header("host") ?? ""}/v2/keys${key}`);
         return;
       }
-      writes.propose(steps[step]!, (error, outcome) => {
+      writes.propose(steps[step]!, origin, (error, outcome) => {
         if (error !== null) respondKeyError(exchange, error);
         else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
         else carryOut(step + 1);

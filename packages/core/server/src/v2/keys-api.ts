@@ -19,6 +19,7 @@ import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access } from "./access.ts";
+import { ExchangeOrigin } from "./exchange-origin.ts";
 import { Form, FormError } from "./form.ts";
 import type { KeyAdmission, KeyOperation } from "./key-admission.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
@@ -119,25 +120,11 @@ export class KeysApi {
   #carryOut(exchange: HttpExchange, request: KeyRequest): void {
     const { member, writes } = this.#options;
     if (request.change !== null) {
-      let isWanted = true;
-      exchange.onGone(() => {
-        isWanted = false;
+      writes.propose(request.change, new ExchangeOrigin(exchange), (error, outcome) => {
+        if (error !== null) respondKeyError(exchange, error);
+        else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
+        else if (outcome !== null) this.#respond(exchange, outcome, request);
       });
-      writes.propose(
-        request.change,
-        (error, outcome) => {
-          if (error !== null) respondKeyError(exchange, error);
-          else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
-          else if (outcome !== null) this.#respond(exchange, outcome, request);
-        },
-        () => isWanted,
-        {
-          metadata: () => undefined,
-          markDeferred() {
-            exchange.respondsAfterHalfClose = false;
-          },
-        },
-      );
     } else if (request.isQuorum && !member.canReadNow) {
       member.afterReadIndex((error) =>
         this.#guarded(exchange, () => {

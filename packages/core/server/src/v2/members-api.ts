@@ -174,6 +174,7 @@ export class MembersApi {
       timeout.cancel();
       giveUp();
     });
+    if (!member.hasLeader) exchange.respondsAfterHalfClose = false;
   }
 
   #withUrls(exchange: HttpExchange, run: (urls: readonly string[]) => void): void {

@@ -17,6 +17,7 @@ import { AccountChanges } from "./account-changes.ts";
 import { Accounts } from "./accounts.ts";
 import { AuthApi } from "./auth-api.ts";
 import { respondNewToken } from "./discovery-tokens.ts";
+import { ExchangeOrigin } from "./exchange-origin.ts";
 import type { KeyAdmission } from "./key-admission.ts";
 import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { KeysApi } from "./keys-api.ts";
@@ -64,7 +65,14 @@ export class V2Api {
     const access = new Access({ ...options, accounts });
     const bodies = new BodyReading(options.timers);
     const writes = new WriteAdmission(member);
-    const changes = new AccountChanges({ member, writes, accounts, passwords });
+    const changesOf = (exchange: HttpExchange) =>
+      new AccountChanges({
+        member,
+        writes,
+        accounts,
+        passwords,
+        origin: new ExchangeOrigin(exchange),
+      });
     this.#access = access;
     this.#keys = new KeysApi({
       member,
@@ -77,7 +85,7 @@ export class V2Api {
     });
     this.#members = new MembersApi({ member, access, bodies, timers: options.timers });
     this.#stats = new StatsApi(options);
-    this.#auth = new AuthApi({ accounts, access, changes, bodies, clusterId: member.clusterId });
+    this.#auth = new AuthApi({ accounts, access, changesOf, bodies, clusterId: member.clusterId });
     this.#newToken = (exchange, query) =>
       admit(exchange, { kind: "append", key: "/", valueBytes: 0, waitIndex: 0, change: null }, () =>
         respondNewToken(exchange, query, { member, writes, access }),

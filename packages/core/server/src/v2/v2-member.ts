@@ -1,6 +1,6 @@
 /** The member interface that the v2 API depends on. */
 
-import type { RequestOrigin } from "@kvorum/member";
+import type { Member, RequestOrigin } from "@kvorum/member";
 import type { RequestError } from "@kvorum/proto";
 import type { KeyspaceOutcome, KeyspaceRequest } from "@kvorum/store";
 import type { RunSliced } from "../services/maintenance.ts";
@@ -25,6 +25,7 @@ export interface V2Member
     | "maxRequestBytes"
     | "admitWrite"
   > {
+  readonly replica: Pick<Member, "reads">;
   readonly clusterId: bigint;
   /** How long a request may wait for the cluster. */
   readonly requestTimeoutMs: number;

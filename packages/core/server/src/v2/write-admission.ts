@@ -8,6 +8,7 @@
 
 import { RequestError } from "@kvorum/proto";
 import type { KeyspaceRequest } from "@kvorum/store";
+import type { ExchangeOrigin } from "./exchange-origin.ts";
 import { V2_HEAP_SHARE } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";
 
@@ -15,6 +16,8 @@ type Member = Pick<
   V2Member,
   "store" | "heap" | "maxRequestBytes" | "admitWrite" | "proposeKeyspace"
 >;
+
+type Settled = Parameters<V2Member["proposeKeyspace"]>[1];
 
 export class WriteAdmission {
   readonly #member: Member;
@@ -26,10 +29,11 @@ export class WriteAdmission {
   }
 
   /** Proposes the request if it is within the limits. Otherwise calls `settled` with the error. */
-  readonly propose: V2Member["proposeKeyspace"] = (request, settled, ...caller) => {
+  propose(request: KeyspaceRequest, origin: ExchangeOrigin, settled: Settled): void {
     const member = this.#member;
+    const isWanted = (): boolean => origin.isOpen;
     if (request.method === "DELETE" || request.isRefresh === true) {
-      member.proposeKeyspace(request, settled, ...caller);
+      member.proposeKeyspace(request, settled, isWanted, origin);
       return;
     }
     const { path = "", value = "" } = request;
@@ -49,9 +53,10 @@ export class WriteAdmission {
         this.#pendingBytes -= growthBytes;
         settled(...outcome);
       },
-      ...caller,
+      isWanted,
+      origin,
     );
-  };
+  }
 
   #check(request: KeyspaceRequest, growthBytes: number): RequestError | null {
     const member = this.#member;

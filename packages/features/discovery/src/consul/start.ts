@@ -38,7 +38,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     ...agentRoutes(reader, index),
     ...agentReadRoutes(reader, index),
     ...memberRoutes(host, reader),
-    forceLeaveRoute(host, reader),
+    forceLeaveRoute(reader),
     ...catalogRoutes(reader),
     ...catalogWriteRoutes(reader),
     ...sessions.routes,

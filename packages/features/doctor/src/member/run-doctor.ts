@@ -6,14 +6,14 @@ import { diagnose } from "../diagnose.ts";
 import { collectEvidence } from "./member-evidence.ts";
 
 export async function runDoctor(
-  { host, caller }: Calls,
+  calls: Calls,
   { windowMs, stop }: { windowMs: number; stop: AbortController },
 ): Promise<ReturnType<typeof diagnose>> {
-  const etcd = clientOfCaller(host, caller);
+  const etcd = clientOfCaller(calls);
   // Shutdown closes the client.
   etcd.client.closing.addEventListener("abort", () => stop.abort());
   try {
-    return diagnose(await collectEvidence(host, etcd, { windowMs, signal: stop.signal }));
+    return diagnose(await collectEvidence(calls.host, etcd, { windowMs, signal: stop.signal }));
   } finally {
     etcd.close();
   }

@@ -39,6 +39,7 @@ export class Calls {
   receivedBytes = 0;
   readonly #open = new Set<LocalStream>();
   #canceled: Problem | null = null;
+  #derived: Calls[] | null = null;
   #abort: AbortController | null = null;
 
   constructor(host: ExtensionHost, caller: Caller) {
@@ -49,6 +50,14 @@ export class Calls {
   /** Returns a `Calls` object that is not affected by `cancel`. Use it for cleanup. */
   detached(identity: Identity | undefined = this.caller.identity): Calls {
     return new Calls(this.host, { ...this.caller, identity });
+  }
+
+  /** Returns a `Calls` object with another identity. It is canceled together with this one. */
+  withIdentity(identity: Identity): Calls {
+    const calls = this.detached(identity);
+    calls.#canceled = this.#canceled;
+    (this.#derived ??= []).push(calls);
+    return calls;
   }
 
   /** @throws Problem */
@@ -122,6 +131,7 @@ export class Calls {
     this.#canceled ??= reason;
     this.#abort?.abort();
     for (const stream of this.#open) stream.cancel("canceled");
+    for (const calls of this.#derived ?? []) calls.cancel(reason);
   }
 
   /** Aborted by `cancel`. */

@@ -72,9 +72,11 @@ async function countOf(calls: Calls, interval: Interval, revision: number, isSta
 }
 
 /** Waits until the local member has applied everything that is committed. @throws Problem */
-export async function linearize({ host: { replica } }: Calls): Promise<void> {
+export async function linearize(calls: Calls): Promise<void> {
+  const { replica } = calls.host;
   if (!replica.expectsLeader) throw new Problem("NoLeader");
-  const error = await replica.readIndex();
+  const error = await replica.readIndex(calls.caller.sender);
+  calls.throwIfCanceled();
   if (error !== null) throw new Problem(error.code, error.message);
 }
 

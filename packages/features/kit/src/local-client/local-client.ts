@@ -3,6 +3,7 @@
 import { Client, type Credentials } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server-core/extension";
+import type { Calls } from "../calls/calls.ts";
 import { LocalChannel } from "./local-channel.ts";
 
 /**
@@ -27,10 +28,12 @@ export function localClient(host: Host, caller: Identity | Credentials): Etcd {
 
 /**
  * Like `localClient`, but acts as the sender of an HTTP request. Interceptors see the sender's
- * address and headers.
+ * address and headers. The client is also closed when the request is canceled.
  */
-export function clientOfCaller(host: Host, caller: LocalCaller): Etcd {
-  return createClient(host, caller, null);
+export function clientOfCaller({ host, caller, signal }: Calls): Etcd {
+  const etcd = createClient(host, caller, null);
+  closeOnAbort(etcd.client, signal);
+  return etcd;
 }
 
 function createClient(host: Host, caller: LocalCaller, credentials: Credentials | null): Etcd {
@@ -45,7 +48,11 @@ function createClient(host: Host, caller: LocalCaller, credentials: Credentials 
     clock: host.clock,
     timers: host.timers,
   });
-  if (host.stopping.aborted) client.close();
-  else host.stopping.addEventListener("abort", () => client.close(), { signal: client.closing });
+  closeOnAbort(client, host.stopping);
   return new Etcd(client);
+}
+
+function closeOnAbort(client: Pick<Client, "close" | "closing">, signal: AbortSignal): void {
+  if (signal.aborted) client.close();
+  else signal.addEventListener("abort", () => client.close(), { signal: client.closing });
 }

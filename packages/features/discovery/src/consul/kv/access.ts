@@ -59,6 +59,6 @@ export class KvAccess {
 export function preauthorized(calls: Calls): Calls {
   const { identity } = calls.caller;
   return typeof identity === "object"
-    ? calls.detached({ ...identity, isPreauthorized: true })
+    ? calls.withIdentity({ ...identity, isPreauthorized: true })
     : calls;
 }

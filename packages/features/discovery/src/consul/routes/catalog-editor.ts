@@ -35,7 +35,7 @@ export class CatalogEditor {
   private constructor(request: ConsulRequest, reader: CatalogReader) {
     this.#request = request;
     this.#reader = reader;
-    this.etcd = clientOfCaller(request.calls.host, request.calls.caller);
+    this.etcd = clientOfCaller(request.calls);
     this.writer = new CatalogWriter(this.etcd, reader.view.layout.prefix);
   }
 

@@ -3,17 +3,14 @@
 import { utf8ToBytes } from "@kvorum/base";
 import { nodeKey } from "@kvorum/catalog";
 import { Problem } from "@kvorum/feature-kit";
-import { localClient } from "@kvorum/feature-kit/local-client";
-import type { ExtensionHost } from "@kvorum/server-core/extension";
+import { clientOfCaller } from "@kvorum/feature-kit/local-client";
 import { retentionWrites } from "../../member/failed-hosts/retention.ts";
 import { httpError } from "../errors.ts";
 import { EMPTY_REPLY, type Route } from "../http/route.ts";
 import { MAX_WRITE_ATTEMPTS } from "../limits.ts";
 import type { CatalogReader } from "./catalog-reader.ts";
 
-export function forceLeaveRoute(host: ExtensionHost, reader: CatalogReader): Route {
-  // The caller needs permission only for the node, and not for each of its services.
-  const etcd = localClient(host, "system");
+export function forceLeaveRoute(reader: CatalogReader): Route {
   const { view } = reader;
   return {
     method: "PUT",
@@ -32,7 +29,11 @@ export function forceLeaveRoute(host: ExtensionHost, reader: CatalogReader): Rou
         for (let attempt = 0; view.nodeFacts(name).node?.hasFailed; attempt++) {
           if (attempt === MAX_WRITE_ATTEMPTS) throw httpError(409, "The node keeps changing");
           const writes = retentionWrites(view, name, { nowMs: 0, isDismissed: true });
-          await Promise.all(writes.map((write) => etcd.transaction(write)));
+          // The caller needs permission only for the node, and not for each of its services.
+          const etcd = clientOfCaller(request.calls.withIdentity("system"));
+          await Promise.all(writes.map((write) => etcd.transaction(write))).finally(() =>
+            etcd.close(),
+          );
           await reader.open(request, false);
         }
         return EMPTY_REPLY;

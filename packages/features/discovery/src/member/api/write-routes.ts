@@ -53,7 +53,7 @@ export function writeRoutes(prefix: string): Route[] {
     // invalid token and would wait for a leader.
     await accessOf(calls);
     await linearize(calls);
-    const etcd = clientOfCaller(calls.host, calls.caller);
+    const etcd = clientOfCaller(calls);
     try {
       await work(new CatalogWriter(etcd, prefix));
     } catch (error) {
