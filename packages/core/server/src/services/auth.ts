@@ -6,7 +6,14 @@
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
-import { etcdserverpb, isRepeatedLogin, RENEWED_TOKEN_PREFIX, RequestError } from "@kvorum/proto";
+import {
+  etcdserverpb,
+  isGoClient,
+  isRenewedToken,
+  isRepeatedLogin,
+  RENEWED_TOKEN_PREFIX,
+  RequestError,
+} from "@kvorum/proto";
 import { MAX_BBOLT_KEY_BYTES } from "@kvorum/storage";
 import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
@@ -230,6 +237,7 @@ function authenticate(
     // A caller that logs in as another user fetches a token to pass it on.
     const sender = member.callers.principalOf(call);
     const isRenewal = isRepeatedLogin(call) && (sender.auth !== "token" || sender.user === name);
+    if (isRenewal && sender.auth === "token" && returnsCurrentToken(member, call)) return;
     const entry = etcdserverpb.encodeInternalAuthenticateRequest({
       name,
       simpleToken: (isRenewal ? RENEWED_TOKEN_PREFIX : "") + options.tokenPrefix(),
@@ -238,30 +246,51 @@ function authenticate(
     // because the token of a lost attempt is never handed out.
     if (member.redirects.takesWrite(call)) return;
     member.redirects.track(call);
-    member.propose(AuthField.AUTHENTICATE, entry, (error, response) => {
-      member.redirects.untrack(call);
-      try {
-        const isLate = member.redirects.isBehind && error?.code.startsWith("Timeout");
-        if ((isLate || error?.code === "TimeoutDueToLeaderFail") && call.isOpen) {
-          authenticate(member, request, call, options, recheck);
-          return;
+    member.propose(
+      AuthField.AUTHENTICATE,
+      entry,
+      (error, response) => {
+        member.redirects.untrack(call);
+        try {
+          const isLate = member.redirects.isBehind && error?.code.startsWith("Timeout");
+          if ((isLate || error?.code === "TimeoutDueToLeaderFail") && call.isOpen) {
+            authenticate(member, request, call, options, recheck);
+            return;
+          }
+          if (error !== null) throw error;
+          if (!call.isOpen) return;
+          if (auth.revision === revision) {
+            const header = member.headers.field(response.revision, member.appliedTerm);
+            const signed = options.tokens?.issue(name, revision, isRenewal);
+            const body =
+              signed === undefined
+                ? response.body
+                : etcdserverpb.encodeAuthenticateResponse({ token: signed });
+            call.respondJoined(header, body);
+          } else authenticate(member, request, call, options);
+        } catch (cause) {
+          failCall(member, call, cause);
         }
-        if (error !== null) throw error;
-        if (!call.isOpen) return;
-        if (auth.revision === revision) {
-          const header = member.headers.field(response.revision, member.appliedTerm);
-          const signed = options.tokens?.issue(name, revision, isRenewal);
-          const body =
-            signed === undefined
-              ? response.body
-              : etcdserverpb.encodeAuthenticateResponse({ token: signed });
-          call.respondJoined(header, body);
-        } else authenticate(member, request, call, options);
-      } catch (cause) {
-        failCall(member, call, cause);
-      }
-    });
+      },
+      () => call.isOpen,
+    );
   });
+}
+
+/**
+ * Go's client logs in again before each stream, and a member that is behind would need seconds to
+ * apply a new token. It responds with the caller's valid token instead, which grants nothing new.
+ */
+function returnsCurrentToken(member: ServedMember, call: UnaryCall): boolean {
+  const { store, callers, headers, redirects } = member;
+  const token = call.metadata("token") ?? "";
+  if (!redirects.isBehind || !isGoClient(call) || !isRenewedToken(token)) return false;
+  if (callers.of(call)?.authRevision !== store.auth.revision) return false;
+  call.respondJoined(
+    headers.field(store.revision, member.appliedTerm),
+    etcdserverpb.encodeAuthenticateResponse({ token }),
+  );
+  return true;
 }
 
 /** Passes the result of `work` to `then`. A rejection or exception fails the call. */

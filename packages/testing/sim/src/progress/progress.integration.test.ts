@@ -4,6 +4,7 @@ import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
 import { testSeeds } from "@kvorum/testkit";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { RANGE } from "../testing/scripted-cluster.ts";
+import { ROOT } from "./go-client.ts";
 import { callsFinish, canceledLocksLeave, leasesSurvive, replayFitsQuota } from "./invariants.ts";
 import { startScenario } from "./scenario.ts";
 import { STEADY_FAULTS } from "./steady-faults.ts";
@@ -21,6 +22,24 @@ for (const invariant of [callsFinish, leasesSurvive, canceledLocksLeave, replayF
     });
   }
 }
+
+test("a member that is behind serves a repeated login without waiting for the log", async () => {
+  const { network, leader, victim, connect, finish, keepWriting, run } = await startScenario(2);
+  const client = await connect([victim]);
+  const logIn = async (password: string, timeoutMs: number) => {
+    const request = pb.encodeAuthenticateRequest({ ...ROOT, password });
+    const result = await finish(client.call("Auth/Authenticate", request, timeoutMs));
+    return typeof result === "string" ? result : "accepted";
+  };
+  await finish(client.logIn());
+  void keepWriting();
+  network.delayAppends(leader.name, victim.name, 4000);
+  await run(500);
+  await finish(client.call("KV/Range", RANGE));
+  assert.ok(victim.life!.member!.redirects.isBehind);
+  assert.equal(await logIn(ROOT.password, 1000), "accepted");
+  assert.equal(await logIn("wrong", 20_000), errorTable.AuthFailed.text);
+});
 
 test("a member that is behind accepts only the current password", async () => {
   const { network, leader, victim, connect, finish, keepWriting, must, run } =
