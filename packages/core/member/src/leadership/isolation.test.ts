@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Isolation } from "./isolation.ts";
 
-test("a follower stays busy while its log lags by more than two election timeouts", () => {
+test("a follower is busy from a lag of over two election timeouts until that lag has halved", () => {
   const isolation = new Isolation(10, { info() {}, warn() {} });
   const changes: string[] = [];
   let index = 0;
   isolation.onChange(() => changes.push(`${isolation.state} at ${index}`));
-  for (const lagTicks of [20, 21, 20]) {
+  for (const lagTicks of [20, 21, 11, 10, 20]) {
     for (let tick = 0; tick < 100; tick++, index++) {
       isolation.tick({
         isInContact: true,
@@ -19,5 +19,5 @@ test("a follower stays busy while its log lags by more than two election timeout
       });
     }
   }
-  assert.deepEqual(changes, ["busy at 100", "connected at 200"]);
+  assert.deepEqual(changes, ["busy at 100", "connected at 300"]);
 });

@@ -37,6 +37,7 @@ export class Isolation implements IsolationView {
   readonly #waits = new Set<() => void>();
   /** The committed index at each tick of the last ISOLATED_ELECTIONS, oldest first. */
   readonly #committedIndexes: number[];
+  #isLagging = false;
   #silentTicks = 0;
   #defragmentations = 0;
 
@@ -75,13 +76,16 @@ export class Isolation implements IsolationView {
   tick(sample: ContactSample): void {
     const { isInContact, unconfirmedTicks, isDiskStalled, isRestoring } = sample;
     this.#committedIndexes.push(sample.committedIndex);
-    const isLagging = sample.lastIndex < this.#committedIndexes.shift()!;
+    // The lag must halve before it is over, because each change of state moves the clients' streams.
+    const dueIndex = this.#committedIndexes[this.#isLagging ? this.#electionTicks : 0]!;
+    this.#isLagging = sample.lastIndex < dueIndex;
+    this.#committedIndexes.shift();
     this.#silentTicks = isInContact ? 0 : this.#silentTicks + 1;
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
       if (isRestoring) this.#enter("busy", "installing a snapshot");
       else if (isDiskStalled) this.#enter("busy", "waiting for the local disk");
-      else if (isLagging) this.#enter("busy", "catching up with the leader's log");
+      else if (this.#isLagging) this.#enter("busy", "catching up with the leader's log");
       else this.#enter(this.#defragmentations > 0 ? "busy" : "connected", "defragmenting");
       return;
     }

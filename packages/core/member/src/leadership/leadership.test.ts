@@ -44,7 +44,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   const { log, lines } = recordLog();
   const isActiveSince = (id: bigint, sinceMs: number): boolean =>
     id === 1n || (site.connected.get(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
-  const readIndexes = { unconfirmedTicks: 0, newestIndex: 0, add() {}, probe() {}, tick() {} };
+  const readIndexes = { unconfirmedTicks: 0, newestIndex: 0, probe() {}, tick() {} };
   const part = new Leadership({
     id: 1n,
     node: node as unknown as RawNode,

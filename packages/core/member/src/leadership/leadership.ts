@@ -39,10 +39,7 @@ export interface LeadershipOptions {
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run" | "confirmLeader" | "leaderId" | "isVoting">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
-  readonly readIndexes: Pick<
-    ReadIndexes,
-    "add" | "tick" | "probe" | "unconfirmedTicks" | "newestIndex"
-  >;
+  readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "newestIndex">;
   /** Whether a snapshot is being received or installed. */
   readonly isRestoring: () => boolean;
   readonly clock: Clock;
@@ -64,8 +61,6 @@ export class Leadership implements Leading {
   readonly #diskLag: DiskLag;
   readonly #diskStall: DiskLag;
   #lastLeaderId = 0n;
-  /** Whether this member was cut off, and has not yet had a response from the leader. */
-  #isRejoining = false;
   /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
   #nextHandoverMs = Number.NEGATIVE_INFINITY;
@@ -106,7 +101,7 @@ export class Leadership implements Leading {
         if (isInContact) this.#leaderContactMs = this.#previousTickMs;
         this.#previousTickMs = clock.monotonicMs();
         this.#onTick(times);
-        this.#watchIsolation(isInContact && this.hasLeader && !this.#isRejoining);
+        this.#watchIsolation(isInContact && this.hasLeader);
       },
     });
     this.configurationChanged();
@@ -215,7 +210,7 @@ export class Leadership implements Leading {
 
   /** @param leaderId - 0 while there is no leader. */
   leaderChanged(leaderId: bigint): void {
-    const { id, clock, metrics, node, settings } = this.#options;
+    const { id, clock, loop, metrics, node, settings } = this.#options;
     const nowMs = clock.monotonicMs();
     const wasLeader = this.#isLeader;
     this.#isLeader = leaderId === id;
@@ -224,7 +219,10 @@ export class Leadership implements Leading {
       this.#lastLeaderId = this.#isLeader ? 0n : leaderId;
       metrics.leaderChanges.increment();
       this.#elected = { term: node.term, atMs: nowMs };
-      this.#rejoin(nowMs);
+      // After a partition, the stream from the leader can recover before the stream to it.
+      const { state } = this.isolation;
+      if (!this.#isLeader && (state === "isolated" || state === "lost")) loop.confirmLeader();
+      this.isolation.leaderFound();
       return;
     }
     // A leader that steps down within its term has lost its quorum, so no election is in progress.
@@ -272,24 +270,6 @@ export class Leadership implements Leading {
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
-  }
-
-  /**
-   * After a partition, the stream from the leader can recover before the stream to it. The writes of
-   * returning clients would be lost, so the isolation lasts until a round trip has succeeded.
-   */
-  #rejoin(nowMs: number): void {
-    const { state } = this.isolation;
-    this.#isRejoining = !this.#isLeader && (state === "isolated" || state === "lost");
-    if (!this.#isRejoining) {
-      this.isolation.leaderFound();
-      return;
-    }
-    const finish = (error: RequestError | null): void => {
-      this.#isRejoining = false;
-      if (error === null) this.isolation.leaderFound();
-    };
-    this.#options.readIndexes.add(finish, nowMs, false);
   }
 
   #watchIsolation(isInContact: boolean): void {

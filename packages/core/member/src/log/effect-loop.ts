@@ -298,8 +298,8 @@ export class EffectLoop {
   }
 
   /**
-   * Holds proposals for one read index round. Call after a pause of this process, during which the
-   * leader may have been replaced and clients may have left.
+   * Holds proposals for one read index round. Call after a pause of this process or a partition, when
+   * they might not reach the leader.
    */
   confirmLeader(): void {
     const { contact } = this.#queue;

@@ -11,7 +11,7 @@ import type { RawNode } from "@kvorum/raft";
 import { MAX_MISSED_HEARTBEATS } from "../common/limits.ts";
 
 export class LeaderContact {
-  /** True from a pause of this process until a quorum has confirmed the leader. */
+  /** True from a process pause or a partition until a quorum has confirmed the leader. */
   isUnconfirmed = false;
   readonly #node: Pick<RawNode, "lead" | "leadSilenceTicks">;
   /** ID of the leader if a delivery to it failed and it has sent nothing since. Otherwise 0. */

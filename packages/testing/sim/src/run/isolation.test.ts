@@ -138,15 +138,18 @@ test("a follower whose messages are lost redirects until they arrive again", asy
   assert.equal(victim.life!.member!.replica.isolation.state, "connected");
 });
 
-test("a member that receives heartbeats again redirects until it also reaches the leader", async () => {
+test("a member that receives heartbeats again holds writes until it also reaches the leader", async () => {
   const { network, leader, victim, isolate, call, run } = await setUp();
   isolate();
   await run(3000);
   network.heal(leader.name, victim.name);
   await run(300);
-  const write = call(victim, "KV/Put", PUT, GO);
-  await run(200);
+  const [write, waiting] = [call(victim, "KV/Put", PUT, GO), call(victim, "KV/Put", PUT)];
+  await run(2200);
   assert.equal(write.error, REDIRECTED);
+  network.healAll();
+  await run(1000);
+  assert.ok(waiting.response.length > 0, waiting.error);
 });
 
 test("a leader that was frozen and replaced does not lose the writes that it finds waiting", async () => {
