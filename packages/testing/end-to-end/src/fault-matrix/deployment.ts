@@ -119,6 +119,10 @@ async function startHaproxy(urls: readonly string[], defer: Defer): Promise<stri
     "timeout client 5m",
     "timeout server 5m",
     "option httpchk GET /health",
+    // With the defaults, a failover takes 5 to 11 s, depending only on the phases of the timers.
+    "option redispatch",
+    "default-server inter 1s fastinter 250",
+    "timeout check 2s",
     ...urls.map(
       (url, index) => `server m${index} ${new URL(url).host} check${index > 0 ? " backup" : ""}`,
     ),

@@ -13,8 +13,11 @@ import {
 /** Longer than the TTL of the leases. */
 const FAULT_MS = 14_000;
 const QUORUM_LOSS_MS = 6000;
+const SNAPSHOT_OUTAGE_MS = 4500;
 const SLOW_LINK_BYTES_PER_SECOND = 500_000;
 const BULK_VALUE_BYTES = 250_000;
+/** The time that one such value takes on the slow link, with packet headers and the other traffic. */
+const BULK_TRANSFER_MS = 550;
 
 /** The indexes of the members in the network. */
 const VICTIM = 0;
@@ -58,11 +61,11 @@ const FAULTS: readonly Fault[] = [
   }),
   {
     name: "slow link",
+    prepare: async ({ network }) => network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND),
     async run({ network, admin }) {
-      network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
       // A burst puts a follower 3.5 s behind, and further writes at the link's rate keep it there.
       const startMs = performance.now();
-      for (let dueMs = -3000; performance.now() - startMs < FAULT_MS; dueMs += 525) {
+      for (let dueMs = -3000; performance.now() - startMs < FAULT_MS; dueMs += BULK_TRANSFER_MS) {
         await pause(Math.max(0, startMs + dueMs - performance.now()));
         await Promise.allSettled([putBulk(admin, "bulk")]);
       }
@@ -85,17 +88,18 @@ const FAULTS: readonly Fault[] = [
   {
     name: "snapshot",
     flags: ["--snapshot-count=40", "--snapshot-catchup-entries=100"],
-    async prepare({ admin }) {
+    async prepare({ network, admin }) {
       for (let index = 0; index < 10; index++) await putBulk(admin, `bulk/${index}`);
+      network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
     },
     async run({ network, victim, admin }) {
       const logStart = victim.output.length;
       network.refuse(VICTIM);
-      network.throttle(VICTIM, SLOW_LINK_BYTES_PER_SECOND);
-      const elapsed = pause(FAULT_MS);
-      await pause(2500);
+      const [outage, elapsed] = [pause(SNAPSHOT_OUTAGE_MS), pause(FAULT_MS)];
+      // Write as soon as there is a leader, so that the writes do not prolong the outage.
+      await admin.get("filler");
       await Promise.all([
-        pause(2000),
+        outage,
         Promise.allSettled(Array.from({ length: 140 }, () => admin.put("filler", ""))),
       ]);
       network.accept(VICTIM);

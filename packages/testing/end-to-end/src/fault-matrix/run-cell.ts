@@ -1,4 +1,4 @@
-/** Runs one fault on several builds at the same time, so that they meet the same load on the host. */
+/** Runs one fault on several builds concurrently, so that they meet the same load on the host. */
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -6,6 +6,12 @@ import { NamespaceNetwork, type ServerCommand, skipWithout } from "@kvorum/testk
 import type { Outcomes } from "./application.ts";
 import type { Cell } from "./faults.ts";
 import { GO_DRIVER } from "./go-driver.ts";
+
+/**
+ * The delay between the builds' faults. A recovery is a burst of work, and simultaneous recoveries would
+ * mostly measure how the builds compete for the CPU.
+ */
+const STAGGER_MS = 3000;
 
 /** Returns why the matrix cannot run on this host, or false. */
 export function skipMatrix(): string | false {
@@ -31,7 +37,9 @@ export async function runCell(cell: Cell, servers: readonly ServerCommand[]): Pr
     ]);
   try {
     await nextMessages();
-    for (const worker of workers) worker.send("start");
+    // Go etcd recovers with the least CPU time, so it runs between the other two.
+    const [tested, ...others] = workers;
+    for (const [index, worker] of [...others, tested!].entries()) worker.send(index * STAGGER_MS);
     return await nextMessages();
   } finally {
     for (const worker of workers) if (worker.connected) worker.disconnect();

@@ -155,13 +155,15 @@ export class NamespaceNetwork {
 
   /** Limits the bandwidth of each link to and from `member`. It needs `tc`. */
   throttle(member: number, bytesPerSecond: number): void {
+    // With the default burst of one packet, late timers on a busy host would lower the rate.
+    const burstBytes = Math.ceil(bytesPerSecond * QUEUE_SECONDS);
     for (let from = 0; from < this.membersCount; from++) {
       const classes = ["qdisc add dev eth0 root handle 1: htb"];
       const rules = [];
       for (let to = 0; to < this.membersCount; to++) {
         if (to === from || (to !== member && from !== member)) continue;
         classes.push(
-          `class add dev eth0 parent 1: classid 1:${to + 1} htb rate ${bytesPerSecond}bps quantum 1500`,
+          `class add dev eth0 parent 1: classid 1:${to + 1} htb rate ${bytesPerSecond}bps burst ${burstBytes} cburst ${burstBytes} quantum 1500`,
           `qdisc add dev eth0 parent 1:${to + 1} bfifo limit ${Math.ceil(bytesPerSecond * QUEUE_SECONDS)}`,
         );
         rules.push(`ip daddr ${this.address(to)} meta priority set "1:${to + 1}"`);

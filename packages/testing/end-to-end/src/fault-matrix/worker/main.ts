@@ -1,9 +1,10 @@
 /**
- * Runs one cell on one build, for run-cell.ts. It sends a message when it is ready, waits for a
- * message, and then sends the outcomes. It cleans up and exits when the parent disconnects.
+ * Runs one cell on one build, for run-cell.ts. It sends a message when it is ready, receives a
+ * start delay, and then sends the outcomes. It cleans up and exits when the parent disconnects.
  */
 
 import { once } from "node:events";
+import { pause } from "@kvorum/testkit";
 import { deploy } from "../deployment.ts";
 import { CELLS } from "../faults.ts";
 import { measure } from "../measure.ts";
@@ -15,7 +16,8 @@ const cleanups: (() => unknown)[] = [];
 async function run(): Promise<void> {
   const deployment = await deploy(JSON.parse(server!), cell, (cleanup) => cleanups.push(cleanup));
   process.send!("ready");
-  await once(process, "message");
+  const [delayMs] = await once(process, "message");
+  await pause(delayMs);
   process.send!(await measure(cell, deployment));
 }
 
