@@ -187,7 +187,11 @@ export class MemberIncarnation implements ServingIncarnation {
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
       passwords: new Passwords(clearPasswords),
       tokens,
-      tokenPrefix: () => `t${random.below(2 ** 32)}`,
+      // Like a real prefix, this has 16 letters, so that renewed tokens are recognized.
+      tokenPrefix: () =>
+        `${random.below(2 ** 32)}`
+          .replace(/\d/g, (digit) => "abcdefghij"[Number(digit)]!)
+          .padStart(16, "t"),
     });
     // This makes the member reachable by its peers.
     host.station = station;
