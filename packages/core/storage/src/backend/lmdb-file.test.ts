@@ -20,7 +20,7 @@ const timers = {
 };
 
 function open(name: string): LmdbBackend {
-  fs.mkdirSync(join(directory, name));
+  fs.mkdirSync(join(directory, name), { recursive: true });
   return LmdbBackend.open({
     directory: join(directory, name),
     timers,
@@ -101,3 +101,23 @@ function claimPages(path: string, count: number): void {
   for (const page of [0, pageBytesOf(bytes)]) fs.writeSync(file, last, 0, 8, page + 144);
   fs.closeSync(file);
 }
+
+test("a received store opens after LMDB has failed to write its first meta page", async () => {
+  for (const commitsCount of [4, 5]) {
+    const backend = open(`received-${commitsCount}`);
+    for (let i = 1; i <= commitsCount; i++) await fill(backend, i, 1);
+    await backend.close();
+    // LMDB has undone the last commit by restoring only the last page number and the ID.
+    const file = fs.readFileSync(backend.path);
+    const [kept, failed] = [0, pageBytesOf(file)].sort((a, b) => file[a + 152]! - file[b + 152]!);
+    file.copy(file, failed! + 144, kept! + 144, kept! + 160);
+    fs.writeFileSync(backend.path, file);
+
+    const reopened = open(`received-${commitsCount}`);
+    assert.notEqual(reopened.getRevision(commitsCount - 1, 0), undefined);
+    assert.equal(reopened.getRevision(commitsCount, 0), undefined);
+    await fill(reopened, commitsCount, 100);
+    await reopened.close();
+    checkLmdbFile(new NodeFileSystem(), backend.path, "records");
+  }
+});

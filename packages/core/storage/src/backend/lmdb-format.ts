@@ -76,12 +76,15 @@ export function readMeta(file: ReadableFile): LmdbMeta {
     throw storeCorruption(file.path, `page size ${pageBytes}`, FREE_LIST_OFFSET);
   }
   const secondId = transactionIdAt(pageBytes);
-  const offset = secondId > firstId ? pageBytes : 0;
+  // A received snapshot has the same ID in both pages. LMDB then reads the page that belongs to that
+  // ID, and a failed commit can leave new roots under the old ID in the other one.
+  const isSecond = secondId === firstId ? firstId % 2 === 1 : secondId > firstId;
+  const offset = isSecond ? pageBytes : 0;
   const page = file.read(offset, pageBytes);
   const transactionId = readUint64(page, 152);
   const pagesCount = readUint64(page, 144) + 1;
   // Commits alternate between the two meta pages, and LMDB relies on this to find the last commit.
-  const isInItsPage = firstId === secondId || transactionId % 2 === offset / pageBytes;
+  const isInItsPage = transactionId % 2 === offset / pageBytes;
   if (!isInItsPage || readUint32(page, FREE_LIST_OFFSET) !== pageBytes) {
     throw storeCorruption(file.path, "the meta pages do not match", offset);
   }

@@ -52,7 +52,10 @@ export function readCommits(file: ReadableFile): LmdbMeta[] {
       });
     }
   }
-  return commits.sort((a, b) => b.transactionId - a.transactionId);
+  // See `readMeta` for equal IDs.
+  const misplaced = ({ transactionId, offset, pageBytes }: LmdbMeta) =>
+    (transactionId + offset / pageBytes) % 2;
+  return commits.sort((a, b) => b.transactionId - a.transactionId || misplaced(a) - misplaced(b));
 }
 
 /** Returns zeros in place of bytes that are unreadable or past the end of the file. */
