@@ -176,6 +176,7 @@ export interface HistoryReader {
    * `visit` returns false. Within `fromRevision`, starts at `fromSub`. `fromRevision` must be at
    * least `compactRevision`. Must not be called from `publish`, and `visit` must not call the
    * store.
+   * @throws CorruptionError if a record is missing, before any later change is visited.
    */
   scanEvents(
     range: { fromRevision: number; fromSub?: number; beforeRevision: number },

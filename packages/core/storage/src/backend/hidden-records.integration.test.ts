@@ -9,7 +9,8 @@ import { promisify } from "node:util";
 import { CorruptionError, EMPTY_BYTES, SeededRandom, utf8ToBytes } from "@kvorum/base";
 import { systemTimers as timers } from "@kvorum/base/system";
 import { testSeeds } from "@kvorum/base/testing";
-import { finishSteps, scrubRecords } from "@kvorum/store";
+import { etcdserverpb } from "@kvorum/proto";
+import { finishSteps, Store, scrubRecords } from "@kvorum/store";
 import { fastCrc32c } from "../checksum.ts";
 import { BboltStream } from "../import-export/bbolt-export.ts";
 import { ALWAYS_VERIFIED_BYTES } from "../limits.ts";
@@ -95,7 +96,7 @@ function fieldsOf(file: Buffer) {
   };
   const addTree = (tree: string, at: number) => {
     add(tree, at, { flags: [4, 2], depth: [6, 1], count: [32, 2], root: [40, 1] });
-    addPage(tree, file.readUInt32LE(at + 40) * pageBytes);
+    if (file[at + 6] !== 0) addPage(tree, file.readUInt32LE(at + 40) * pageBytes);
   };
   const addPage = (tree: string, start: number) => {
     const isBranch = file[start + 18] === BRANCH_PAGE;
@@ -181,6 +182,48 @@ for (const isLarge of [false, true]) {
     }
   });
 }
+
+test("a branch pointer that changes in an open store never hides an event", async () => {
+  const backend = open(newDirectory());
+  const store = Store.open({
+    backend,
+    crc32c: fastCrc32c,
+    minLeaseTtlSeconds: 2,
+    quotaBackendBytes: 0,
+  });
+  // The view prevents the reuse of pages, so that outdated copies remain.
+  const view = backend.openView();
+  for (let index = 1; index <= 30; index++) {
+    const success = Array.from({ length: index === 15 ? 40 : 1 + (index % 3) }, (_, i) => ({
+      requestPut: { key: nameAt(10 + i), value: new Uint8Array(300) },
+    }));
+    const data = etcdserverpb.encodeInternalRaftRequest({ header: { ID: 1n }, txn: { success } });
+    store.apply({ index, term: 2, type: 0, data }, { nowMs: 0 });
+    await flush(backend);
+  }
+  view.close();
+  const read = (fromRevision: number) => {
+    const events: string[] = [];
+    const range = { fromRevision, beforeRevision: store.revision + 1 };
+    store.history.scanEvents(range, ({ revision, sub }) => events.push(`${revision}.${sub}`) < 45);
+    return `${events}`;
+  };
+  const expected = [1, 10, 16, 20, 31].map((from) => [from, read(from)] as const);
+  const intact = fs.readFileSync(backend.path);
+  const file = fs.openSync(backend.path, "r+");
+  for (const [at] of fieldsOf(intact).get("key branch child or size")!) {
+    for (let page = 0; page < 256; page++) {
+      fs.writeSync(file, Uint8Array.of(page), 0, 1, at);
+      for (const [from, events] of expected) {
+        const what = `page ${page} instead of ${intact[at]}, from revision ${from}`;
+        assert.equal((await orCorrupt(what, () => read(from))) ?? events, events, what);
+      }
+    }
+    fs.writeSync(file, intact, at, 1, at);
+  }
+  fs.closeSync(file);
+  await backend.close();
+});
 
 test("pages that LMDB has split, merged and overwritten pass the layout check", async () => {
   for (const seed of testSeeds("1-2")) {

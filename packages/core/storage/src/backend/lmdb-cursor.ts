@@ -3,8 +3,8 @@
  * native call to read each record and another to verify its checksum. This cursor makes those calls
  * once per page. See lmdb-format.ts for the layout.
  *
- * Unlike LMDB's cursor, it detects corruption that would hide records: it checks the layout of each
- * page, and verifies the records on both sides of the range, whose keys decided where it starts and stops.
+ * Unlike LMDB's cursor, it detects corruption that would hide records: it checks the layout and key range
+ * of each page, and verifies the records on both sides of the range, whose keys decided where it starts and stops.
  */
 
 import { EMPTY_BYTES, equalBytes } from "@kvorum/base";
@@ -171,9 +171,7 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
   }
 
   #keyOf(node: number): Uint8Array {
-    const at = nodeOffset(this.#leaves, this.#leafStart, node);
-    const start = at + NODE_HEADER_BYTES;
-    return this.#leaves.subarray(start, start + readUint16(this.#leaves, at + 6));
+    return keyAt(this.#leaves, this.#leafStart, node);
   }
 
   return(): IteratorResult<ScannedPair> {
@@ -249,6 +247,7 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
       this.#readLeaves(page);
     const leafStart = (page - this.#firstLeaf) * this.#pageBytes;
     const count = this.#nodesCountOf(bytes, leafStart, page, LEAF_PAGE);
+    if (!this.#isWithinParents(leafStart, count)) throw this.#corrupt(page);
     const firstFrom = (key: Uint8Array): number => {
       const node = lastUpTo(bytes, leafStart, count, key);
       return node >= 0 && compareAt(bytes, leafStart, node, key) === 0 ? node : node + 1;
@@ -271,6 +270,17 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     });
     if (result === "malformed") throw this.#corrupt(page);
     this.#isLeafVerified = result === "verified";
+  }
+
+  /** Whether a leaf's keys are in the range that the branch pages assign to it. Detects a wrong pointer. */
+  #isWithinParents(leafStart: number, count: number): boolean {
+    const leaves = this.#leaves;
+    return this.#levels.every(
+      ({ block: { bytes }, node, nodesCount }) =>
+        (node === 0 || compareAt(leaves, leafStart, 0, keyAt(bytes, 0, node)) >= 0) &&
+        (node + 1 === nodesCount ||
+          compareAt(leaves, leafStart, count - 1, keyAt(bytes, 0, node + 1)) < 0),
+    );
   }
 
   /**
@@ -324,4 +334,10 @@ export class BucketCursor implements Iterator<ScannedPair, unknown, undefined> {
     const what = `invalid page ${page} in bucket ${this.#bucket}`;
     return storeCorruption(this.#file.path, what, page * this.#pageBytes);
   }
+}
+
+function keyAt(bytes: Uint8Array, pageStart: number, node: number): Uint8Array {
+  const at = nodeOffset(bytes, pageStart, node);
+  const start = at + NODE_HEADER_BYTES;
+  return bytes.subarray(start, start + readUint16(bytes, at + 6));
 }

@@ -24,6 +24,7 @@ import type { HistoryEvent, HistoryReader, LeaseAttachments, RevisionSink } from
 import { DEFAULT_READ_SIZES, type ReadSizes } from "../read-limits.ts";
 import { ByteSlab } from "./byte-slab.ts";
 import { EventBuffer } from "./event-buffer.ts";
+import { HistoryGaps } from "./history-gaps.ts";
 import { HistoryRecord } from "./history-record.ts";
 import { KeyIndex } from "./key-index.ts";
 import { RECORD_COST_BYTES } from "./limits.ts";
@@ -106,6 +107,7 @@ export class MvccStore implements HistoryReader {
   readonly backend: Backend;
   readonly leases: LeaseAttachments;
   readonly slab: ByteSlab = new ByteSlab();
+  readonly #gaps = new HistoryGaps(this);
   /**
    * Shared writer for response bodies. The code that builds a response has exclusive use of the
    * writer until `finish` is called.
@@ -466,6 +468,9 @@ export class MvccStore implements HistoryReader {
     visit: (event: HistoryEvent) => boolean,
   ): void {
     const event = new HistoryRecord();
+    event.revision = range.fromRevision;
+    event.sub = (range.fromSub ?? 0) - 1;
+    let wantsMore = true;
     this.backend.scan(
       "key",
       {
@@ -473,11 +478,16 @@ export class MvccStore implements HistoryReader {
         end: encodeRevisionKey(range.beforeRevision, 0),
       },
       (key, record) => {
+        const { revision, sub } = event;
         event.read(key, record);
+        this.#gaps.check(revision, sub, event.revision, event.sub);
         // A record without a key comes from a revision bump and is not an event.
-        return event.key === "" ? true : visit(event);
+        wantsMore = event.key === "" || visit(event);
+        return wantsMore;
       },
     );
+    const end = Math.min(range.beforeRevision, this.#revision + 1);
+    if (wantsMore) this.#gaps.check(event.revision, event.sub, end, 0);
   }
 
   recordBefore(key: string, revision: number): Uint8Array | null {
