@@ -31,6 +31,10 @@ test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directori
     text: "invalid datadir; both member and proxy directories exist",
     exitCode: 1,
   });
+  assert.equal(
+    dataDirectoryRejection(directory("rejoined", "damaged-17", "member.removed"), logger),
+    null,
+  );
   assert.deepEqual(lines, []);
   assert.equal(dataDirectoryRejection(directory("stranger", "member", "lost+found"), logger), null);
   assert.equal(lines.length, 1);

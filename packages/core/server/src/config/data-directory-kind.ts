@@ -9,6 +9,8 @@ import { goErrorText, type Logger } from "@kvorum/telemetry";
 
 const MEMBER = "member";
 const PROXY = "proxy";
+/** The data that `--join-after-damage` and `--join-after-removal` have set aside. */
+const SET_ASIDE = /^(damaged-\d+|member\.removed)$/;
 
 export interface DirectoryRejection {
   readonly text: string;
@@ -35,7 +37,7 @@ export function dataDirectoryRejection(
     throw new Error(`cannot access data directory: ${goErrorText(error)}`, { cause: error });
   }
   for (const filename of names) {
-    if (filename === MEMBER || filename === PROXY) continue;
+    if (filename === MEMBER || filename === PROXY || SET_ASIDE.test(filename)) continue;
     logger.warn("found invalid file under data directory", { filename, "data-dir": directory });
   }
   // A restore is incomplete. Bootstrapping now would serve an empty cluster instead of the restored
