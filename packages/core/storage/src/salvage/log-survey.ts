@@ -31,11 +31,17 @@ export class LogSurvey {
   #snapshots: SnapshotMarker[] = [];
   #last: SnapshotMarker = { index: 0, term: 0 };
 
-  /** Yields the completed fraction after each segment. A missing WAL is surveyed as an empty one. */
-  static *read(at: Omit<LogFiles, "segments">): Generator<number, LogSurvey> {
+  /**
+   * Yields the completed fraction after each segment. A missing WAL is surveyed as an empty one.
+   * @param visit - receives each readable entry, even if it cannot be applied. It must not retain the data.
+   */
+  static *read(
+    at: Omit<LogFiles, "segments">,
+    visit?: (entry: raftpb.Entry) => void,
+  ): Generator<number, LogSurvey> {
     const segments = Wal.exists(at) ? listSegments(at.fileSystem, at.directory) : [];
     const survey = new LogSurvey({ ...at, segments });
-    yield* survey.#read();
+    yield* survey.#read(visit);
     return survey;
   }
 
@@ -128,7 +134,7 @@ export class LogSurvey {
     });
   }
 
-  *#read(): Generator<number, void> {
+  *#read(visit?: (entry: raftpb.Entry) => void): Generator<number, void> {
     let segmentsCount = 0;
     let position = 0;
     /** The commit index before the corruption, if no entry has been read since then. */
@@ -142,6 +148,7 @@ export class LogSurvey {
         if (this.#last.term <= BOOTSTRAP_TERM) this.startsEmpty = false;
       } else {
         const { entry } = item;
+        visit?.(entry);
         this.#last = { index: entry.Index, term: entry.Term };
         if (entry.Type === raftpb.EntryType.EntryConfChange) this.confChanges.push(owned(entry));
         if (item.kind === "stray") continue;

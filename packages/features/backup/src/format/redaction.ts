@@ -16,7 +16,7 @@ export function hashPassword(password: string): Uint8Array {
 }
 
 /** Returns the field number of the entry's request if it is an Auth request, or 0 otherwise. */
-function authFieldOf({ Type, Data }: raftpb.Entry, parser: EntryParser): number {
+export function authFieldOf({ Type, Data }: raftpb.Entry, parser: EntryParser): number {
   if (Type !== raftpb.EntryType.EntryNormal || Data === null || Data.length === 0) return 0;
   parser.parse(Data);
   const { field } = parser;

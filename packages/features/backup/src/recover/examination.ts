@@ -4,7 +4,7 @@ import { CorruptionError } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import { PeerReleaseFile, RecoveryIntentFile } from "@kvorum/member";
-import { etcdserverpb } from "@kvorum/proto";
+import { DecodeError, etcdserverpb, type raftpb } from "@kvorum/proto";
 import {
   findIntactCommit,
   LogSurvey,
@@ -14,7 +14,8 @@ import {
   readIdentity,
   type SnapshotMarker,
 } from "@kvorum/storage";
-import { memberIdText } from "@kvorum/store";
+import { AuthField, EntryParser, memberIdText } from "@kvorum/store";
+import { authFieldOf } from "../format/redaction.ts";
 import { type KnownMembers, knownMembers } from "./known-members.ts";
 import { runWork } from "./long-work.ts";
 import type { StoppedFiles } from "./stopped-files.ts";
@@ -35,6 +36,8 @@ export interface Examination {
   readonly store: ExaminedStore | null;
   /** The highest index and term of which any file has evidence. */
   readonly highest: SnapshotMarker;
+  /** The last readable entry that enables authentication or logs in. 0 if it was disabled afterwards. */
+  readonly lastAuthIndex: number;
   readonly damage: readonly string[];
   /** Damage to files that the member no longer needs. */
   readonly harmless: readonly string[];
@@ -45,10 +48,16 @@ const CHECK_WAL_DIR = "if the WAL has a separate directory, check --wal-dir";
 /** @throws CommandError if the WAL belongs to another member. */
 export async function examine(session: Session, files: StoppedFiles): Promise<Examination> {
   const { fileSystem, walDirectory: directory } = files;
+  let lastAuthIndex = 0;
   const log = await runWork(
     session,
     "verifying the WAL",
-    LogSurvey.read({ fileSystem, directory }),
+    LogSurvey.read({ fileSystem, directory }, (entry) => {
+      const field = decodedAuthField(entry);
+      if (field === AuthField.ENABLE || field === AuthField.AUTHENTICATE)
+        lastAuthIndex = entry.Index;
+      else if (field === AuthField.DISABLE) lastAuthIndex = 0;
+    }),
   );
   const store = files.store && (await examineStore(session, files.store, log));
   const members = knownMembers(files, store, log);
@@ -73,9 +82,22 @@ export async function examine(session: Session, files: StoppedFiles): Promise<Ex
       index: Math.max(applied.index, log.highest.index),
       term: Math.max(applied.term, log.highest.term),
     },
+    lastAuthIndex,
     damage,
     harmless: obsolete.map(({ message }) => message),
   };
+}
+
+const parser = new EntryParser();
+
+/** An entry that cannot be decoded matters only if it is applied, which reports it. */
+function decodedAuthField(entry: raftpb.Entry): number {
+  try {
+    return authFieldOf(entry, parser);
+  } catch (error) {
+    if (error instanceof DecodeError) return 0;
+    throw error;
+  }
 }
 
 async function examineStore(

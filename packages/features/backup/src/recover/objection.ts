@@ -24,12 +24,16 @@ export const QUORUM_EXISTS =
 
 export const EXAMINE_ON_HOST = "stop it and run 'kvorum recover --data-dir DIRECTORY' on its host";
 
+/** Returns why a startup would reject the cluster version, or null. */
+export function versionObjection(clusterVersion: string | null): string | null {
+  if (releaseRejection({ ownServer: SERVER_VERSION, clusterVersion }) === null) return null;
+  return `the cluster version is ${clusterVersion}, but this release implements etcd ${SERVER_VERSION} and cannot start on this data; use the release that the member ran`;
+}
+
 /** Returns why the recovery must not proceed, or null if it may. */
 export function objectionTo(survivor: Survivor, peers: readonly PeerState[]): string | null {
-  const { clusterVersion } = survivor;
-  if (releaseRejection({ ownServer: SERVER_VERSION, clusterVersion }) !== null) {
-    return `the cluster version is ${clusterVersion}, but this release implements etcd ${SERVER_VERSION} and cannot start on this data; recover with the release that the member ran`;
-  }
+  const tooNew = versionObjection(survivor.clusterVersion);
+  if (tooNew !== null) return tooNew;
   const local = survivor.members.find(({ id }) => id === survivor.memberId);
   if (local === undefined) {
     return "this member was removed from its cluster, or has never caught up; use another survivor or a backup";

@@ -16,7 +16,10 @@ export const repairCommand: Command = {
       "keep-readable",
       "if the store cannot be rebuilt completely, keep its readable records; old values and deleted keys can return",
     ),
-    bool("disable-auth", "with --keep-readable, turn authentication off if the root user is lost"),
+    bool(
+      "disable-auth",
+      "accept that authentication is off if the root user, or the write that enabled it, is lost",
+    ),
     text("name", "the member's name, if its ID is lost; by default $ETCD_NAME"),
     ...probeFlags,
     ...replayFlags,

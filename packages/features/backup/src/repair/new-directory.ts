@@ -7,15 +7,17 @@ import type { Session } from "@kvorum/feature-kit/command";
 import type { RecoveryIntent } from "@kvorum/member";
 import { ownerOf } from "@kvorum/offline";
 import {
+  type DataDirectory,
   isVacantLogDirectory,
   LMDB_FILE,
   type LogSurvey,
   openDataDirectory,
   RESTORED_PART,
+  ReadableRecords,
 } from "@kvorum/storage";
 import { convertDirectory } from "../recover/conversion.ts";
 import { reporter } from "../recover/long-work.ts";
-import type { StoppedFiles } from "../recover/stopped-files.ts";
+import { StoppedFiles } from "../recover/stopped-files.ts";
 import type { Source } from "./source.ts";
 
 /** @throws CommandError */
@@ -29,7 +31,8 @@ export function checkTarget({ fileSystem, path, walDirectory }: StoppedFiles, ou
     throw badArguments(`--out: ${out} is not an empty directory`);
 }
 
-export async function writeRepaired(
+/** @param inspect - receives the new store before it is published, and throws to discard it. */
+export async function writeRepaired<Result>(
   session: Session,
   {
     files,
@@ -38,7 +41,8 @@ export async function writeRepaired(
     log,
     intent,
   }: { files: StoppedFiles; out: string; source: Source; log: LogSurvey; intent: RecoveryIntent },
-): Promise<void> {
+  inspect: (store: ReadableRecords) => Result,
+): Promise<Result> {
   function* entries() {
     const report = reporter(session, "applying the log");
     for (const entry of log.entries(source.index + 1, source.reach.index)) {
@@ -48,12 +52,15 @@ export async function writeRepaired(
   }
   const { fileSystem } = files;
   const draft = join(out, RESTORED_PART);
-  const directory = openDataDirectory({ fileSystem, path: draft });
+  let directory: DataDirectory | undefined;
   try {
+    directory = openDataDirectory({ fileSystem, path: draft });
     fileSystem.makeDirectory(directory.walDirectory);
     await source.write(directory.snapDirectory);
     await convertDirectory(directory, intent, entries());
     session.signal.throwIfAborted();
+    using converted = new StoppedFiles(draft, "");
+    const result = inspect(new ReadableRecords(converted.store!));
     // LMDB creates its file with the permissions that the umask allows.
     chmodSync(join(directory.snapDirectory, LMDB_FILE), 0o600);
     const created = readdirSync(draft, { recursive: true, encoding: "utf8" }).map((name) =>
@@ -63,8 +70,9 @@ export async function writeRepaired(
     fileSystem.syncDirectory(join(draft, "member"));
     fileSystem.rename({ from: join(draft, "member"), to: join(out, "member") });
     for (const parent of [out, dirname(resolve(out))]) fileSystem.syncDirectory(parent);
+    return result;
   } finally {
-    directory.release();
+    directory?.release();
     fileSystem.removeTree(draft);
   }
 }

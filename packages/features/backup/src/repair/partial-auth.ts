@@ -2,25 +2,33 @@
 
 import { utf8ToBytes } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
-import { isInGap, ReadableRecords } from "@kvorum/storage";
-import { StoppedFiles } from "../recover/stopped-files.ts";
-import { type LoadedBucket, loadBucket } from "../recover/store-facts.ts";
+import { isInGap, type ReadableRecords } from "@kvorum/storage";
+import { loadBucket } from "../recover/store-facts.ts";
 
 export const AUTH_ENABLED: Uint8Array = utf8ToBytes("authEnabled");
 const ROOT = utf8ToBytes("root");
 
-/** @throws CommandError if no administrator could log in, unless `mayDisable` is set. */
-export function decideAuth(
-  auth: LoadedBucket,
-  users: LoadedBucket,
-  mayDisable: boolean,
-): { readonly isEnabled: boolean; readonly summary: string } {
+export function readAuth(store: ReadableRecords): {
+  isKnown: boolean;
+  hasRoot: boolean;
+  mayBeEnabled: boolean;
+} {
+  const [auth, users] = [loadBucket(store, "auth"), loadBucket(store, "authUsers")];
   const isKnown = !isInGap(auth.gaps, AUTH_ENABLED);
   const hasRoot = users.get(ROOT) !== undefined;
   // Authentication cannot be enabled without a root user.
   const mayBeEnabled = isKnown
     ? auth.get(AUTH_ENABLED)?.[0] === 1
     : hasRoot || isInGap(users.gaps, ROOT);
+  return { isKnown, hasRoot, mayBeEnabled };
+}
+
+/** @throws CommandError if no administrator could log in, unless `mayDisable` is set. */
+export function decideAuth(
+  store: ReadableRecords,
+  mayDisable: boolean,
+): { readonly isEnabled: boolean; readonly summary: string } {
+  const { isKnown, hasRoot, mayBeEnabled } = readAuth(store);
   if (!mayBeEnabled)
     return { isEnabled: false, summary: "Authentication was off in the store, and stays off." };
   if (hasRoot) {
@@ -40,10 +48,4 @@ export function decideAuth(
     ExitCode.Error,
     `authentication ${isKnown ? "is" : "may be"} enabled, but no root user is readable; to continue without authentication, pass --disable-auth`,
   );
-}
-
-/** Reads the setting from the store of a data directory. */
-export function isAuthEnabledIn(dataDirectory: string): boolean {
-  using files = new StoppedFiles(dataDirectory, "");
-  return loadBucket(new ReadableRecords(files.store!), "auth").get(AUTH_ENABLED)?.[0] === 1;
 }

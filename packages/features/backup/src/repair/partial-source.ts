@@ -48,11 +48,7 @@ export async function partialSource(
 ): Promise<Source> {
   const { applied, records } = store;
   const losses = await runWork(session, "reading the records", findLosses(store));
-  const auth = decideAuth(
-    loadBucket(records, "auth"),
-    loadBucket(records, "authUsers"),
-    session.flags.bool("disable-auth"),
-  );
+  const auth = decideAuth(records, session.flags.bool("disable-auth"));
   const v2 = mendV2Store(loadBucket(records, "kvorum"));
   function* recordsOf(bucket: BucketName): Records {
     yield* bucket === "kvorum" ? v2.records : records.read(bucket);

@@ -44,25 +44,29 @@ export function describePlan({ summary, index, reach }: Source): string {
     : `${summary}, and apply the log up to index ${reach.index}.`;
 }
 
-export function describeLosses(
-  { highest, identity, log }: Examination,
-  { reach, losses }: Source,
-): string[] {
+export function mayLoseWrites({ highest, log }: Examination, { reach }: Source): boolean {
+  return (
+    highest.index > reach.index ||
+    log.highest.index < reach.index ||
+    log.corruptions().needed.length > 0
+  );
+}
+
+export function describeLosses(found: Examination, source: Source): string[] {
+  const { highest, identity, log } = found;
+  const { reach, losses } = source;
   const lostCount = highest.index - reach.index;
-  const isLogWhole = log.corruptions().needed.length === 0 && log.highest.index >= reach.index;
+  const isComplete = !mayLoseWrites(found, source);
   let tail = `Any writes after index ${reach.index}. None is known, but the damage may hide some.`;
   if (lostCount > 0)
     tail = `All writes after index ${reach.index}: ${count(lostCount, "log record")} or more.`;
-  else if (isLogWhole)
+  else if (isComplete)
     tail = `${losses.length === 0 ? "No known write. " : ""}The log is intact, and ends at index ${log.highest.index}.`;
-  // The lost entries may include the one that enabled authentication.
   const auth =
-    lostCount > 0 || !isLogWhole
-      ? ["Authentication is as it was at that index, so it is OFF if it was enabled later."]
-      : [];
+    "Later changes to authentication. If there is a sign that they enabled it, --apply requires --disable-auth.";
   return [
     tail,
-    ...(losses.length === 0 ? auth : []),
+    ...(isComplete ? [] : [auth]),
     ...losses,
     ...(identity === null ? ["The cluster ID, which is replaced with a new one."] : []),
   ];

@@ -13,12 +13,15 @@ import { hasArchive, setting } from "../commands/archive.ts";
 import { numbered } from "../recover/advice.ts";
 import { randomId } from "../recover/conversion.ts";
 import { type Examination, examine } from "../recover/examination.ts";
+import { versionObjection } from "../recover/objection.ts";
 import { peerTable, probePeers } from "../recover/peers.ts";
 import { StoppedFiles } from "../recover/stopped-files.ts";
+import { readStoreFacts, type StoreFacts } from "../recover/store-facts.ts";
 import { clusterPlan, type Refusal } from "./cluster-plan.ts";
 import { bestIntactSource } from "./intact-sources.ts";
+import { requireAuthKept } from "./lost-auth.ts";
 import { checkTarget, writeRepaired } from "./new-directory.ts";
-import { isAuthEnabledIn } from "./partial-auth.ts";
+import { readAuth } from "./partial-auth.ts";
 import { partialSource } from "./partial-source.ts";
 import {
   describeFindings,
@@ -36,8 +39,6 @@ export const run = defineRun(async (session) => {
   if (path === "") throw badArguments("--data-dir is required");
   if (flags.bool("apply") && out === "")
     throw badArguments("--apply requires --out, the new data directory");
-  if (flags.bool("disable-auth") && !flags.bool("keep-readable"))
-    throw badArguments("--disable-auth requires --keep-readable");
   try {
     using files = new StoppedFiles(path, setting(session, "wal-dir"));
     requireKvorumData(files);
@@ -60,9 +61,15 @@ function requireKvorumData({ path, snapDirectory, store }: StoppedFiles): void {
   );
 }
 
+function requireSupportedVersion({ membership }: StoreFacts): void {
+  const objection = versionObjection(membership.clusterVersion);
+  if (objection !== null) throw new CommandError(ExitCode.Error, objection);
+}
+
 async function repair(session: Session, files: StoppedFiles, out: string): Promise<void> {
   const { flags } = session;
   const found = await examine(session, files);
+  if (found.store !== null) requireSupportedVersion(found.store);
   const { damage, harmless, identity, members, log } = found;
   const json = { repaired: false, damage, harmless, lastKnownIndex: found.highest.index };
   const blocks: Block[] = describeFindings(found);
@@ -125,8 +132,13 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
     return;
   }
   const intent = intentOf(found, local, choice);
-  await writeRepaired(session, { files, out, source: choice, log, intent });
-  const isAuthEnabled = isAuthEnabledIn(out);
+  const target = { files, out, source: choice, log, intent };
+  const isAuthEnabled = await writeRepaired(session, target, (result) => {
+    // The log or the backup may have raised the version.
+    requireSupportedVersion(readStoreFacts(result));
+    if (!flags.bool("disable-auth")) requireAuthKept(found, choice, result);
+    return readAuth(result).mayBeEnabled;
+  });
   const memberId = memberIdText(intent.newMemberId);
   session.print({ ...json, peers, plan, repaired: true, memberId, out, isAuthEnabled }, [
     ...blocks,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { rmSync, truncateSync } from "node:fs";
+import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { type ClusterMember, clusterPrograms, skipWithout, withCluster } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
@@ -89,6 +89,34 @@ test("keeping the readable records needs a flag, and so does turning authenticat
     await restart(member);
     assert.equal((await readAll(member)).get("key"), "value");
     assert.match(await (await fetch(v2)).text(), /kept/);
+  }));
+
+test("losing the write that enabled authentication needs a flag, whichever file shows it", () =>
+  withMember(async (member) => {
+    const client = await member.control();
+    await put(member, "before-root", "a-value");
+    await client.invoke("Auth/UserAdd", { name: "root", password: "secret" });
+    await client.invoke("Auth/UserGrantRole", { user: "root", role: "root" });
+    await put(member, "after-root", "");
+    await client.invoke("Auth/AuthEnable", {});
+    await member.stop();
+    corrupt(storeOf(member), "a-value");
+    const segment = filesIn(walOf(member)).find((file) => file.endsWith(".wal"))!;
+    const [log, store] = [readFileSync(segment), readFileSync(storeOf(member))];
+    const corruptAt = (key: string, isTailLost: boolean) =>
+      Buffer.from(log).fill(1, log.indexOf(key), log.indexOf(key) + (isTailLost ? 4096 : 1));
+    for (const [sign, damagedLog, damagedStore] of [
+      ["the store", corruptAt("before-root", true), store],
+      ["a later entry", corruptAt("before-root", false), ""],
+      ["the root user", corruptAt("after-root", true), ""],
+    ] as const) {
+      writeFileSync(segment, damagedLog);
+      writeFileSync(storeOf(member), damagedStore);
+      assert.match((await repair(member, "--others-lost")).stderr, /pass --disable-auth/, sign);
+    }
+    await repair(member, "--others-lost", "--disable-auth");
+    await restart(member);
+    assert.deepEqual([...(await readAll(member)).keys()], ["before-root"]);
   }));
 
 test(
