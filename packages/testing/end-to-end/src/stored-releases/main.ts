@@ -5,6 +5,7 @@
  *     node packages/testing/end-to-end/dist/stored-releases/main.js NAME
  */
 
+import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -17,9 +18,17 @@ import {
   TemporaryDirectory,
   until,
 } from "@kvorum/testkit";
+import { corrupt } from "../recovery/damage.ts";
+import { addFailedHost } from "./failed-host.ts";
 import { enableAuth, putSampleData, ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
-import { clientOf, prepareMember, RELEASES_FOLDER, runProgram } from "./stored-release.ts";
+import {
+  clientOf,
+  prepareMember,
+  RELEASES_FOLDER,
+  runProgram,
+  unpackData,
+} from "./stored-release.ts";
 
 async function writeContent(
   member: MemberProcess,
@@ -52,12 +61,24 @@ async function recordPeer(member: MemberProcess): Promise<void> {
   await client.unary(cluster.memberRemove, { ID: added.member!.ID });
 }
 
+/** Makes a stopped member read a corrupt record, so that it marks its store as damaged and exits. */
+async function runIntoCorruption(member: MemberProcess): Promise<void> {
+  const store = join(member.dataDirectory, "member/snap/kvorum.mdb");
+  corrupt(store, "value 299");
+  await member.start();
+  using client = clientOf(member);
+  await assert.rejects(storedContent(client));
+  await member.exited;
+  assert.ok(existsSync(`${store}.damaged`), member.output);
+}
+
 async function writeRelease(folder: string): Promise<void> {
   const command = kvorumServer();
   if (command === null)
     throw new Error("packages/commands/etcd is not built: run npm run build first");
   const member = await prepareMember(command);
   try {
+    await addFailedHost(member);
     await member.start();
     await recordPeer(member);
     {
@@ -83,6 +104,10 @@ async function writeRelease(folder: string): Promise<void> {
     writeFileSync(join(folder, "snapshot.db.gz"), gzipSync(readFileSync(snapshot)));
     await member.kill();
     pack(member, join(folder, "crashed.tar.gz"), "crashed");
+
+    unpackData(join(folder, "clean.tar.gz"), member);
+    await runIntoCorruption(member);
+    pack(member, join(folder, "damaged.tar.gz"), "damaged");
   } finally {
     await member.dispose();
   }

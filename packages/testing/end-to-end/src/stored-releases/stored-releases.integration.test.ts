@@ -13,6 +13,8 @@ import {
   repositoryRoot,
   until,
 } from "@kvorum/testkit";
+import { runKvorum } from "@kvorum/testkit/features";
+import { readFailedHost } from "./failed-host.ts";
 import { ROOT } from "./sample-data.ts";
 import { storedContent } from "./stored-content.ts";
 import {
@@ -80,6 +82,25 @@ for (const release of storedReleases()) {
       await member.stop();
       assert.match(member.output, /resumed the backup chain.*verified the backup by replaying it/s);
       runProgram(join(repositoryRoot, "bin/kvorum"), ["backup", "verify", "--from", path]);
+    });
+  }
+
+  const damaged = join(folder, "damaged.tar.gz");
+  if (existsSync(damaged)) {
+    test(`a store that ${release} marked as damaged does not start, and its IDs outlive its WAL`, async () => {
+      await using member = await prepareMember(kvorumServer()!);
+      unpackData(damaged, member);
+      await assert.rejects(member.start(), /kvorum repair/);
+      rmSync(join(member.dataDirectory, "member/wal"), { recursive: true });
+      const id = /"member":"(\w+)"/.exec(readFileSync(join(folder, "clean.jsonl"), "utf8"))![1];
+      const { stdout } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
+      assert.match(stdout, RegExp(`${id} of cluster`));
+    });
+
+    test(`a host that failed under ${release} stays critical`, async () => {
+      await using member = await prepareMember(kvorumServer()!);
+      unpackData(join(folder, "clean.tar.gz"), member);
+      assert.equal(await readFailedHost(member), "h1 r1 8080 critical");
     });
   }
 
