@@ -17,10 +17,10 @@ const QUICK = {
   "features/backup": ["commands/undelete-keys"],
 };
 
+/** A test that passes the release's extensions to a member cannot run, because their interface is internal. */
 const SLOW = {
   "testing/end-to-end": [
     "chart/chart",
-    "access/permissions",
     "faults/command-line",
     "interop/etcd3",
     "interop/etcdctl",
