@@ -55,7 +55,8 @@ function run(member: ClusterMember, args: readonly string[], inject?: Inject): b
   if (status === 0) return true;
   assert.ok(inject !== undefined && status !== null, `status ${status}: ${stderr}`);
   assert.match(stderr, IO_ERROR);
-  assert.doesNotMatch(stderr, /^ +at /m);
+  // The error must be handled. The `lmdb` package prints a failed commit before it reports it.
+  assert.doesNotMatch(stderr, /^ +at (?!.*lmdb\/write\.js)|^Node\.js v/m);
   return false;
 }
 
