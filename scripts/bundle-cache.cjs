@@ -1,7 +1,7 @@
 // V8's code cache for <name>.code.cjs, the bundle next to this file. With the cache, startup reads
-// bytecode instead of compiling. The cache is stored in <name>.<build>.<V8>.cache if the directory
-// is writable. That file name identifies the build, the V8 version, the V8 flags and the CPU. A
-// missing or corrupt cache only slows down startup.
+// bytecode instead of compiling. The cache is stored in <name>.<build>.<Node.js>.<V8>.cache if the
+// directory is writable. The last part identifies the V8 version, the V8 flags and the CPU. A missing
+// or corrupt cache only slows down startup.
 //
 // `npm run build` prepends this file to bundle-start.cjs and library-start.cjs.
 "use strict";
@@ -33,9 +33,12 @@ class CompiledCode {
     this.code = code;
     const build = /^.*\/\/ build (\w+)/.exec(code)?.[1];
     this.prefix = `${basename(__filename, ".cjs")}.${build}.`;
-    this.path = join(folder, `${this.prefix}${v8.cachedDataVersionTag()}.cache`);
-    /** A cache from the build of the container image. V8 checks its version and flags. */
-    this.shippedPath = join(folder, `${this.prefix}shipped.cache`);
+    // Node.js releases can share a V8 version but not its startup snapshot, to which bytecode refers.
+    // V8 then accepts the other release's cache, and crashes.
+    const stem = join(folder, `${this.prefix}${process.version}`);
+    this.path = `${stem}.${v8.cachedDataVersionTag()}.cache`;
+    /** A cache from the build of the container image. V8 checks its flags. */
+    this.shippedPath = `${stem}.shipped.cache`;
   }
 
   compile(cachedData) {

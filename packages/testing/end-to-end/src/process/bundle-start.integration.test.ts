@@ -15,7 +15,7 @@ import { test } from "node:test";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 
 const COMMAND = "etcdctl";
-const NOBODY = 65_534;
+const AS_NOBODY = { setup: "process.setuid(65534)" };
 
 const built = join(repositoryRoot, "dist", `${COMMAND}.cjs`);
 const skip = existsSync(built) ? false : "the commands are not bundled: npm run build";
@@ -44,14 +44,15 @@ class Installation {
 
   /**
    * Runs the command and asserts that it prints its version, whatever the state of the cache files.
+   * `setup` is code that the process runs first.
    */
-  start(options: { readonly flags?: readonly string[]; readonly uid?: number } = {}): void {
-    const { flags = [], ...identity } = options;
-    const argv = [...flags, join(this.path, `${COMMAND}.cjs`), "version"];
+  start({ flags = [], setup = "" }: { flags?: readonly string[]; setup?: string } = {}): void {
+    const preload = join(this.path, "setup.cjs");
+    writeFileSync(preload, setup);
+    const argv = [...flags, "--require", preload, join(this.path, `${COMMAND}.cjs`), "version"];
     const { status, stdout, stderr } = spawnSync(process.execPath, argv, {
       encoding: "utf8",
       cwd: "/",
-      ...identity,
     });
     assert.deepEqual({ status, stderr }, { status: 0, stderr: "" });
     assert.match(stdout, /^etcdctl version: /);
@@ -116,6 +117,13 @@ test("a bundle keeps one cache per set of flags, up to a limit", { skip }, () =>
   assert.equal(installation.caches.length, 8);
 });
 
+test("another Node.js release with the same V8 version does not share the cache", { skip }, () => {
+  using installation = new Installation();
+  installation.start();
+  installation.start({ setup: 'Object.defineProperty(process, "version", { value: "v99.0.0" })' });
+  assert.equal(installation.caches.length, 2);
+});
+
 test("a newer build drops the caches of the older one", { skip }, () => {
   using installation = new Installation();
   installation.start();
@@ -131,11 +139,11 @@ test("a bundle starts for a user without write access to its directory", {
   skip: skip === false && process.getuid?.() !== 0 ? "needs root to become someone else" : skip,
 }, () => {
   using installation = new Installation();
-  installation.start({ uid: NOBODY });
+  installation.start(AS_NOBODY);
   assert.deepEqual(installation.caches, []);
   // Other users can use a cache written by root.
   installation.start();
-  installation.start({ uid: NOBODY });
+  installation.start(AS_NOBODY);
   assert.equal(installation.caches.length, 1);
 });
 
