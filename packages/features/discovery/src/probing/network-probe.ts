@@ -214,16 +214,20 @@ function dial({ ip, target, signal }: Attempt, tls: TlsSettings | null): Promise
 
 async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<ProbeResult> {
   const { protocol, host, pathname, search } = new URL(check.url);
-  const socket = await dial(attempt, protocol === "https:" ? tlsOf(check, attempt.target) : null);
+  const { ip, target, signal } = attempt;
+  const verified = protocol === "https:" ? await dial(attempt, tlsOf(check, target)) : null;
   return await new Promise((resolve, reject) => {
     const outgoing = request({
-      createConnection: () => socket,
+      // Node.js 24 rejects a connected socket with unread data, and a target may respond before it
+      // reads the request. A plain socket is therefore passed while it is still connecting.
+      createConnection: () => verified ?? connect({ host: ip, port: target.port, signal }),
       method: check.method,
       path: pathname + search,
       headers: { Host: host, "User-Agent": USER_AGENT, Accept: "*/*", ...check.headers },
     });
     outgoing.on("error", reject);
     outgoing.on("response", (response) => {
+      const { socket } = response;
       const status = response.statusCode ?? 0;
       const state =
         status >= 200 && status < 300 ? "passing" : status === 429 ? "warning" : "critical";
