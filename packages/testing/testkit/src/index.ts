@@ -138,4 +138,10 @@ export {
   RawConnection,
 } from "./raw/connection.ts";
 export { type HeaderField, HpackDecoder, HpackEncoder, type ResponseHeaders } from "./raw/hpack.ts";
-export { type CertificateFiles, OpensslCa, replacePair, serialOf } from "./tls/openssl-ca.ts";
+export {
+  type CertificateFiles,
+  type KeyType,
+  OpensslCa,
+  replacePair,
+  serialOf,
+} from "./tls/openssl-ca.ts";

@@ -6,6 +6,7 @@ import { clientLibrariesScenario } from "./client-libraries.ts";
 import { consoleScenario } from "./console.ts";
 import { distanceScenarios } from "./distance.ts";
 import { dnsScenarios } from "./dns.ts";
+import { everydayScenarios } from "./everyday.ts";
 import { failoverScenario } from "./failover.ts";
 import { featureOverheadScenarios } from "./feature-overhead.ts";
 import { callerScenarios } from "./first-callers.ts";
@@ -32,6 +33,7 @@ import { startScenario } from "./start.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
+  ...everydayScenarios,
   ...mutualTlsScenarios,
   goClientRangeScenario,
   idleScenario,

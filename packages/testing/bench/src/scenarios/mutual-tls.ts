@@ -2,29 +2,23 @@
  * Loads three members with etcd's own benchmark program, with mutual TLS on the client and peer
  * ports. The clients use all three endpoints. The program connects when it sends its first
  * requests, so the figures include the TLS handshakes.
- *
- * HTTP has a separate port, because Go etcd otherwise selects a slower gRPC server.
  */
 
-import { OpensslCa, TemporaryDirectory } from "@kvorum/testkit";
 import { ETCD_BENCHMARK, runEtcdBenchmark, warmUpWithEtcdBenchmark } from "../etcd-benchmark.ts";
 import { totalCpuMs } from "../process-usage.ts";
-import { acceptsFlag } from "../server-flags.ts";
 import { loadFigures, pidsOf, type Scenario } from "./scenario.ts";
+import { startTlsCluster, type TlsClusterOptions } from "./tls-cluster.ts";
 
 const CONNECTIONS = 100;
-const HTTP_URLS_FLAG = "--listen-client-http-urls";
 const RANGE_KEY = "key";
 /** Three members and the client share the cores, so V8 takes this long to compile the hot code. */
 const WARM_UP_MS = 6000;
 
-interface Load {
+interface Load extends TlsClusterOptions {
   readonly args: readonly string[];
   readonly clients: number;
   /** The program has no time limit. It sends this many requests per second of `durationMs`. */
   readonly nominalPerSecond: number;
-  /** Serves gRPC and HTTP on one port, as kubeadm does. */
-  readonly sharesPort?: boolean;
 }
 
 function put(valueBytes: number): string[] {
@@ -36,23 +30,8 @@ function scenario(name: string, load: Load): Scenario {
     name: `mutual TLS ${name}`,
     needs: ETCD_BENCHMARK,
     async run(site) {
-      const { command, durationMs, isQuick } = site.options;
-      const directory = TemporaryDirectory.create({ name: "bench-tls" });
-      site.onDispose(async () => directory.remove());
-      const ca = new OpensslCa(directory.path);
-      const issue = (name: string) =>
-        ca.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
-      const [member, client] = [issue("member"), issue("client")];
-      const flags = ["--", "--peer-"].flatMap((prefix) => [
-        `${prefix}cert-file=${member.cert}`,
-        `${prefix}key-file=${member.key}`,
-        `${prefix}trusted-ca-file=${ca.cert}`,
-        `${prefix}client-cert-auth`,
-      ]);
-      if (!load.sharesPort && acceptsFlag(command, HTTP_URLS_FLAG)) {
-        flags.push(`${HTTP_URLS_FLAG}=https://127.0.0.1:0`);
-      }
-      const cluster = await site.startCluster(flags, { hasTls: true });
+      const { durationMs, isQuick } = site.options;
+      const { cluster, endpoints, clientFlags } = await startTlsCluster(site, load);
       const leader = await cluster.leader();
       const control = await leader.control();
       const putRangeKey = () =>
@@ -66,10 +45,8 @@ function scenario(name: string, load: Load): Scenario {
         ...load.args,
         `--clients=${isQuick ? 10 : load.clients}`,
         `--conns=${isQuick ? 2 : CONNECTIONS}`,
-        `--endpoints=${cluster.members.map(({ tlsClientUrl }) => tlsClientUrl).join()}`,
-        `--cacert=${ca.cert}`,
-        `--cert=${client.cert}`,
-        `--key=${client.key}`,
+        `--endpoints=${endpoints.join()}`,
+        ...clientFlags,
       ];
       await warmUpWithEtcdBenchmark(args, isQuick ? 200 : WARM_UP_MS);
       // This also waits for the writes that the warm-up left in flight.

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { kvorumServer, referenceServer, skipWithout } from "@kvorum/testkit";
+import { deviceStatistics } from "../device-writes.ts";
 import { Recorder } from "../recorder.ts";
 import { highlights } from "../report/highlights.ts";
 import { allScenarios } from "./all-scenarios.ts";
@@ -8,12 +10,17 @@ import { compareScenario } from "./compare-scenarios.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
 const noServer = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
+const noDevice =
+  deviceStatistics(tmpdir()) === null && "the temporary directory is not on a block device";
 
 // Larger clusters and longer peer links run the same code as the remaining cases.
 for (const scenario of allScenarios.filter(
   ({ name }) => !/^(members [57]|distance 70 ms between)/.test(name),
 )) {
-  const skip = noServer || (scenario.needs !== undefined && skipWithout(scenario.needs));
+  const skip =
+    noServer ||
+    (scenario.name === "everyday disk writes" && noDevice) ||
+    (scenario.needs !== undefined && skipWithout(scenario.needs));
   test(`scenario "${scenario.name}" runs at minimal scale`, { skip }, async () => {
     const recorder = new Recorder();
     await compareScenario(scenario, {

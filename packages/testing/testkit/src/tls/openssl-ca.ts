@@ -21,14 +21,23 @@ export interface CertificateRequest {
   readonly alternativeNames: string;
 }
 
+const KEY_OPTIONS = {
+  "P-256": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
+  "RSA-2048": ["rsa:2048"],
+} as const;
+
+export type KeyType = keyof typeof KEY_OPTIONS;
+
 export class OpensslCa {
   /** Path of the CA certificate. */
   readonly cert: string;
   readonly #key: string;
   readonly #directory: string;
+  readonly #keyOptions: readonly string[];
 
   /** @param directory - receives all files. The caller is responsible for removing it. */
-  constructor(directory: string) {
+  constructor(directory: string, keyType: KeyType = "P-256") {
+    this.#keyOptions = KEY_OPTIONS[keyType];
     this.#directory = directory;
     this.cert = join(directory, "authority.pem");
     this.#key = join(directory, "authority.key");
@@ -36,9 +45,7 @@ export class OpensslCa {
       "req",
       "-x509",
       "-newkey",
-      "ec",
-      "-pkeyopt",
-      "ec_paramgen_curve:P-256",
+      ...this.#keyOptions,
       "-nodes",
       "-subj",
       "/CN=test authority",
@@ -67,9 +74,7 @@ export class OpensslCa {
       "req",
       "-new",
       "-newkey",
-      "ec",
-      "-pkeyopt",
-      "ec_paramgen_curve:P-256",
+      ...this.#keyOptions,
       "-nodes",
       "-subj",
       `/CN=${commonName}`,

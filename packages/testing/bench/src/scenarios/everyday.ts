@@ -1,0 +1,95 @@
+/**
+ * The cost of a cluster far below saturation. One Go client sends gets and conditional updates, half
+ * each, at a fixed rate to three members with mutual TLS.
+ */
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { deviceWrittenBytes } from "../device-writes.ts";
+import { LoadError } from "../load-run.ts";
+import { processUsage, startPreciseCpuMeter } from "../process-usage.ts";
+import {
+  type Figure,
+  latencyFigures,
+  pidsOf,
+  type Scenario,
+  type ScenarioSite,
+} from "./scenario.ts";
+import { startTlsCluster } from "./tls-cluster.ts";
+
+/** `.ci/run` builds it from the test kit's peers/go-client/steady. */
+const CLIENT = "etcd-go-steady";
+const VALUE_BYTES = 3000;
+/** The number of requests whose updates fill a WAL segment. */
+const REQUESTS_PER_SEGMENT = 2 * Math.round(64e6 / VALUE_BYTES);
+
+async function startLoad(site: ScenarioSite) {
+  const { isQuick } = site.options;
+  const { cluster, endpoints, clientFlags } = await startTlsCluster(site, { keyType: "RSA-2048" });
+  const shape = [`--keys=${isQuick ? 20 : 2000}`, `--value-bytes=${VALUE_BYTES}`];
+  const client = spawn(CLIENT, [...clientFlags, ...shape, ...endpoints]);
+  const closed = once(client, "close");
+  const errors = text(client.stderr);
+  site.onDispose(async () => {
+    client.kill();
+    await closed;
+  });
+  const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
+  const nextLine = async (): Promise<string> => {
+    const line = await lines.next();
+    if (line.done) throw new LoadError(`${CLIENT}: ${await errors}`);
+    return line.value;
+  };
+  await nextLine();
+  const send = async (perSecond: number, count: number) => {
+    client.stdin.write(`${perSecond} ${isQuick ? 10 : count}\n`);
+    return JSON.parse(await nextLine()) as { p50Us: number; p99Us: number };
+  };
+  return { cluster, send };
+}
+
+const load: Scenario = {
+  name: "everyday load",
+  needs: CLIENT,
+  async run(site) {
+    const { cluster, send } = await startLoad(site);
+    const pids = pidsOf(cluster);
+    const figures: Figure[] = [];
+    const measure = async (name: string, perSecond: number, seconds: number): Promise<void> => {
+      const cpuMs = startPreciseCpuMeter(pids);
+      const startMs = performance.now();
+      const latency = await send(perSecond, perSecond * seconds);
+      const value = (1000 * cpuMs()) / (performance.now() - startMs);
+      figures.push({ name: `${name}, CPU`, value, unit: "ms/s", better: "less" });
+      figures.push(...latencyFigures(name, latency));
+    };
+    await measure("50/s, first 20 s", 50, 20);
+    // V8 optimizes a function by its number of calls. This is five minutes' worth at the lower rate.
+    await send(1000, 15_000);
+    await measure("300/s", 300, 12);
+    await measure("50/s", 50, 12);
+    const bytes = pids.reduce((sum, pid) => sum + processUsage(pid)!.anonymousBytes, 0);
+    const value = bytes / pids.length / 1e6;
+    return [...figures, { name: "anonymous memory", value, unit: "MB", better: "less" }];
+  },
+};
+
+const diskWrites: Scenario = {
+  name: "everyday disk writes",
+  needs: CLIENT,
+  runsOnce: true,
+  async run(site) {
+    const { cluster, send } = await startLoad(site);
+    // Kvorum's first segments are smaller. Together they have the size of a later one.
+    await send(2000, REQUESTS_PER_SEGMENT);
+    const { dataDirectory } = cluster.members[0]!;
+    const beforeBytes = deviceWrittenBytes(dataDirectory);
+    await send(300, 3 * REQUESTS_PER_SEGMENT);
+    const value = (deviceWrittenBytes(dataDirectory) - beforeBytes) / cluster.members.length / 1e6;
+    return [{ name: "written by each member", value, unit: "MB", better: "less" }];
+  },
+};
+
+export const everydayScenarios: readonly Scenario[] = [load, diskWrites];
