@@ -39,10 +39,7 @@ if (all.length === 0) {
   process.exit(0);
 }
 
-// Files that the caller runs separately, on another runtime.
-const deferred =
-  process.env.KVORUM_DEFERRED_TESTS?.split(" ").map((file) => join(root, file)) ?? [];
-const integration = all.filter((file) => isIntegrationTest(file) && !deferred.includes(file));
+const integration = all.filter(isIntegrationTest);
 const background = BACKGROUND.map(testFile).filter((file) => integration.includes(file));
 const unit = all.filter((file) => !isIntegrationTest(file));
 
