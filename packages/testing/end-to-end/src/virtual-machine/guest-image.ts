@@ -28,7 +28,7 @@ const FILES = {
   // Emulation on a busy host is too slow for the default timeouts.
   "etc/systemd/system.conf": "[Manager]\nDefaultTimeoutStartSec=30min\n",
   // Each line on the second serial port is a script in base64.
-  "root/control.sh": `exec <>/dev/ttyS1 >&0 2>&0
+  "opt/control.sh": `exec <>/dev/ttyS1 >&0 2>&0
 stty raw -echo
 echo "${DONE_MARKER}0"
 while read -r script; do
@@ -39,7 +39,7 @@ done
   "etc/systemd/system/control.service": `[Service]
 User=root
 WorkingDirectory=/root
-ExecStart=/bin/bash /root/control.sh
+ExecStart=/bin/bash /opt/control.sh
 [Install]
 WantedBy=multi-user.target
 `,

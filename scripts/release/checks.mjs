@@ -1,0 +1,71 @@
+// npm run release:check: runs the checks that precede a release, on the release's Node.js.
+// A check that has passed on the current commit is not repeated, so an interrupted run can resume.
+
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { nodeDirectory } from "../node-runtimes.mjs";
+import { output } from "../setup.mjs";
+import { root } from "../workspaces.mjs";
+
+/** The arguments of `npm run` for each check. */
+const CHECKS = {
+  upgrade: [
+    "test",
+    "--",
+    "packages/testing/end-to-end/src/cluster/rolling-upgrade.integration.test.ts",
+  ],
+  compat: ["compat", "--", "--all"],
+  faults: ["faults"],
+  vm: ["test:vm"],
+};
+const names = Object.keys(CHECKS);
+
+const USAGE = `Usage: npm run release:check -- [${names.join("|")}]...
+
+Runs the named checks, or all checks that have not passed on this commit. Needs root, QEMU, the
+programs that .ci/run installs, and an idle host. Exits with 0 only if every check has passed.`;
+
+function fail(message) {
+  console.error(`release:check: ${message}`);
+  process.exit(2);
+}
+
+/** Returns the commit under test. Exits if the files differ from it. */
+function cleanCommit() {
+  const git = (...args) => output("git", args).trim();
+  const changes = git("status", "--short");
+  if (changes !== "") fail(`results apply to a commit, but these files have changed:\n${changes}`);
+  return git("rev-parse", "HEAD");
+}
+
+const args = process.argv.slice(2);
+if (args.includes("--help")) {
+  console.log(USAGE);
+  process.exit(0);
+}
+const unknown = args.find((name) => !names.includes(name));
+if (unknown !== undefined) fail(`unknown check ${unknown}\n\n${USAGE}`);
+
+const commit = cleanCommit();
+const results = join(root, ".release-checks", commit);
+mkdirSync(results, { recursive: true });
+const resultOf = (name) =>
+  existsSync(join(results, name)) ? readFileSync(join(results, name), "utf8") : "not run";
+const isPending = (name) => resultOf(name) !== "passed";
+const env = { ...process.env, PATH: `${nodeDirectory("release")}${delimiter}${process.env.PATH}` };
+
+for (const name of args.length > 0 ? args : names.filter(isPending)) {
+  const { status, error } = spawnSync("npm", ["run", ...CHECKS[name]], {
+    cwd: root,
+    env,
+    stdio: "inherit",
+  });
+  if (error !== undefined) fail(error.message);
+  if (cleanCommit() !== commit) fail(`the commit changed during the check ${name}`);
+  writeFileSync(join(results, name), status === 0 ? "passed" : "failed");
+}
+
+console.log(`\nRelease checks of ${commit}`);
+for (const name of names) console.log(`  ${name.padEnd(8)} ${resultOf(name)}`);
+process.exitCode = names.some(isPending) ? 1 : 0;
