@@ -24,6 +24,7 @@ import { SurplusMember } from "./discovery/surplus-member.ts";
 import { optimizeEarly } from "./process/compilation.ts";
 import { processEnvironment } from "./process/environment.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
+import { releaseFreeMemory } from "./process/free-memory.ts";
 import { spaceOutCollections } from "./process/heap-growth.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
@@ -59,6 +60,8 @@ export function serve(
   else void run(decision.config, decision.log);
 }
 
+const SHORT_STARTUP_MS = 1000;
+
 async function run(config: ServerConfig, log: Logger): Promise<void> {
   // During startup, the default action of these signals terminates the process. PID 1 ignores them
   // by default, so it needs a handler.
@@ -85,6 +88,9 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     timers: systemTimers,
     log,
   });
+  const v8 = new V8Flags();
+  // A changed flag would slow down a short startup, but a long one may be receiving a snapshot.
+  systemTimers.after(SHORT_STARTUP_MS, () => spaceOutCollections(v8));
   const stopExtending = manager.extendStart();
   let server: RunningServer;
   try {
@@ -125,9 +131,8 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     });
   }
   manager.ready();
-  const v8 = new V8Flags();
   optimizeEarly(v8);
-  spaceOutCollections(v8);
+  releaseFreeMemory(log);
   const error = await server.failure;
   if (error instanceof MemberRemoved) {
     await server.stop();

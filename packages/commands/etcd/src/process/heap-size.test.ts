@@ -4,7 +4,7 @@ import { missingHeapFlags } from "./heap-size.ts";
 import { cgroupMemoryLimit } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;
-const LAUNCHER = ["--min-semi-space-size=8", "--max-semi-space-size=64"];
+const LAUNCHER = ["--max-semi-space-size=64"];
 const NONE = { old: [], young: [] };
 
 const limitOf = (files: Record<string, string>): number =>
@@ -40,7 +40,7 @@ test("cgroupMemoryLimit() returns Infinity without a limit or without /proc", ()
 test("missingHeapFlags() sizes both generations for a memory limit", () => {
   assert.deepEqual(missingHeapFlags(512 * MIB, LAUNCHER), {
     old: ["--max-old-space-size=320"],
-    young: ["--min-semi-space-size=8", "--max-semi-space-size=16"],
+    young: ["--max-semi-space-size=16"],
   });
   assert.deepEqual(missingHeapFlags(16_384 * MIB, LAUNCHER), {
     old: ["--max-old-space-size=10240"],
@@ -55,7 +55,7 @@ test("missingHeapFlags() keeps a heap size that the operator has set", () => {
   }
   assert.deepEqual(missingHeapFlags(512 * MIB, ["--max-old-space-size=64", ...LAUNCHER]), {
     old: [],
-    young: ["--min-semi-space-size=4", "--max-semi-space-size=4"],
+    young: ["--max-semi-space-size=4"],
   });
 });
 

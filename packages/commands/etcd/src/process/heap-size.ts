@@ -25,8 +25,7 @@ const MIN_OLD_MIB = 48;
  * small compared with the thresholds of the server's HeapBudget.
  */
 const OLD_PER_SEMI_SPACE = 16;
-/** The semi-space sizes that bin/etcd requests. */
-const MIN_SEMI_MIB = 8;
+/** The semi-space limit that bin/etcd requests. */
 const MAX_SEMI_MIB = 64;
 
 export interface HeapFlags {
@@ -53,12 +52,7 @@ export function missingHeapFlags(limitBytes: number, options: readonly string[])
   const isTooLarge = (v8FlagValue(options, "max-semi-space-size") ?? MAX_SEMI_MIB) > semiMib;
   return {
     old: fittingMib === null ? [] : [`--max-old-space-size=${fittingMib}`],
-    young: isTooLarge
-      ? [
-          `--min-semi-space-size=${Math.min(MIN_SEMI_MIB, semiMib)}`,
-          `--max-semi-space-size=${semiMib}`,
-        ]
-      : [],
+    young: isTooLarge ? [`--max-semi-space-size=${semiMib}`] : [],
   };
 }
 
@@ -76,11 +70,9 @@ export function sizeHeap(): void {
     nodeOptions(),
   );
   if (old.length + young.length === 0 || usesInheritedDescriptors()) return;
-  // A single executable takes no Node.js flags on its command line. NODE_OPTIONS does not allow the
-  // minimum size, but V8 caps it at the maximum.
-  const maximum = young.filter((flag) => flag.startsWith("--max-"));
+  // A single executable takes no Node.js flags on its command line.
   const isSea = process.getBuiltinModule("node:sea").isSea();
-  const [flags, inherited] = isSea ? [[], [...old, ...maximum]] : [young, old];
+  const [flags, inherited] = isSea ? [[], [...old, ...young]] : [young, old];
   const options = [process.env["NODE_OPTIONS"] ?? "", ...inherited].join(" ").trim();
   replaceProcess([process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)], {
     ...process.env,

@@ -1,6 +1,6 @@
 /**
- * C library calls that Node.js does not expose: memory locking, scheduler time slices, shared
- * ports and accepting connections.
+ * C library calls that Node.js does not expose: locking and releasing memory, scheduler time
+ * slices, shared ports and accepting connections.
  */
 
 import { readFileSync } from "node:fs";
@@ -76,6 +76,15 @@ function readMappings(): string {
       cause,
     });
   }
+}
+
+/**
+ * Returns a function that releases the allocator's free pages.
+ * @throws Error unless the C library is glibc.
+ */
+export function allocatorTrimmer(): () => void {
+  const trim = new Library("malloc_trim").call("int malloc_trim(size_t)");
+  return () => void trim(0);
 }
 
 /** System call numbers of sched_setattr and sched_getattr, which glibc wraps only since 2.41. */
