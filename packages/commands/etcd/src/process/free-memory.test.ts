@@ -18,7 +18,7 @@ test("free memory is released periodically, except while the member is busy", ()
 
 test("a C library without malloc_trim is reported once", () => {
   const timers = new FakeTime();
-  const logged = [];
+  const logged: unknown[] = [];
   const loadTrimmer = () => {
     throw new Error("not found");
   };
