@@ -88,6 +88,8 @@ export class Leadership implements Leading {
     const electionTicks = Math.floor(settings.electionTimeoutMs / settings.heartbeatIntervalMs);
     this.#pause = new ElectionPause(MAX_PAUSED_ELECTIONS * electionTicks);
     this.isolation = new Isolation(electionTicks, options.logger);
+    // Heartbeats can still arrive while the stream to the leader is stalled and would lose proposals.
+    this.isolation.onChange(() => this.#holdProposalsIfCutOff());
     this.#diskLag = new DiskLag(electionTicks);
     this.#diskStall = new DiskLag(ISOLATED_ELECTIONS * electionTicks);
     this.#ticker = new Ticker({
@@ -210,7 +212,7 @@ export class Leadership implements Leading {
 
   /** @param leaderId - 0 while there is no leader. */
   leaderChanged(leaderId: bigint): void {
-    const { id, clock, loop, metrics, node, settings } = this.#options;
+    const { id, clock, metrics, node, settings } = this.#options;
     const nowMs = clock.monotonicMs();
     const wasLeader = this.#isLeader;
     this.#isLeader = leaderId === id;
@@ -220,8 +222,7 @@ export class Leadership implements Leading {
       metrics.leaderChanges.increment();
       this.#elected = { term: node.term, atMs: nowMs };
       // After a partition, the stream from the leader can recover before the stream to it.
-      const { state } = this.isolation;
-      if (!this.#isLeader && (state === "isolated" || state === "lost")) loop.confirmLeader();
+      this.#holdProposalsIfCutOff();
       this.isolation.leaderFound();
       return;
     }
@@ -270,6 +271,12 @@ export class Leadership implements Leading {
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
+  }
+
+  #holdProposalsIfCutOff(): void {
+    const { state } = this.isolation;
+    const isCutOff = state === "isolated" || state === "lost";
+    if (isCutOff && this.hasLeader && !this.#isLeader) this.#options.loop.confirmLeader();
   }
 
   #watchIsolation(isInContact: boolean): void {

@@ -138,6 +138,18 @@ test("a follower whose messages are lost redirects until they arrive again", asy
   assert.equal(victim.life!.member!.replica.isolation.state, "connected");
 });
 
+test("a follower whose messages are lost holds the writes that it cannot redirect", async () => {
+  const { network, leader, victim, call, run } = await setUp();
+  network.cut(victim.name, leader.name);
+  call(victim, "KV/Put", PUT);
+  await run(3000);
+  const write = call(victim, "KV/Put", PUT);
+  await run(500);
+  network.healAll();
+  await run(1000);
+  assert.ok(write.response.length > 0, write.error);
+});
+
 test("a member that receives heartbeats again holds writes until it also reaches the leader", async () => {
   const { network, leader, victim, isolate, call, run } = await setUp();
   isolate();
