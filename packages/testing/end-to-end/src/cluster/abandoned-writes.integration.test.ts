@@ -89,7 +89,7 @@ test("a write that waits for a leader or for startup ends with its client", asyn
     await abandon(
       member.place.clientPort,
       "PUT /api/v1/services/abandoned/plain",
-      '{"address":"127.0.0.1","port":1}',
+      '{"address":"127.0.0.1:1"}',
     );
     await abandon(
       consulPort!,
