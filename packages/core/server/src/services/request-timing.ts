@@ -7,6 +7,9 @@ import { operationNames } from "@kvorum/store";
 import type { Histogram, LoopHolds } from "@kvorum/telemetry";
 import type { ServerMetrics } from "../metrics/families.ts";
 
+/** A prime, so that the samples rotate among the watchers of a key. */
+const WATCH_SAMPLE_INTERVAL = 13;
+
 interface RangeHistograms {
   readonly store: Histogram;
   readonly request: Histogram;
@@ -21,6 +24,7 @@ export class RequestTiming {
   readonly #failedRanges: RangeHistograms;
   readonly #txns: Histogram;
   readonly #failedTxns: Histogram;
+  #watchBatchesCount = 0;
 
   constructor(metrics: ServerMetrics, holds: LoopHolds) {
     this.#metrics = metrics;
@@ -68,9 +72,17 @@ export class RequestTiming {
     (scope === "database" ? hashDuration : hashRevDuration).observe(durationMs / 1000);
   }
 
+  /** Whether to time this batch. Timing each one would add a tenth to the cost of a fan-out. */
+  samplesWatchEvents(): boolean {
+    return this.#watchBatchesCount++ % WATCH_SAMPLE_INTERVAL === 0;
+  }
+
   watchEvents(eventsCount: number, durationMs: number): void {
-    this.#metrics.watchSendStreamDuration.observe(durationMs / 1000);
-    this.#metrics.watchSendPerEventDuration.observe(durationMs / 1000 / (eventsCount || 1));
+    this.#metrics.watchSendStreamDuration.observeMany(durationMs / 1000, WATCH_SAMPLE_INTERVAL);
+    this.#metrics.watchSendPerEventDuration.observeMany(
+      durationMs / 1000 / (eventsCount || 1),
+      WATCH_SAMPLE_INTERVAL,
+    );
   }
 
   watchControl(durationMs: number): void {

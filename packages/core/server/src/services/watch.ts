@@ -209,8 +209,8 @@ class WatchStream {
     return this.#member.nowMs;
   }
 
-  recordEvents(eventsCount: number, startMs: number): void {
-    this.#member.timing.watchEvents(eventsCount, this.nowMs - startMs);
+  get timing(): ServedMember["timing"] {
+    return this.#member.timing;
   }
 
   header(revision: number): Uint8Array {
@@ -457,9 +457,9 @@ class StreamWatcher implements WatchSink {
     }
     this.isIdle = false;
     this.resumeRevision = batch.revision + 1;
-    const startMs = stream.nowMs;
+    const startMs = stream.timing.samplesWatchEvents() ? stream.nowMs : null;
     this.#send(batch);
-    stream.recordEvents(batch.eventsCount, startMs);
+    if (startMs !== null) stream.timing.watchEvents(batch.eventsCount, stream.nowMs - startMs);
     return true;
   }
 
