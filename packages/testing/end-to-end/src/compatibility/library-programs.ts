@@ -223,7 +223,12 @@ for (const [name, acquire] of Object.entries(locks)) {
       await step("condition", isHeld);
       await step("release", () => lock.release());
       await step("condition", isHeld);
-      await step("aborted acquire", () => acquire(context, { ...options, ...ABORTED }));
+      // The error's outcome depends on whether the cleanup finishes within its grace period.
+      await step("aborted acquire", () =>
+        acquire(context, { ...options, ...ABORTED }).catch(
+          ({ name, code }: Record<string, unknown>) => ({ name, code }),
+        ),
+      );
     }
     await acquire(context, TTL);
   };
