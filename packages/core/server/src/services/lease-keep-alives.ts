@@ -23,6 +23,13 @@ const MAX_MEMBER_RENEWALS = 4 * MAX_STREAM_RENEWALS;
 const MIN_STREAM_RENEWALS = 128;
 /** Maximum number of renewals in flight on one stream if each occupies a peer connection. */
 const MAX_UNBATCHED_RENEWALS = 4;
+/**
+ * Reopening an authenticated stream needs a login, and so the log. Under packet loss, renewals often
+ * reach the leader while the log is stalled. A cut-off member therefore waits this share of the TTL
+ * for a response, which still leaves time to renew on another member.
+ */
+const GRACE_TTL_SHARE = 0.2;
+const MAX_GRACE_MS = 2000;
 
 interface Renewal {
   readonly ID: bigint;
@@ -44,6 +51,8 @@ export class LeaseKeepAlives {
   readonly #isWanted = (): boolean => this.#call.isOpen;
   /** Whether this member is applying the entry that the caller's token depends on. */
   #isAwaitingToken = false;
+  /** The shortest TTL in a response, or null before the first renewal has succeeded. */
+  #minTtlSeconds: number | null = null;
   #isOutputFull = false;
   #isHalfClosed = false;
 
@@ -97,8 +106,13 @@ export class LeaseKeepAlives {
   /** Restarts the wait for the leader. A cut-off member redirects the stream only during this wait. */
   #trackWait(): void {
     const { redirects } = this.#member;
-    if (this.#count > 0) redirects.track(this.#call, { isForwarded: true });
-    else redirects.untrack(this.#call);
+    if (this.#count === 0) {
+      redirects.untrack(this.#call);
+      return;
+    }
+    const ttlMs = this.#call.metadata("token") ? 1000 * (this.#minTtlSeconds ?? 0) : 0;
+    const notBeforeMs = this.#member.nowMs + Math.min(GRACE_TTL_SHARE * ttlMs, MAX_GRACE_MS);
+    redirects.track(this.#call, { isForwarded: true, notBeforeMs });
   }
 
   #start(bytes: Uint8Array): void {
@@ -174,6 +188,7 @@ export class LeaseKeepAlives {
   }
 
   #respond(ID: bigint, TTL: number, header: Uint8Array): void {
+    if (TTL > 0) this.#minTtlSeconds = Math.min(TTL, this.#minTtlSeconds ?? TTL);
     const body = etcdserverpb.encodeLeaseKeepAliveResponse({ ID, TTL });
     if (!this.#call.sendJoined(header, body)) this.#isOutputFull = true;
   }

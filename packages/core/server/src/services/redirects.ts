@@ -42,6 +42,8 @@ const SUSPENSION_MS = 1500;
 export interface MovableCall {
   /** Whether the call needs only the leader, so that a member that is behind can serve it. */
   readonly isForwarded?: boolean;
+  /** A cut-off member waits for the leader's response at least until this monotonic time. */
+  readonly notBeforeMs?: number;
   /** False if the client would resume at a compacted revision unless `prepare` notifies it. */
   readonly isResumable?: () => boolean;
   /** Called just before the call fails. */
@@ -269,7 +271,8 @@ export class Redirects {
 
   #moveAfter(call: Call, delayMs: number): void {
     const movable = this.#movable.get(call);
-    this.#after(delayMs, () => {
+    const leftMs = (movable?.notBeforeMs ?? 0) - this.#options.clock.monotonicMs();
+    this.#after(Math.max(delayMs, leftMs), () => {
       // A call that was tracked again has made progress.
       if (this.#movable.get(call) !== movable) return;
       if (movable?.isResumable?.() !== false) return this.#move(call);

@@ -62,3 +62,30 @@ test("a member that is behind accepts only the current password", async () => {
   assert.equal(outdated, errorTable.AuthFailed.text);
   assert.ok(current instanceof Uint8Array, String(current));
 });
+
+test("a cut-off member waits a fifth of the TTL before it redirects an authenticated renewal", async () => {
+  const { cluster, victim, others, cut, must, run } = await startScenario(2);
+  await must("Lease/LeaseGrant", pb.encodeLeaseGrantRequest({ ID: 1n, TTL: 10 }));
+  const { token } = pb.decodeAuthenticateResponse(
+    await must("Auth/Authenticate", pb.encodeAuthenticateRequest(ROOT)),
+  );
+  const received: string[] = [];
+  const stream = cluster.connect(victim)!.stream(
+    "/etcdserverpb.Lease/LeaseKeepAlive",
+    {
+      message: () => void received.push("renewed"),
+      ended: ({ message }) => void received.push(message),
+    },
+    { token, "kvorum-redirect": "true" },
+  );
+  const renewal = pb.encodeLeaseKeepAliveRequest({ ID: 1n });
+  stream.send(renewal);
+  await run(500);
+  for (const other of others) cut(victim, other);
+  await run(3000);
+  stream.send(renewal);
+  await run(1800);
+  assert.deepEqual(received, ["renewed"]);
+  await run(400);
+  assert.deepEqual(received, ["renewed", errorTable.Redirected.text]);
+});
