@@ -3,7 +3,7 @@
 //
 // Unit tests run first. Each process runs several test files of one package, because loading a
 // package takes longer than most of its tests. Integration tests (*.integration.test.ts), which
-// start processes, run next. Each file gets its own process, three files run at a time, and the
+// start processes, run next. Each file gets its own process, two files run at a time, and the
 // longest files start first. Tests that do not depend on real time, such as the simulator, run in
 // the background at a lower priority throughout.
 
@@ -58,8 +58,6 @@ const TEST_TIMEOUT_MS = 10 * 60_000;
 const BACKGROUND_TIMEOUT_MS = 25 * 60_000;
 
 const FILES_PER_GROUP = 12;
-/** Integration tests often wait for elections and timeouts, so two files do not fill two cores. */
-const INTEGRATION_LANES = 3;
 
 const cache = join(root, "node_modules", ".cache");
 mkdirSync(cache, { recursive: true });
@@ -152,7 +150,7 @@ console.log(`unit tests: ${unit.length} files`);
 const statuses = [await runTests(grouped(unit), 2)];
 console.log(`integration tests: ${integration.length} files`);
 statuses.push(
-  await runTests(ordered(foreground, "integration", TEST_TIMEOUT_MS), INTEGRATION_LANES),
+  await runTests(ordered(foreground, "integration", TEST_TIMEOUT_MS), 2),
   await backgroundRun,
 );
 
