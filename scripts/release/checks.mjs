@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { nodeDirectory } from "../node-runtimes.mjs";
-import { output } from "../setup.mjs";
+import { install, output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
 
 /** The arguments of `npm run` for each check. */
@@ -47,6 +47,7 @@ if (args.includes("--help")) {
 const unknown = args.find((name) => !names.includes(name));
 if (unknown !== undefined) fail(`unknown check ${unknown}\n\n${USAGE}`);
 
+install();
 const commit = cleanCommit();
 const results = join(root, ".release-checks", commit);
 mkdirSync(results, { recursive: true });
