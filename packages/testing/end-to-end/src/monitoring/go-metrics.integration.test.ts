@@ -92,8 +92,8 @@ async function useApi(member: ClusterMember): Promise<void> {
 async function causeEvents(cluster: Cluster, record: () => Promise<void>): Promise<void> {
   const leader = await cluster.leader();
   const probe = async (path: string) => (await fetch(`${leader.clientUrl}/${path}`)).text();
-  const moved = (pattern: RegExp) =>
-    until(async () => pattern.test(await metricsPage(leader.clientUrl)), {
+  const moved = (pattern: RegExp, { clientUrl } = leader) =>
+    until(async () => pattern.test(await metricsPage(clientUrl)), {
       what: `${pattern}`,
       intervalMs: 200,
     });
@@ -102,6 +102,7 @@ async function causeEvents(cluster: Cluster, record: () => Promise<void>): Promi
   await probe("health");
   await moved(/^etcd_debugging_server_lease_expired_total 1/m);
   const learner = await cluster.addMember(leader.command, { isLearner: true });
+  if (learner.command.isKvorum) await moved(/^etcd_server_is_learner 1/m, learner);
   await record();
   await cluster.promoteMember(learner);
   await moved(/^etcd_network_peer_round_trip_time_seconds_count/m);

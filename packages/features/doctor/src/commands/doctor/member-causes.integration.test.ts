@@ -193,7 +193,9 @@ test("a member that is starved of CPU", { skip: skipWithout("taskset") }, async 
   );
   t.after(() => hog.kill());
   await during(
-    () => times(100, (i) => etcd.put(`${i}`, "")),
+    // On a busy host, the starved member lets some puts time out.
+    () =>
+      times(100, (i) => etcd.put(`${i}`, "").catch(({ code }) => assert.equal(code, "Timeout"))),
     () => expectFinding("cpu", /starved of CPU/, url).finally(() => hog.kill()),
   );
 });
