@@ -102,6 +102,7 @@ async function causeEvents(cluster: Cluster, record: () => Promise<void>): Promi
   await probe("health");
   await moved(/^etcd_debugging_server_lease_expired_total 1/m);
   const learner = await cluster.addMember(leader.command, { isLearner: true });
+  await learner.listening();
   if (learner.command.isKvorum) await moved(/^etcd_server_is_learner 1/m, learner);
   await record();
   await cluster.promoteMember(learner);
