@@ -11,6 +11,7 @@ export const ALL_SCENARIOS = "scenarios";
  * in case a run reaches its time limit.
  */
 export const DEFAULT_CASES: readonly string[] = [
+  "everyday load",
   "mutual TLS put 256 B",
   "mutual TLS put 256 B, shared port",
   "mutual TLS put 8 KB",

@@ -33,15 +33,16 @@ function one(
 /** By the name of the page's generated region. */
 export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   deployed: [
+    one("300 requests/s", "CPU", "everyday load", "300/s, CPU", README),
+    one("300 requests/s", "p99", "everyday load", "300/s, p99", README),
+    one("Everyday load", "anonymous memory", "everyday load", "anonymous memory", README),
     { ...PUTS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
     { ...PUTS, ...P99, isInReadme: true },
     { ...PUTS, ...CPU },
     one(PUTS.title, "gRPC and HTTP on one port", `${PUTS.case}, shared port`, "throughput"),
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients") },
-    { ...LARGE_PUTS, ...CPU },
     { ...READS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
-    { ...READS, ...P99, isInReadme: true },
-    { ...READS, ...CPU },
+    { ...READS, ...P99 },
   ],
   plain: [
     one("Reads", "Go client, 1,000 connections", "Go client range 1000x1", "throughput"),
@@ -49,7 +50,6 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     { title: "Puts", case: "put 1000x1", ...rate("one member, 1,000 connections") },
     { title: "Watch events", case: "watch 100x10", ...rate("one member, 1,000 watchers") },
     one("Kubernetes mix", "update, p50", "kubernetes mix", "update, p50"),
-    one("Kubernetes mix", "CPU", "kubernetes mix", "CPU of the members"),
   ],
   faults: [
     one("Failover", "leader killed", "failover", "next acknowledged write", {
@@ -57,13 +57,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       isInReadme: true,
     }),
     one("Isolated member", "p99 of all calls", "isolated member", "calls, p99", README),
-    one(
-      "Distance",
-      "puts, 70 ms between members",
-      "distance 70 ms between members",
-      "puts",
-      README,
-    ),
+    one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Distance", "snapshot", "distance 70 ms between members", "snapshot download"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
     one("Slow disk", "client's follower", "slow disk on the follower", "put, p50"),
@@ -83,13 +77,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
       "restart after SIGKILL",
       README,
     ),
-    one(
-      "400 MB of values",
-      "longest put in a compaction",
-      "large store",
-      "compaction, stall",
-      README,
-    ),
+    one("400 MB of values", "longest put in a compaction", "large store", "compaction, stall"),
     one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),
     one("Startup", "CPU", "start", "CPU until healthy"),
