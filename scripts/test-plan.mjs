@@ -53,6 +53,7 @@ export const BACKGROUND = [
   "commands/etcdctl/src/v2/commands",
   "testing/end-to-end/src/differential/differential",
   "core/server/src/gateway-golden",
+  "core/storage/src/wal/crash-states",
 ];
 
 /** Tests that take over a minute. They start first, in this order. */
