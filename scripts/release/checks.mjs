@@ -6,18 +6,22 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { nodeDirectory } from "../node-runtimes.mjs";
 import { install, output } from "../setup.mjs";
+import { testFile } from "../test-plan.mjs";
 import { root } from "../workspaces.mjs";
 
-/** The arguments of `npm run` for each check. */
+const tests = (...names) => ["test", "--", ...names.map(testFile)];
+
+/** The arguments of `npm run` for each check, and its additional environment variables. */
 const CHECKS = {
-  upgrade: [
-    "test",
-    "--",
-    "packages/testing/end-to-end/src/cluster/rolling-upgrade.integration.test.ts",
-  ],
-  compat: ["compat", "--", "--all"],
-  faults: ["faults"],
-  vm: ["test:vm"],
+  upgrade: { args: tests("testing/end-to-end/src/cluster/rolling-upgrade") },
+  // CI runs these tests with fewer repetitions.
+  soak: {
+    args: tests("testing/sim/src/run/many-seeds", "testing/end-to-end/src/durability/durability"),
+    variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
+  },
+  compat: { args: ["compat", "--", "--all"] },
+  faults: { args: ["faults"] },
+  vm: { args: ["test:vm"] },
 };
 const names = Object.keys(CHECKS);
 
@@ -57,9 +61,9 @@ const isPending = (name) => resultOf(name) !== "passed";
 const env = { ...process.env, PATH: `${nodeDirectory("release")}${delimiter}${process.env.PATH}` };
 
 for (const name of args.length > 0 ? args : names.filter(isPending)) {
-  const { status, error } = spawnSync("npm", ["run", ...CHECKS[name]], {
+  const { status, error } = spawnSync("npm", ["run", ...CHECKS[name].args], {
     cwd: root,
-    env,
+    env: { ...env, ...CHECKS[name].variables },
     stdio: "inherit",
   });
   if (error !== undefined) fail(error.message);

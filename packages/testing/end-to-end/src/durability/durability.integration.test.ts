@@ -16,7 +16,7 @@ import { runWalDamage } from "./wal-corruption.ts";
 
 const server = serverUnderTest();
 const skip = typeof server === "string" ? server : false;
-const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? "200");
+const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? "60");
 
 test(`a member upholds all guarantees over ${cycles} kills under load`, { skip }, async () => {
   assert.ok(typeof server !== "string");

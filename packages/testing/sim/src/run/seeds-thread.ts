@@ -11,8 +11,7 @@ import { makePlan } from "./plan.ts";
 import { runSeed } from "./run-seed.ts";
 
 export interface SeedsOptions {
-  /** Seeds 1 to `lastSeed` are run. */
-  readonly lastSeed: number;
+  readonly seeds: readonly number[];
   readonly durationMs: number;
   /** Seeds that are multiples of this number run twice and must produce the same trace. */
   readonly twiceEvery: number;
@@ -34,11 +33,11 @@ export async function runSeeds(options: SeedsOptions): Promise<SeedsResult> {
   return result;
 }
 
-async function run({ lastSeed, durationMs, twiceEvery }: SeedsOptions): Promise<SeedsResult> {
+async function run({ seeds, durationMs, twiceEvery }: SeedsOptions): Promise<SeedsResult> {
   const failures: string[] = [];
   let simulatedMs = 0;
   let operations = 0;
-  for (let seed = 1; seed <= lastSeed; seed++) {
+  for (const seed of seeds) {
     const plan = makePlan(seed, durationMs);
     const { violations, traceHash, simulatedMs: ms, figures } = await runSeed(plan);
     simulatedMs += ms;
