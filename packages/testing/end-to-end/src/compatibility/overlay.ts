@@ -10,16 +10,19 @@ import { pathToFileURL } from "node:url";
 import type { Comparison } from "./comparison.ts";
 
 /** `package.json` is included because its exports resolve `import "kvorum"` in the examples. */
-const LINKED = ["bin", "dist", "deploy/chart", "package.json"];
+const LINKED = ["bin", "dist", "package.json"];
+/** Not linked, because a released test copies the chart and edits the copy, which would be a link too. */
+const CHART = "deploy/chart";
 
 export function buildOverlay({ baseline, candidate }: Comparison, root: string): void {
   const link = (source: string, path: string): void => {
     fs.mkdirSync(dirname(path), { recursive: true });
     fs.symlinkSync(source, path);
   };
-  const omitted = [".git", "node_modules", ...LINKED];
+  const omitted = [".git", "node_modules", CHART, ...LINKED];
   const filter = (path: string) => !omitted.includes(relative(baseline.root, path));
   fs.cpSync(baseline.root, root, { recursive: true, filter });
+  fs.cpSync(join(candidate.root, CHART), join(root, CHART), { recursive: true });
   for (const path of LINKED) link(join(candidate.root, path), join(root, path));
   for (const name of fs.readdirSync(join(baseline.root, "node_modules"))) {
     const [source, path] = [
