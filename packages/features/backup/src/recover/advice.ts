@@ -13,11 +13,16 @@ export const RISKS = [
   "Wipe their data before they can start again: a majority of them would form a second cluster.",
 ];
 
+/** Follows the steps that name a member's flags. */
+export const CONFIG_FILE_STEP =
+  "If a member uses --config-file, as after 'kvorum init', put these settings in that file, because it ignores flags.";
+
 /** @param url - a client URL of the survivor, quoted for a shell. */
 export const stepsAfterRecovery = (url: string): string[] => [
   "Start the recovered member with its usual flags.",
   `On each other host, move the old data away, and start the member with: --join ${url}`,
   "With TLS or authentication, also give those members --join-cacert, and --join-cert or --join-user.",
+  CONFIG_FILE_STEP,
 ];
 
 export const numbered = (steps: readonly string[]): string[] =>

@@ -2,6 +2,7 @@
 
 import { shellWord } from "@kvorum/base";
 import { type Member, memberIdText } from "@kvorum/store";
+import { CONFIG_FILE_STEP } from "../recover/advice.ts";
 import type { KnownMembers } from "../recover/known-members.ts";
 import type { PeerState } from "../recover/objection.ts";
 
@@ -32,6 +33,7 @@ export function clusterPlan(
       steps: [
         `Run: etcdctl --endpoints ${endpoints} member remove ${memberIdText(local.id)}`,
         rejoin,
+        CONFIG_FILE_STEP,
       ],
     };
   }
@@ -46,6 +48,7 @@ export function clusterPlan(
         restart,
         `Otherwise stop ${survivor.name}, and run on its host: kvorum recover --data-dir DIRECTORY`,
         rejoin,
+        CONFIG_FILE_STEP,
       ],
     };
   }

@@ -3,6 +3,7 @@
 import { shellWord } from "@kvorum/base";
 import { memberIdText } from "@kvorum/store";
 import { count } from "../commands/count.ts";
+import { CONFIG_FILE_STEP } from "../recover/advice.ts";
 import type { Examination } from "../recover/examination.ts";
 import type { StoppedFiles } from "../recover/stopped-files.ts";
 import type { Source } from "./source.ts";
@@ -79,5 +80,6 @@ export function stepsAfterRepair(files: StoppedFiles, out: string): string[] {
   return [
     `Start the member with its usual flags and --data-dir ${shellWord(out)}.${wal}`,
     "Take a backup. Add any other members with --join and empty directories.",
+    CONFIG_FILE_STEP,
   ];
 }

@@ -103,7 +103,7 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
       "Plan:",
       ...numbered(choice.steps),
     ]);
-    throw new CommandError(ExitCode.Error, `nothing is salvaged: ${choice.reason}`);
+    throw new CommandError(ExitCode.Error, `nothing was changed: ${choice.reason}`);
   }
 
   const losses = describeLosses(found, choice);
