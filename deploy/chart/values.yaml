@@ -2,7 +2,7 @@
 
 image:
   repository: kvorum
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion. Quote a tag such as 1.10, which YAML reads as 1.1.
   tag: ""
   pullPolicy: IfNotPresent
 # Such as [{ name: registry }].
@@ -123,6 +123,7 @@ auth:
   rootPasswordSecret: ""
 
 # Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug. They override those that the chart sets.
+# Quote values that YAML converts, such as off, 0600 and 1.10. Kubernetes expands $(NAME).
 environment: {}
 
 # A secret with tls.crt, tls.key and ca.crt, used for both client and peer connections. If empty, TLS is off.
