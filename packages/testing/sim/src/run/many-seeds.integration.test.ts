@@ -21,5 +21,8 @@ test(`${seeds.length} simulated clusters uphold every guarantee`, async (t) => {
   });
   t.diagnostic(`${Math.round(simulatedMs / 1000)} simulated seconds, ${operations} responses`);
   assert.deepEqual(failures, []);
-  assert.ok(operations > (seeds.length - 1) * 20, `only ${operations} requests received a response`);
+  assert.ok(
+    operations > (seeds.length - 1) * 20,
+    `only ${operations} requests received a response`,
+  );
 });
