@@ -54,6 +54,11 @@ export const BACKGROUND = [
   "testing/end-to-end/src/differential/differential",
   "core/server/src/gateway-golden",
   "core/storage/src/wal/crash-states",
+  "features/backup/src/simulation",
+  "testing/sim/src/planted/planted-bugs",
+  "testing/sim/src/progress/progress",
+  "testing/sim/src/run/recovery-drill",
+  "testing/sim/src/run/shrink",
 ];
 
 /** Tests that take over a minute. They start first, in this order. */

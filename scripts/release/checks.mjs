@@ -19,6 +19,14 @@ const CHECKS = {
     args: tests("testing/sim/src/run/many-seeds", "testing/end-to-end/src/durability/durability"),
     variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
   },
+  // CI builds a Git URL only with the newest npm.
+  install: {
+    args: tests(
+      "testing/end-to-end/src/release/npm-package",
+      "testing/end-to-end/src/release/npm-versions",
+    ),
+    variables: { KVORUM_SLOW_PEERS: "1" },
+  },
   compat: { args: ["compat", "--", "--all"] },
   faults: { args: ["faults"] },
   vm: { args: ["test:vm"] },

@@ -302,9 +302,13 @@ test("without koffi a member still serves, and a flag that needs koffi reports w
   assert.match(stderr, /the optional package koffi is not available/);
 });
 
-const noRepository = existsSync(join(repositoryRoot, ".git")) ? false : "this is no git checkout";
+const noRepository = existsSync(join(repositoryRoot, ".git"))
+  ? false
+  : "this is not a Git checkout";
+const notRequested = process.env["KVORUM_SLOW_PEERS"] !== "1" && "set KVORUM_SLOW_PEERS=1";
+const skipGit = notRequested || skipWithout("git") || noRepository;
 
-test("a git URL installs the same package", { skip: skipWithout("git") || noRepository }, () => {
+test("a git URL installs the same package", { skip: skipGit }, () => {
   // Use a shallow clone, because npm clones the repository three times and does not need the
   // history.
   const repository = join(directory.path, "kvorum.git");
