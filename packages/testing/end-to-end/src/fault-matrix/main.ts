@@ -8,16 +8,19 @@ import {
   skipWithoutPrograms,
   skipWithoutRelease,
 } from "@kvorum/testkit";
-import { formatTable, worseResults } from "./comparison.ts";
+import type { Outcomes } from "./application.ts";
+import { formatTable } from "./comparison.ts";
 import { CELLS, type Cell } from "./faults.ts";
 import { runCell, skipMatrix } from "./run-cell.ts";
+import { checkCell, formatVerdict } from "./verdict.ts";
 
 const USAGE = `usage: npm run faults -- [PATTERN] [--runs N] [--commit REVISION] [--errors]
 
 Compares how clients fare under faults on this build, the last release and Go etcd 3.7.
 
   PATTERN            only the cells whose names match this regular expression
-  --runs N           a cell fails if the same result is worse in N runs in a row (default 3)
+  --runs N           a cell fails if the same count is worse in N runs in a row (default 3).
+                     A safety violation fails it in any run
   --commit REVISION  test that commit instead of this build
   --errors           print the failed calls of the tested build
 
@@ -58,29 +61,21 @@ const tested =
 const servers = [tested, (await buildRelease()).server, go!];
 const labels = servers.map(({ label }) => label);
 
-/** Returns the results that were worse in every run. */
-async function check(cell: Cell): Promise<string[]> {
-  let worse: string[] = [];
-  for (let run = 1; run === 1 || (run <= runs && worse.length > 0); run++) {
-    const builds = await runCell(cell, servers);
-    console.log(`\n${formatTable(`${cell.name}, run ${run}`, builds)}`);
-    for (const [client, { failures }] of errors ? builds[0]! : []) {
-      for (const { atMs, error } of failures)
-        console.log(`  ${client}, at ${Math.round(atMs)} ms: ${error}`);
-    }
-    worse = worseResults(builds, labels).filter((result) => run === 1 || worse.includes(result));
+async function runAndPrint(cell: Cell, run: number): Promise<Outcomes[]> {
+  const builds = await runCell(cell, servers);
+  console.log(`\n${formatTable(`${cell.name}, run ${run}`, builds)}`);
+  for (const [client, { failures }] of errors ? builds[0]! : []) {
+    for (const { atMs, error } of failures)
+      console.log(`  ${client}, at ${Math.round(atMs)} ms: ${error}`);
   }
-  return worse;
+  return builds;
 }
 
 console.log(`Each field shows ${labels.join(" / ")}.`);
 const summary: string[] = [];
 for (const cell of cells) {
-  const problems = await check(cell).catch((error: unknown) => [messageOf(error)]);
-  if (problems.length > 0) process.exitCode = 1;
-  summary.push(
-    `${problems.length > 0 ? "FAIL" : "ok  "}  ${cell.name}`,
-    ...problems.map((one) => `        ${one}`),
-  );
+  const verdict = await checkCell((run) => runAndPrint(cell, run), labels, runs);
+  if (verdict.problems.length > 0) process.exitCode = 1;
+  summary.push(...formatVerdict(cell.name, verdict));
 }
 console.log(`\n${summary.join("\n")}`);
