@@ -123,7 +123,8 @@ auth:
   rootPasswordSecret: ""
 
 # Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug. They override those that the chart sets.
-# Quote values that YAML converts, such as off, 0600 and 1.10. Kubernetes expands $(NAME).
+# Quote values that YAML converts, such as off, 0600 and 1.10. $(NAME) is the value of another variable,
+# or the value that the override replaces.
 environment: {}
 
 # A secret with tls.crt, tls.key and ca.crt, used for both client and peer connections. If empty, TLS is off.

@@ -45,17 +45,7 @@ envFrom:
   {{- with ((.Values.backup).s3).credentialsSecret }}
   - secretRef: { name: {{ . | quote }} }
   {{- end }}
-env:
-  {{- $overrides := .Values.environment | default dict }}
-  {{- range include "kvorum.chartVariables" . | fromYamlArray }}
-  {{- /* The URLs need the name of the pod, even if an override then renames the member. */}}
-  {{- if or (eq .name "ETCD_NAME") (not (hasKey $overrides .name)) }}
-  - {{ toYaml . | indent 4 | trim }}
-  {{- end }}
-  {{- end }}
-  {{- range $name, $value := $overrides }}
-  - { name: {{ $name | quote }}, value: {{ include "kvorum.text" $value | quote }} }
-  {{- end }}
+env: {{- include "kvorum.memberVariables" . | nindent 2 }}
 {{- end }}
 
 {{- define "kvorum.memberMounts" -}}

@@ -75,7 +75,7 @@ test("kube-apiserver accepts every object of the chart, and its pods are restric
     );
   }
   const release = ["etcd", CHART, "--namespace=store", "--no-hooks"];
-  server.helm(VALUES, "install", ...release);
+  server.helm("helm", VALUES, "install", ...release);
 
   // The server validates some fields, such as volume mounts, only in a pod.
   const templates = manifests.flatMap(({ spec }) => spec?.template?.spec ?? []);
@@ -102,6 +102,6 @@ test("kube-apiserver accepts every object of the chart, and its pods are restric
 
   // Once the cluster exists, an upgrade no longer lets any pod bootstrap or restore.
   await server.send("POST", pathOf("v1", "ConfigMap"), { metadata: { name: "etcd-bootstrapped" } });
-  server.helm({ members: 5 }, "upgrade", ...release, "--reuse-values");
+  server.helm("helm", { members: 5 }, "upgrade", ...release, "--reuse-values");
   assert.deepEqual(Object.keys((await get("v1", "ConfigMap", "etcd-cluster")).data), ["ETCD_JOIN"]);
 });

@@ -16,6 +16,9 @@ import {
   until,
 } from "@kvorum/testkit";
 
+/** Helm 3 and Helm 4. */
+export const HELM_PROGRAMS = ["helm-3", "helm"] as const;
+
 const TOKEN = "test-token";
 /** The server generates a self-signed certificate. */
 const TLS = { isServerVerified: false };
@@ -84,15 +87,15 @@ export class ApiServer implements AsyncDisposable {
     throw new Error(`${method} ${path}: ${status} ${headers.warning ?? body}`);
   }
 
-  /** Runs `helm` against this server, with `values` on stdin. */
-  helm(values: object, ...args: string[]): string {
+  /** Runs Helm against this server, with `values` on stdin. */
+  helm(program: (typeof HELM_PROGRAMS)[number], values: object, ...args: string[]): string {
     const connection = [
       `--kube-apiserver=${this.#url}`,
       `--kube-token=${TOKEN}`,
       "--kube-insecure-skip-tls-verify",
     ];
     const { path } = this.#directory;
-    return execFileSync("helm", [...args, "--values=-", ...connection], {
+    return execFileSync(program, [...args, "--values=-", ...connection], {
       input: JSON.stringify(values),
       encoding: "utf8",
       stdio: "pipe",

@@ -92,6 +92,19 @@ test("the chart passes values as they were typed, and each variable once", { ski
   );
 });
 
+test("an override can refer to the value that it replaces", { skip }, () => {
+  const environment = {
+    ETCD_DATA_DIR: "$(ETCD_DATA_DIR)/a $$(ETCD_DATA_DIR) $(ETCD_QUOTA_BACKEND_BYTES)",
+    ETCD_QUOTA_BACKEND_BYTES: "1",
+    LATER: "$(ETCD_DATA_DIR)",
+  };
+  const { env } = statefulSetOf(renderChart(CHART, { environment })).template.spec.containers[0];
+  assert.deepEqual(
+    env.slice(-3).map(({ value }) => value),
+    ["/var/lib/etcd/data/a $$(ETCD_DATA_DIR) 2147483648", "1", "$(ETCD_DATA_DIR)"],
+  );
+});
+
 test("the chart rejects unknown values and an incomplete restore", { skip }, () => {
   for (const [values, message] of [
     [{ replicas: 3 }, /replicas/],
