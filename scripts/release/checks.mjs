@@ -28,6 +28,9 @@ const CHECKS = {
     variables: { KVORUM_SLOW_PEERS: "1" },
   },
   compat: { args: ["compat", "--", "--all"] },
+  capacity: { args: ["compat", "--", "capacity"] },
+  // A fixed baseline as well, so that small losses cannot add up over several releases.
+  "capacity-0.4.0": { args: ["compat", "--", "capacity", "--baseline=0.4.0"] },
   faults: { args: ["faults"] },
   vm: { args: ["test:vm"] },
 };
@@ -80,5 +83,5 @@ for (const name of args.length > 0 ? args : names.filter(isPending)) {
 }
 
 console.log(`\nRelease checks of ${commit}`);
-for (const name of names) console.log(`  ${name.padEnd(8)} ${resultOf(name)}`);
+for (const name of names) console.log(`  ${name.padEnd(15)} ${resultOf(name)}`);
 process.exitCode = names.some(isPending) ? 1 : 0;

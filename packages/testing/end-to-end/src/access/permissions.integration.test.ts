@@ -7,17 +7,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { routesOf, type TestedRoute } from "./testing/routes.ts";
 import { DISRUPTIVE, PROBE_ROUTES, RULES, type Rule } from "./testing/rules.ts";
-import { type Outcome, send } from "./testing/send.ts";
+import { isDenial, send } from "./testing/send.ts";
 import { type Caller, type Listener, SECRET, startSite } from "./testing/site.ts";
-
-const DENIAL =
-  /permission denied|user name is empty|invalid auth token|revision of auth store is old|CommonName of client/;
-
-function isDenial({ api, name }: TestedRoute, { status, text }: Outcome): boolean {
-  if (api === "grpc" || api === "gateway") return DENIAL.test(text);
-  // The Consul API does not reveal that a service exists to a caller that may not read it.
-  return status === 401 || status === 403 || (name.startsWith("PUT /v1/agent/") && status === 404);
-}
 
 /** The credentials that each API understands. It treats any others as absent or invalid. */
 const METHODS = {

@@ -27,10 +27,11 @@ const VALUES = {
   },
 };
 
-export async function compareCharts({ baseline, candidate, log }: Comparison): Promise<Finding[]> {
-  const skip = skipWithout("helm");
-  if (skip) {
-    log(`skipped: ${skip}`);
+export async function compareCharts(comparison: Comparison): Promise<Finding[]> {
+  const { baseline, candidate, log } = comparison;
+  const missing = skipWithout("helm");
+  if (missing) {
+    comparison.skip(missing);
     return [];
   }
   const released = join(baseline.root, "deploy/chart");

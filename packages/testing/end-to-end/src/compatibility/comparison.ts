@@ -9,6 +9,8 @@ export interface Comparison {
   /** Whether to include the slow checks. */
   readonly isFull: boolean;
   readonly log: (line: string) => void;
+  /** Reports a check that could not run. */
+  readonly skip: (reason: string) => void;
 }
 
 /** Something that the baseline does and the candidate does not. */

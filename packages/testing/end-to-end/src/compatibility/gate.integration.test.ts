@@ -5,20 +5,23 @@ import {
   kvorumServer,
   LAST_RELEASE,
   repositoryRoot,
-  skipWithout,
   skipWithoutRelease,
 } from "@kvorum/testkit";
-import { findBreaks, PARTS } from "./gate.ts";
+import { DEFAULT_PARTS, findBreaks } from "./gate.ts";
 
-for (const part of Object.keys(PARTS) as (keyof typeof PARTS)[]) {
-  const skip = skipWithoutRelease() || (part === "chart" && skipWithout("helm"));
+const skip = skipWithoutRelease();
+
+for (const part of DEFAULT_PARTS) {
   test(`what worked in ${LAST_RELEASE.version} still works: ${part}`, { skip }, async (t) => {
+    const skipped: string[] = [];
     const breaks = await findBreaks(part, {
       baseline: await buildRelease(),
       candidate: { root: repositoryRoot, server: kvorumServer()! },
       isFull: false,
       log: (line) => t.diagnostic(line),
+      skip: (reason) => skipped.push(reason),
     });
+    for (const reason of skipped) await t.test(`a check of ${part}`, { skip: reason }, () => {});
     assert.equal(breaks.length, 0, breaks.join("\n"));
   });
 }

@@ -9,12 +9,13 @@ import {
   RELEASES,
   repositoryRoot,
 } from "@kvorum/testkit";
-import { findBreaks, PARTS } from "./gate.ts";
+import { DEFAULT_PARTS, findBreaks, PARTS } from "./gate.ts";
 
 const USAGE = `Usage: npm run compat -- [options] [${Object.keys(PARTS).join("|")}]...
 
 Finds what works with a release and not with this build. Exits with 1 if it finds a break, and
-with 2 if it cannot compare. KVORUM_SEEDS selects the seeds of the library's programs.
+with 2 if a check cannot run. The part capacity runs only if it is named. KVORUM_SEEDS selects the
+seeds of the library's programs.
 
   --baseline REVISION   a version from 0.3.0 on, or a commit (default: ${LAST_RELEASE.version})
   --candidate REVISION  a version or a commit to examine instead of this build
@@ -48,20 +49,25 @@ async function main(): Promise<number> {
     values.candidate === undefined
       ? { root: repositoryRoot, server: kvorumServer()! }
       : await build(values.candidate);
-  let count = 0;
-  for (const part of positionals.length > 0 ? positionals : Object.keys(PARTS)) {
+  let [count, skipped] = [0, 0];
+  for (const part of positionals.length > 0 ? positionals : DEFAULT_PARTS) {
     const log = (line: string) => console.log(`${part}: ${line}`);
     const breaks = await findBreaks(part as keyof typeof PARTS, {
       baseline,
       candidate,
       isFull: values.all,
       log,
+      skip(reason) {
+        log(`SKIPPED ${reason}`);
+        skipped++;
+      },
     });
     for (const description of breaks) log(`BREAK ${description}`);
     count += breaks.length;
   }
-  console.log(`breaks since ${baseline.server.label}: ${count}`);
-  return count === 0 ? 0 : 1;
+  console.log(`breaks since ${baseline.server.label}: ${count}, skipped checks: ${skipped}`);
+  if (count > 0) return 1;
+  return skipped > 0 ? 2 : 0;
 }
 
 process.exitCode = await main().catch((error: unknown) => {

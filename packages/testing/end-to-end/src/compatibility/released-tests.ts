@@ -68,7 +68,7 @@ export async function runReleasedTests(comparison: Comparison): Promise<Finding[
   return findings;
 }
 
-async function runFile(root: string, name: string, { log }: Comparison): Promise<Finding[]> {
+async function runFile(root: string, name: string, { log, skip }: Comparison): Promise<Finding[]> {
   const file = [".integration.test.js", ".test.js"]
     .map((suffix) => join(root, "packages", name + suffix))
     .find(existsSync);
@@ -90,8 +90,7 @@ async function runFile(root: string, name: string, { log }: Comparison): Promise
     Number(RegExp(`^# ${outcome} (\\d+)$`, "m").exec(stdout)?.[1] ?? 0);
   const seconds = Math.round((performance.now() - startMs) / 1000);
   log(`${name}: ${count("pass")} of ${count("tests")} passed in ${seconds} s`);
-  for (const reason of new Set(stdout.match(/(?<= # SKIP ).*/g)))
-    log(`${name}: skipped: ${reason}`);
+  for (const reason of new Set(stdout.match(/(?<= # SKIP ).*/g))) skip(`${name}: ${reason}`);
   const failures = [
     ...stdout.matchAll(/^ *not ok \d+ - (.*)\n([\s\S]*?)^ *(?:stack:|\.\.\.$)/gm),
   ].map(([, title, details]) => ({

@@ -10,16 +10,27 @@ import type { Caller, Listener } from "./site.ts";
 
 const RESPONSE_TIMEOUT_MS = 30_000;
 
+type Sender = Pick<Caller, "name" | "headers" | "certificate">;
+
 export interface Outcome {
   readonly status: number;
   /** The body and any gRPC status message. Of a stream, only the first chunk. */
   readonly text: string;
 }
 
+const DENIAL =
+  /permission denied|user name is empty|invalid auth token|revision of auth store is old|CommonName of client/;
+
+export function isDenial({ api, name }: TestedRoute, { status, text }: Outcome): boolean {
+  if (api === "grpc" || api === "gateway") return DENIAL.test(text);
+  // The Consul API does not reveal that a service exists to a caller that may not read it.
+  return status === 401 || status === 403 || (name.startsWith("PUT /v1/agent/") && status === 404);
+}
+
 export async function send(
   listener: Listener,
   route: TestedRoute,
-  caller: Caller,
+  caller: Sender,
 ): Promise<Outcome> {
   const { port, ca } = listener;
   const { certificate } = caller;
@@ -38,7 +49,7 @@ export async function send(
   }
 }
 
-async function sendHttp(socket: Socket, route: TestedRoute, caller: Caller): Promise<Outcome> {
+async function sendHttp(socket: Socket, route: TestedRoute, caller: Sender): Promise<Outcome> {
   const { method, path, body } = route;
   const headers = { host: "127.0.0.1", "content-type": "application/json", ...caller.headers };
   const sent = request({ createConnection: () => socket, method, path, headers }).end(body);
@@ -51,7 +62,7 @@ async function sendHttp(socket: Socket, route: TestedRoute, caller: Caller): Pro
   return { status: response.statusCode!, text };
 }
 
-function sendGrpc(socket: Socket, route: TestedRoute, caller: Caller): Promise<Outcome> {
+function sendGrpc(socket: Socket, route: TestedRoute, caller: Sender): Promise<Outcome> {
   const session = connectHttp2("http://127.0.0.1", { createConnection: () => socket });
   const stream = session.request({
     ":method": "POST",
