@@ -9,13 +9,14 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { installAndBuild, run, unsetExtraCaCertificates } from "./setup.mjs";
 import { BACKGROUND, isIntegrationTest, LONGEST, testFile } from "./test-plan.mjs";
 import { SelectionError, selectTests, USAGE } from "./test-selection.mjs";
+import { unexpectedSkips } from "./test-skips.mjs";
 import { outputOf, root, workspaceOf } from "./workspaces.mjs";
 
 function readArguments() {
@@ -104,7 +105,7 @@ function ordered(files, lane, timeoutMs) {
 }
 
 const total = { passed: 0, failed: 0, skipped: 0 };
-const missingPrograms = new Set();
+const skips = [];
 
 /**
  * Runs files with the Node.js test runner, adds the results to `total` and returns its exit code.
@@ -117,6 +118,7 @@ async function runTests(files, concurrency, { inBackground = false } = {}) {
     process.execPath,
     [
       "--test",
+      "--enable-source-maps",
       `--test-concurrency=${concurrency}`,
       `--test-timeout=${inBackground ? BACKGROUND_TIMEOUT_MS : TEST_TIMEOUT_MS}`,
       "--test-reporter=spec",
@@ -138,7 +140,7 @@ async function runTests(files, concurrency, { inBackground = false } = {}) {
   if (status === null) return 1;
   const counts = JSON.parse(readFileSync(countsFile, "utf8"));
   for (const outcome of Object.keys(total)) total[outcome] += counts[outcome];
-  for (const reason of counts.missingPrograms) missingPrograms.add(reason);
+  skips.push(...counts.skips);
   return status;
 }
 
@@ -160,8 +162,10 @@ if (total.passed + total.failed + total.skipped === 0) {
   console.error(`npm test: no test in the selected files${reason}`);
   statuses.push(1);
 }
-if (wantsAll && process.env.CI && missingPrograms.size > 0) {
-  console.error(`npm test: CI must run every test, but ${[...missingPrograms].join("; ")}`);
+const hasShared = existsSync(join(root, "..", "shared"));
+const unexpected = wantsAll && process.env.CI ? unexpectedSkips(skips, { hasShared }) : [];
+if (unexpected.length > 0) {
+  console.error(`npm test: CI must run these skipped tests:\n  ${unexpected.join("\n  ")}`);
   statuses.push(1);
 }
 process.exitCode = statuses.find((status) => status !== 0) ?? 0;

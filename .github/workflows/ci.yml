@@ -12,16 +12,16 @@ jobs:
   test:
     runs-on: ubuntu-latest
     # The tests compare with Debian's packages, and need root to create network namespaces.
+    # .ci/run downloads the versions of Node.js that it tests.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:24-bookworm
       options: --privileged --init
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The compatibility gate and the rolling upgrade build earlier releases from the history.
+          fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -19,6 +19,7 @@ import {
   type GoldenOutcome,
   loadGoldenLines,
   runGoldenLines,
+  skipWithoutGoldenLines,
 } from "./testing/golden.ts";
 import { startMember } from "./testing/recorded-member.ts";
 
@@ -54,12 +55,7 @@ function suite(
   scenarios: readonly string[],
   missing: string,
 ): void {
-  const skip =
-    lines === null
-      ? "the recordings are not beside the repository"
-      : command === null
-        ? missing
-        : false;
+  const skip = skipWithoutGoldenLines || (command === null && missing);
   describe(title, { skip, concurrency: SCENARIOS_AT_ONCE }, () => {
     for (const scenario of scenarios) {
       describe(scenario, () => {

@@ -9,11 +9,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { sharedPath } from "@kvorum/base/testing";
+import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
 import { startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
 
-const golden = sharedPath("golden/gateway-3.7.1.jsonl");
+const RECORDING = "golden/gateway-3.7.1.jsonl";
+const golden = sharedPath(RECORDING);
 
 interface GoldenLine {
   readonly n: number;
@@ -62,7 +63,7 @@ function runShell(command: string, cwd: string): Promise<{ stdout: string; exit:
 
 const missing =
   golden === null
-    ? "the recorded scenarios are not beside the repository"
+    ? skipWithoutShared(RECORDING)
     : spawnSync("curl", ["--version"]).error !== undefined
       ? "curl is not installed"
       : false;

@@ -7,12 +7,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OUTPUT_FORMATS, type Rendering, render } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { loadGoldenLines } from "../testing/golden.ts";
+import { loadGoldenLines, skipWithoutGoldenLines } from "../testing/golden.ts";
 import { delRendering, getRendering } from "./kv.ts";
 import { memberListRendering } from "./member.ts";
 
 const lines = loadGoldenLines();
-const skip = lines === null ? "the recordings are not beside the repository" : false;
+const skip = skipWithoutGoldenLines;
 const plain = { isHex: false };
 
 const commands: [string, (bytes: Uint8Array) => Rendering][] = [

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import type { Clock } from "@kvorum/base";
-import { FakeTime, sharedPath } from "@kvorum/base/testing";
+import { FakeTime, sharedPath, skipWithoutShared } from "@kvorum/base/testing";
 import type { LogSink } from "@kvorum/telemetry";
 import { decideStart } from "../command/start-command.ts";
 import { checkFreshStart } from "./start-checks.ts";
@@ -112,10 +112,11 @@ async function run(command: string, directory: string) {
   return { exit, stdout, stderr, errors };
 }
 
-const file = sharedPath("golden/start-errors-3.7.1.jsonl");
+const RECORDING = "golden/start-errors-3.7.1.jsonl";
+const file = sharedPath(RECORDING);
 
 if (file === null) {
-  test("settings are rejected as in etcd 3.7.1", { skip: "no recordings here" }, () => {});
+  test("settings are rejected as in etcd 3.7.1", { skip: skipWithoutShared(RECORDING) }, () => {});
 } else {
   const golden = readFileSync(file, "utf8")
     .split("\n")

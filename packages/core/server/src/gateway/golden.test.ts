@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { sharedPath } from "@kvorum/base/testing";
+import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
 import type { StreamCall, UnaryCall } from "@kvorum/http2";
 import { Harness, headerOf } from "../testing/gateway-harness.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
@@ -86,9 +86,10 @@ function parseCommand(command: string): Recorded | null {
   };
 }
 
-const file = sharedPath("golden/gateway-3.7.1.jsonl");
+const RECORDING = "golden/gateway-3.7.1.jsonl";
+const file = sharedPath(RECORDING);
 if (file === null) {
-  test("the gateway responds as etcd 3.7.1 does", { skip: "no recordings here" }, () => {});
+  test("the gateway responds as etcd 3.7.1 does", { skip: skipWithoutShared(RECORDING) }, () => {});
 } else {
   for (const text of readFileSync(file, "utf8").split("\n")) {
     if (text === "") continue;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { sharedPath } from "@kvorum/base/testing";
+import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
 import {
   Counter,
   formatGoFloat,
@@ -60,8 +60,9 @@ function fullPage(): string {
   return registry.expose();
 }
 
-const file = sharedPath("golden/metrics-3.7.1.tsv");
-const skip = file === null ? "no recordings here" : false;
+const RECORDING = "golden/metrics-3.7.1.tsv";
+const file = sharedPath(RECORDING);
+const skip = skipWithoutShared(RECORDING);
 
 test("every metric family of etcd 3.7.1 has the same name, type, labels and bucket bounds", {
   skip,

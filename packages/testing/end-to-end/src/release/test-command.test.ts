@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { skipWithout, skipWithoutRelease, skipWithoutShared } from "@kvorum/testkit";
 
 const root = fileURLToPath(new URL("../../../../..", import.meta.url));
 const script = (name: string): string => join(root, "scripts", name);
@@ -76,6 +77,28 @@ test("a file without a matching test does not count as a passed test", async () 
     passed: 1,
     failed: 0,
     skipped: 1,
-    missingPrograms: ["not on PATH: etcd"],
+    skips: [{ name: "needs a peer", reason: "not on PATH: etcd" }],
   });
+});
+
+test("CI accepts only the listed reasons for a skip", async () => {
+  const { unexpectedSkips } = await import(pathToFileURL(script("test-skips.mjs")).href);
+  const shallowClone = skipWithoutRelease({ version: "0", commit: "0000000" });
+  const skips = [
+    { name: "slow", reason: "set KVORUM_SLOW_PEERS=1" },
+    { name: "golden", reason: skipWithoutShared("absent") },
+    { name: "gate", reason: shallowClone },
+    { name: "peer", reason: skipWithout("absent") },
+    { name: "bare", reason: "true" },
+  ];
+  const always = [
+    "gate (not in the git history: 0000000)",
+    "peer (not on PATH: absent)",
+    "bare (true)",
+  ];
+  assert.deepEqual(unexpectedSkips(skips, { hasShared: false }), always);
+  assert.deepEqual(unexpectedSkips(skips, { hasShared: true }), [
+    "golden (shared files missing: absent)",
+    ...always,
+  ]);
 });
