@@ -22,16 +22,17 @@ const feature = (...more) => ({
 });
 const features = {
   "features/audit": feature(),
-  "features/backup": feature("tooling/offline"),
+  "features/backup": feature("tooling/offline", "tooling/archive"),
   "features/console": { ...feature("client/catalog", KUBERNETES_OBJECTS), browser: true },
   "features/discovery": feature("client/catalog"),
-  "features/doctor": feature("tooling/connection"),
+  "features/doctor": feature("tooling/connection", "tooling/offline"),
   "features/example": feature(),
   "features/join": feature(),
   "features/kubernetes": feature(KUBERNETES_OBJECTS),
   "features/limits": feature(),
   "features/plain-api": feature(),
   "features/pprof": feature(),
+  "features/repair": feature("tooling/offline", "tooling/archive"),
   "features/setup": feature(),
   "features/space": feature(),
   "features/tracing": feature(),
@@ -68,7 +69,14 @@ export const layers = {
   [COMMAND_KIT]: { imports: core("base", "proto") },
   "tooling/connection": { imports: [...core("base", "net"), "client/transport", COMMAND_KIT] },
   "tooling/offline": {
-    imports: [...core("base", "proto", "store", "storage", "telemetry"), COMMAND_KIT],
+    imports: [...core("base", "proto", "store", "storage", "telemetry", "member"), COMMAND_KIT],
+  },
+  "tooling/archive": {
+    imports: [
+      ...core("base", "proto", "store", "storage", "net", "member"),
+      COMMAND_KIT,
+      "tooling/offline",
+    ],
   },
 
   [KUBERNETES_OBJECTS]: { imports: [] },

@@ -1,14 +1,13 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
 import { backupCommand } from "@kvorum/backup/commands";
-import { recoverCommand } from "@kvorum/backup/recover";
-import { repairCommand } from "@kvorum/backup/repair";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
 import { memberCommand } from "@kvorum/join/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
+import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { certCommand, initCommand } from "@kvorum/setup/commands";
 
 const commands: readonly Command[] = [

@@ -19,14 +19,40 @@ import { join } from "node:path";
 import { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 import { StorageError } from "./errors.ts";
 import type { FileSystem, OpenFile } from "./file-system.ts";
+import { listSegments } from "./wal/segment-name.ts";
 import { Wal } from "./wal/wal.ts";
 
 export const BBOLT_FILE = "db";
 /** The temporary directory that is renamed to `member` when a restore completes. */
 export const RESTORED_PART = "member.tmp";
-/** Name of the lock file in the `member` directory. */
-export const LOCK_FILE = "kvorum.lock";
+const LOCK_FILE = "kvorum.lock";
 const PROBE_FILE = ".touch";
+
+/** The paths of a member's files, which need not exist. */
+export interface DataLayout {
+  readonly path: string;
+  readonly memberDirectory: string;
+  readonly snapDirectory: string;
+  readonly walDirectory: string;
+  readonly lockFile: string;
+  readonly lmdbFile: string;
+  readonly bboltFile: string;
+}
+
+/** @param separateWal - the value of `--wal-dir`, if it is set. */
+export function dataLayout(path: string, separateWal?: string | null): DataLayout {
+  const memberDirectory = join(path, "member");
+  const snapDirectory = join(memberDirectory, "snap");
+  return {
+    path,
+    memberDirectory,
+    snapDirectory,
+    walDirectory: separateWal || join(memberDirectory, "wal"),
+    lockFile: join(memberDirectory, LOCK_FILE),
+    lmdbFile: join(snapDirectory, LMDB_FILE),
+    bboltFile: join(snapDirectory, BBOLT_FILE),
+  };
+}
 
 export interface DataDirectory {
   readonly path: string;
@@ -58,9 +84,8 @@ export function openDataDirectory(options: {
   walDirectory?: string;
 }): DataDirectory {
   const { fileSystem, path } = options;
-  const memberDirectory = join(path, "member");
-  const snapDirectory = join(memberDirectory, "snap");
-  const walDirectory = options.walDirectory ?? join(memberDirectory, "wal");
+  const layout = dataLayout(path, options.walDirectory);
+  const { memberDirectory, snapDirectory, walDirectory } = layout;
   for (const directory of [path, memberDirectory, snapDirectory]) {
     const status = fileSystem.status(directory);
     if (status === null) {
@@ -76,10 +101,16 @@ export function openDataDirectory(options: {
     probe(fileSystem, directory);
   }
   if (fileSystem.status(walDirectory)?.kind === "directory") probe(fileSystem, walDirectory);
-  const lock = takeLock(fileSystem, join(memberDirectory, LOCK_FILE));
+  const lock = tryLockForWriting(fileSystem, layout);
+  if (lock === null) {
+    throw new StorageError("locked", {
+      action: "start: another member is running on",
+      path: layout.lockFile,
+    });
+  }
   const { mode } = fileSystem.status(path)!;
-  const hasLmdb = fileSystem.status(join(snapDirectory, LMDB_FILE)) !== null;
-  const hasBbolt = fileSystem.status(join(snapDirectory, BBOLT_FILE)) !== null;
+  const hasLmdb = fileSystem.status(layout.lmdbFile) !== null;
+  const hasBbolt = fileSystem.status(layout.bboltFile) !== null;
   return {
     path,
     snapDirectory,
@@ -105,7 +136,11 @@ function probe(fileSystem: FileSystem, directory: string): void {
   fileSystem.remove(path);
 }
 
-function takeLock(fileSystem: FileSystem, path: string): OpenFile {
+/** Acquires the lock that a running Kvorum member holds. Returns null if it is already held. */
+export function tryLockForWriting(
+  fileSystem: FileSystem,
+  { lockFile: path }: DataLayout,
+): OpenFile | null {
   const isThere = fileSystem.status(path) !== null;
   let file: OpenFile;
   try {
@@ -117,8 +152,33 @@ function takeLock(fileSystem: FileSystem, path: string): OpenFile {
   }
   if (file.lock()) return file;
   file.close();
-  throw new StorageError("locked", {
-    action: "start: another member is running on",
-    path,
-  });
+  return null;
+}
+
+/**
+ * Prevents Kvorum and Go members from starting until the result is closed. Returns null if one is
+ * running. Creates nothing, and works on a read-only file system.
+ */
+export function tryLockForReading(
+  fileSystem: FileSystem,
+  { lockFile, walDirectory: directory }: DataLayout,
+): { close(): void } | null {
+  const segments = Wal.exists({ fileSystem, directory }) ? listSegments(fileSystem, directory) : [];
+  const paths = [lockFile, ...segments.slice(-1).map(({ name }) => join(directory, name))];
+  const files: OpenFile[] = [];
+  const close = (): void => {
+    for (const file of files) file.close();
+  };
+  let isHeld = false;
+  try {
+    for (const path of paths) {
+      if (fileSystem.status(path) === null) continue;
+      files.push(fileSystem.open(path, "read"));
+      if (!files.at(-1)!.lock("shared")) return null;
+    }
+    isHeld = true;
+    return { close };
+  } finally {
+    if (!isHeld) close();
+  }
 }

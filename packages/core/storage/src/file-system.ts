@@ -74,9 +74,9 @@ export interface OpenFile {
    * Tries to acquire an exclusive lock on the whole file without blocking. Returns false if the
    * lock is already held. The lock is an open file description lock, the type that Go etcd uses on
    * WAL segments. The kernel releases it when the file is closed or the process exits for any
-   * reason.
+   * reason. A `shared` lock conflicts only with exclusive ones, and needs no write access.
    */
-  lock(): boolean;
+  lock(kind?: "shared"): boolean;
   unlock(): void;
   /** Idempotent. */
   close(): void;

@@ -4,9 +4,9 @@
  */
 declare module "fs-native-extensions" {
   /**
-   * Acquires an exclusive open file description lock on the whole file. Returns false if the lock
+   * Acquires an open file description lock on the whole file. Returns false if the lock
    * is already held.
    */
-  export function tryLock(descriptor: number): boolean;
+  export function tryLock(descriptor: number, options: { shared: boolean }): boolean;
   export function unlock(descriptor: number): void;
 }

@@ -37,9 +37,12 @@ export { fastCrc32c } from "./checksum.ts";
 export {
   BBOLT_FILE,
   type DataDirectory,
-  LOCK_FILE,
+  type DataLayout,
+  dataLayout,
   openDataDirectory,
   RESTORED_PART,
+  tryLockForReading,
+  tryLockForWriting,
 } from "./data-directory.ts";
 export { corruptionOf, StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";

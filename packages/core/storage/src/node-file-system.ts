@@ -165,9 +165,9 @@ class NodeFile implements OpenFile {
     });
   }
 
-  lock(): boolean {
+  lock(kind?: "shared"): boolean {
     try {
-      return tryLock(this.#descriptor);
+      return tryLock(this.#descriptor, { shared: kind === "shared" });
     } catch (error) {
       throw failure("unusable", "lock", this.path, error);
     }

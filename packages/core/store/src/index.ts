@@ -57,6 +57,7 @@ export { checkDeleteRange, checkTxn, isReadOnlyTxn, isSerializableTxn } from "./
 export { CHECKPOINTS_PER_ENTRY } from "./lease/lease-limits.ts";
 export { Lessor, type RenewOutcome } from "./lease/lessor.ts";
 export { visitPackedKeys } from "./lease/packed-keys.ts";
+export { authFieldOf } from "./log-entry/auth-field.ts";
 export { canonicalRequest } from "./log-entry/canonical-request.ts";
 export { type Caller, EntryParser } from "./log-entry/entry-parser.ts";
 export { wrapRequest } from "./log-entry/entry-writer.ts";

@@ -4,40 +4,8 @@
 export const SEGMENT_BYTES = 16 << 20;
 /** The maximum number of time marks in a segment. It bounds the size of the segment's header. */
 export const SEGMENT_MARKS = 1000;
-/** The maximum size of a segment header or manifest. Anything larger is treated as corrupt. */
-export const HEADER_BYTES = 128 << 10;
-/** Objects are read, and uploaded to S3, in chunks of this size. */
-export const CHUNK_BYTES = 16 << 20;
 /** The member sends a snapshot to the archiver in chunks of this size. */
 export const SNAPSHOT_CHUNK_BYTES = 512 << 10;
-/** Number of manifests or segment headers that are fetched concurrently. */
-export const CONCURRENT_READS = 8;
-/**
- * A directory destination on the member's disk rejects writes if less than this much space is free.
- */
-export const SPARE_DISK_BYTES = 256 << 20;
-
-/**
- * S3's limit on the number of parts per upload. With CHUNK_BYTES per part, the maximum object size
- * is 156 GiB.
- */
-export const S3_PARTS = 10_000;
-export const S3_CONCURRENT_PARTS = 2;
-/** A request fails if its connection is idle for this long. */
-export const S3_IDLE_TIMEOUT_MS = 30_000;
-/** A request fails after this long even if data keeps arriving. */
-export const S3_REQUEST_TIMEOUT_MS = 600_000;
-/** Attempts per request. The delay between them doubles from S3_RETRY_MS, with jitter. */
-export const S3_ATTEMPTS = 4;
-export const S3_RETRY_MS = 200;
-/** How often an upload is started if it conflicts with other writes. */
-export const S3_UPLOAD_ATTEMPTS = 3;
-/** The credentials command, or a request for credentials, fails after this long. */
-export const CREDENTIALS_TIMEOUT_MS = 30_000;
-/** A metadata service is local. If it does not respond within this time, it is absent. */
-export const METADATA_TIMEOUT_MS = 5000;
-/** The maximum size of a credentials service's response. */
-export const CREDENTIALS_BYTES = 64 << 10;
 
 /** The longest delay before a failed full snapshot, verification or cleanup is retried. */
 export const MAX_RETRY_MS = 600_000;
@@ -47,8 +15,6 @@ export const HEARTBEAT_INTERVALS = 6;
 export const LISTING_CHECK_INTERVALS = 30;
 /** A writer abandons its chain after this many consecutive checks have found it damaged. */
 export const DAMAGE_CHECKS = 3;
-/** Clocks that differ by no more than this are treated as equal. */
-export const CLOCK_TOLERANCE_MS = 1000;
 /**
  * How long an upload waits for another member to finish the same snapshot, in addition to twice the
  * duration of its own attempt.

@@ -2,17 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Archive, BackupError, findRestorePoint, replayTo, summarize } from "@kvorum/archive";
+import { MemoryDestination } from "@kvorum/archive/testing";
 import { FaultWorld, runSeeds } from "@kvorum/testkit/faults";
-import { Archive } from "./archive/archive.ts";
-import { findRestorePoint } from "./archive/restore-point.ts";
-import { summarize } from "./archive/summary.ts";
-import { BackupError } from "./errors.ts";
-import { replayTo } from "./replay/replay.ts";
-import { verifyChain, withCheckedObjects } from "./replay/verify.ts";
-import { MemoryDestination } from "./testing/memory-destination.ts";
 import { ModelCluster } from "./testing/simulation/cluster.ts";
 import { loadModel } from "./testing/simulation/model-state.ts";
 import { SETTINGS } from "./testing/simulation/scenario.ts";
+import { verifyChain, withCheckedObjects } from "./verify/verify.ts";
 
 async function writeArchive(): Promise<ModelCluster> {
   const world = new FaultWorld(1);

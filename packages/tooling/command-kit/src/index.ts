@@ -7,6 +7,7 @@ export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand } from "./command-lookup.ts";
 export { type LogFields, writeLog } from "./console-log.ts";
+export { count } from "./count.ts";
 export { dispatch, type Tool } from "./dispatch.ts";
 export { errnoText } from "./errno-text.ts";
 export {

@@ -28,3 +28,18 @@ export { leaveMark, restore } from "./restore/restore.ts";
 export { RestoreError } from "./restore/restore-error.ts";
 export { type RestoreTarget, readRestoreTarget } from "./restore/restore-target.ts";
 export { verifySnapshotChecksum } from "./restore/snapshot-checksum.ts";
+export {
+  type Examination,
+  type ExaminedStore,
+  examine,
+  type RunWork,
+} from "./stopped/examination.ts";
+export type { KnownMembers } from "./stopped/known-members.ts";
+export { RunningMemberError, StoppedFiles } from "./stopped/stopped-files.ts";
+export {
+  type LoadedBucket,
+  loadBucket,
+  readStoreFacts,
+  type StoreFacts,
+  type StoreRecords,
+} from "./stopped/store-facts.ts";

@@ -53,6 +53,10 @@ export class LogSurvey {
     return this.#checks.identity;
   }
 
+  get hardState(): raftpb.HardState | null {
+    return this.#checks.hardState;
+  }
+
   get committedIndex(): number {
     return this.#checks.hardState?.commit ?? 0;
   }

@@ -1,11 +1,15 @@
 import { accessSync, constants, existsSync } from "node:fs";
 import { rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { CommandError, ExitCode } from "@kvorum/command-kit";
+import {
+  describePoint,
+  describeSource,
+  selectPoint,
+  withArchive,
+  withState,
+} from "@kvorum/archive";
+import { CommandError, count, ExitCode } from "@kvorum/command-kit";
 import { defineRun } from "@kvorum/feature-kit/command";
-import { describePoint } from "../format/metadata.ts";
-import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
-import { count } from "./count.ts";
 import { readTarget } from "./target.ts";
 
 export const run = defineRun(

@@ -1,12 +1,17 @@
+import {
+  type Archive,
+  type ChainSummary,
+  hasArchive,
+  progressOf,
+  summarize,
+  withArchive,
+} from "@kvorum/archive";
 import { formatSize } from "@kvorum/base";
+import { count } from "@kvorum/command-kit";
 import { adminMethod, type Block, defineRun, type Session } from "@kvorum/feature-kit/command";
-import type { Archive } from "../archive/archive.ts";
-import { type ChainSummary, summarize } from "../archive/summary.ts";
 import { CHECKED_LIST_BYTES, CHECKED_LIST_SEGMENTS } from "../limits.ts";
-import { withCheckedObjects } from "../replay/verify.ts";
+import { withCheckedObjects } from "../verify/verify.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";
-import { hasArchive, progressOf, withArchive } from "./archive.ts";
-import { count } from "./count.ts";
 import { callMember, withoutDefaultTimeout } from "./member-call.ts";
 
 const listMethod = adminMethod<{ chains: ChainSummary[] }>(ADMIN_CALLS.list, "read");

@@ -10,6 +10,16 @@ import { existsSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import {
+  Archive,
+  DEFAULT_S3_SETTINGS,
+  findRestorePoint,
+  OfflineStore,
+  openDestination,
+  parseLocation,
+  replayTo,
+} from "@kvorum/archive";
+import { Seaweed } from "@kvorum/archive/testing";
 import { SeededRandom } from "@kvorum/base";
 import { testSeed } from "@kvorum/base/testing";
 import { kv } from "@kvorum/client";
@@ -25,13 +35,6 @@ import {
   skipWithout,
   TemporaryDirectory,
 } from "@kvorum/testkit";
-import { Archive } from "../archive/archive.ts";
-import { findRestorePoint } from "../archive/restore-point.ts";
-import { DEFAULT_S3_SETTINGS, parseLocation } from "../destination/location.ts";
-import { openDestination } from "../destination/open-destination.ts";
-import { OfflineStore } from "../replay/offline-store.ts";
-import { replayTo } from "../replay/replay.ts";
-import { Seaweed } from "../testing/seaweed.ts";
 import {
   backup,
   backupJson,

@@ -1,8 +1,8 @@
+import { describePoint } from "@kvorum/archive";
 import { formatSize } from "@kvorum/base";
+import { count } from "@kvorum/command-kit";
 import { adminMethod, defineRun } from "@kvorum/feature-kit/command";
-import { describePoint } from "../format/metadata.ts";
 import { ADMIN_CALLS, type NewFull } from "../writer/status.ts";
-import { count } from "./count.ts";
 import { callMember, withoutDefaultTimeout } from "./member-call.ts";
 
 export const run = defineRun(async (session) => {

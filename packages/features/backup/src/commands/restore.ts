@@ -1,18 +1,24 @@
+import {
+  type Archive,
+  BackupError,
+  type Chain,
+  describePoint,
+  describeSource,
+  MissingIdentityError,
+  type OfflineStore,
+  problemsOf,
+  progressOf,
+  type RestorePoint,
+  selectPoint,
+  withArchive,
+  withState,
+} from "@kvorum/archive";
 import { systemTimers } from "@kvorum/base/system";
-import { badArguments, type FlagSet } from "@kvorum/command-kit";
+import { badArguments, count, type FlagSet } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/offline";
 import { readKeyspaceImage } from "@kvorum/store";
-import type { Archive } from "../archive/archive.ts";
-import { type Chain, problemsOf } from "../archive/chains.ts";
-import type { RestorePoint } from "../archive/restore-point.ts";
-import { BackupError } from "../errors.ts";
-import { MissingIdentityError } from "../format/encryption.ts";
-import { describePoint } from "../format/metadata.ts";
-import type { OfflineStore } from "../replay/offline-store.ts";
-import { withCheckedObjects } from "../replay/verify.ts";
-import { describeSource, progressOf, selectPoint, withArchive, withState } from "./archive.ts";
-import { count } from "./count.ts";
+import { withCheckedObjects } from "../verify/verify.ts";
 import { bindToState } from "./restored-cluster.ts";
 import { readTarget } from "./target.ts";
 

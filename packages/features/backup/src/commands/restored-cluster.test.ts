@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isSameCluster } from "../archive/chains.ts";
+import { isSameCluster } from "@kvorum/archive";
 import { digestOfModel } from "../testing/simulation/model-state.ts";
 import { bindToState } from "./restored-cluster.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { createHash } from "node:crypto";
+import type { StateDigest } from "@kvorum/archive";
 import type { RestoreTarget } from "@kvorum/offline";
-import type { StateDigest } from "../format/metadata.ts";
 
 type Cluster = RestoreTarget["cluster"];
 

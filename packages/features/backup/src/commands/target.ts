@@ -1,9 +1,9 @@
 /** Parses `--revision`, `--index` and `--time`. */
 
+import type { Target } from "@kvorum/archive";
 import { parseDuration, ValueError } from "@kvorum/base";
 import { badArguments } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import type { Target } from "../archive/restore-point.ts";
 
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)? ?(Z|UTC|[+-]\d\d:?\d\d)?$/i;
 

@@ -1,13 +1,19 @@
+import {
+  type Chain,
+  compareAge,
+  describePoint,
+  hasArchive,
+  type RestorePoint,
+  selectPoint,
+  type Target,
+  withArchive,
+  withState,
+} from "@kvorum/archive";
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv } from "@kvorum/client";
-import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
+import { badArguments, CommandError, count, ExitCode } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { type Chain, compareAge } from "../archive/chains.ts";
-import type { RestorePoint, Target } from "../archive/restore-point.ts";
-import { describePoint } from "../format/metadata.ts";
-import { hasArchive, selectPoint, withArchive, withState } from "./archive.ts";
-import { count } from "./count.ts";
 import { readTarget } from "./target.ts";
 import {
   type Action,

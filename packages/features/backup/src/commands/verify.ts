@@ -1,10 +1,13 @@
-import { ExitCode } from "@kvorum/command-kit";
+import {
+  BackupError,
+  describeHole,
+  holesAt,
+  withArchive,
+  withReplayContext,
+} from "@kvorum/archive";
+import { count, ExitCode } from "@kvorum/command-kit";
 import { defineRun } from "@kvorum/feature-kit/command";
-import { describeHole, holesAt } from "../archive/holes.ts";
-import { BackupError } from "../errors.ts";
-import { describeProblem, type Verification, verifyChain } from "../replay/verify.ts";
-import { withArchive, withReplayContext } from "./archive.ts";
-import { count } from "./count.ts";
+import { describeProblem, type Verification, verifyChain } from "../verify/verify.ts";
 
 export const run = defineRun((session) =>
   withArchive(session, async (archive) => {

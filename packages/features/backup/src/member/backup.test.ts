@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DEFAULT_S3_SETTINGS } from "@kvorum/archive/settings";
 import { parseSize } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { MetricsRegistry } from "@kvorum/telemetry";
 import { decide } from "@kvorum/testkit/features";
-import { DEFAULT_S3_SETTINGS } from "../destination/location.ts";
 import type { ArchiverCalls, BackupSettings } from "../writer/protocol.ts";
 import { Backups } from "./backups.ts";
 import { type Candidate, shouldWrite } from "./election.ts";

@@ -1,10 +1,9 @@
 /** Drives a member's backups: decides whether it is the writer, and tracks the state of the archive. */
 
+import { type ChainSummary, endpointOrigin } from "@kvorum/archive/settings";
 import { messageOf, parseSize } from "@kvorum/base";
 import { pause } from "@kvorum/client";
 import type { ExtensionHost, MemberReport } from "@kvorum/server-core/extension";
-import type { ChainSummary } from "../archive/summary.ts";
-import { endpointOrigin } from "../destination/location.ts";
 import type { ArchiverStatus, BackupSettings } from "../writer/protocol.ts";
 import {
   type BackupState,

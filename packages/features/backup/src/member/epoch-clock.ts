@@ -4,8 +4,8 @@
  * has therefore observed each write at about the time that it was made.
  */
 
+import { CLOCK_TOLERANCE_MS } from "@kvorum/archive/settings";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
-import { CLOCK_TOLERANCE_MS } from "../limits.ts";
 import { CLOCK_SAMPLE_MS, MAX_SILENCE_MS } from "./limits.ts";
 
 type Host = Pick<ExtensionHost, "clock" | "replica">;

@@ -1,10 +1,9 @@
 import { once } from "node:events";
 import { relative, resolve } from "node:path";
+import { caBundleWarning, parseLocation } from "@kvorum/archive/settings";
 import { addApiFeature } from "@kvorum/feature-kit";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import { createMetrics, gauge } from "@kvorum/telemetry";
-import { parseLocation } from "../destination/location.ts";
-import { caBundleWarning } from "../destination/s3-trust.ts";
 import { startProcess } from "../writer/child-process.ts";
 import type { BackupSettings } from "../writer/protocol.ts";
 import { ADMIN_CALLS } from "../writer/status.ts";

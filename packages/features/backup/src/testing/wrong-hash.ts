@@ -1,4 +1,4 @@
-import { decodeMetadata, encodeMetadata, type Manifest } from "../format/metadata.ts";
+import { decodeMetadata, encodeMetadata, type Manifest } from "@kvorum/archive";
 
 /** Returns a manifest with a valid checksum, but with a HashKV that its snapshot does not have. */
 export function withWrongHash(name: string, bytes: Buffer): Buffer {

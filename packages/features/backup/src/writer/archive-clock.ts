@@ -4,8 +4,8 @@
  * the objects and give a lower bound on their age, whatever the wall clocks show.
  */
 
+import type { Chain } from "@kvorum/archive";
 import type { Clock } from "@kvorum/base";
-import type { Chain } from "../archive/chains.ts";
 import { HEARTBEAT_INTERVALS } from "../limits.ts";
 
 export class ArchiveClock {

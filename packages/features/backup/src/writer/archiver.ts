@@ -4,9 +4,8 @@
  * background, so they never delay a segment.
  */
 
+import { BackupError, summarize, summarizeFull } from "@kvorum/archive";
 import { FeatureAssertionError } from "@kvorum/base";
-import { summarize, summarizeFull } from "../archive/summary.ts";
-import { BackupError } from "../errors.ts";
 import { ArchiveClock } from "./archive-clock.ts";
 import { Backfill } from "./backfill.ts";
 import { BackgroundWork } from "./background-work.ts";

@@ -3,10 +3,8 @@
  * current state, so the entries since the end of the previous chain must be archived afterwards.
  */
 
+import { describeHole, type Hole, holesOf, type Manifest, ObjectError } from "@kvorum/archive";
 import { MissingEntryError } from "@kvorum/storage";
-import { describeHole, type Hole, holesOf } from "../archive/holes.ts";
-import { ObjectError } from "../errors.ts";
-import type { Manifest } from "../format/metadata.ts";
 import { REPORTED_HOLES, SEGMENT_MARKS } from "../limits.ts";
 import { ChainWriter } from "./chain-writer.ts";
 import { ownChains, type WriterContext } from "./context.ts";

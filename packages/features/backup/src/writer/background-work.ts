@@ -1,17 +1,22 @@
 /** Schedules and runs the archiver's full snapshots, retention, verification and listing checks. */
 
+import {
+  BackupError,
+  CLOCK_TOLERANCE_MS,
+  type Damage,
+  isAheadOf,
+  isUsable,
+  type Manifest,
+} from "@kvorum/archive";
 import { backoff } from "@kvorum/base";
-import { isAheadOf, isUsable } from "../archive/chains.ts";
-import { applyRetention } from "../archive/retention.ts";
-import { BackupError, type Damage } from "../errors.ts";
-import type { Manifest } from "../format/metadata.ts";
-import { CLOCK_TOLERANCE_MS, LISTING_CHECK_INTERVALS, MAX_RETRY_MS } from "../limits.ts";
-import { describeProblem } from "../replay/verify.ts";
+import { LISTING_CHECK_INTERVALS, MAX_RETRY_MS } from "../limits.ts";
+import { describeProblem } from "../verify/verify.ts";
 import type { Backfill } from "./backfill.ts";
 import type { ChainKeeper } from "./chain-keeper.ts";
 import { anchorOfSnapshot } from "./chain-writer.ts";
 import { type WriterContext, withWorkDirectory } from "./context.ts";
 import type { ArchiverStatus, JobCalls, UploadResult } from "./protocol.ts";
+import { applyRetention } from "./retention.ts";
 import type { Remote } from "./rpc.ts";
 import type { StatusReporter } from "./status-reporter.ts";
 

@@ -1,17 +1,22 @@
 /** Decides which chain the archiver writes, and replaces that chain if it is damaged. */
 
-import { MissingEntryError } from "@kvorum/storage";
 import {
+  BackupError,
+  chainName,
   compareAge,
+  type Damage,
+  damageMarkName,
   isBehind,
   isUsable,
   lastConfirmed,
+  type Manifest,
+  manifestName,
+  ObjectError,
+  orObjectError,
   problemsOf,
   type UsableChain,
-} from "../archive/chains.ts";
-import { BackupError, type Damage, ObjectError, orObjectError } from "../errors.ts";
-import type { Manifest } from "../format/metadata.ts";
-import { chainName, damageMarkName, manifestName } from "../format/names.ts";
+} from "@kvorum/archive";
+import { MissingEntryError } from "@kvorum/storage";
 import { DAMAGE_CHECKS, SEGMENT_MARKS } from "../limits.ts";
 import { ChainWriter } from "./chain-writer.ts";
 import { ownChains, type WriterContext } from "./context.ts";

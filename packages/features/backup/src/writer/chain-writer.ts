@@ -1,20 +1,24 @@
 /** Appends the member's committed log entries to a chain, as segments. */
 
+import {
+  type Anchor,
+  type Archive,
+  anchorOf,
+  encodeMetadata,
+  encodeSegment,
+  heartbeatName,
+  type Manifest,
+  manifestName,
+  type Point,
+  parseName,
+  redact,
+  type SegmentHeader,
+  segmentName,
+  type UsableChain,
+} from "@kvorum/archive";
 import { assertFeature, messageOf } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { CommittedLogReader, MissingEntryError } from "@kvorum/storage";
-import type { Archive } from "../archive/archive.ts";
-import type { UsableChain } from "../archive/chains.ts";
-import {
-  type Anchor,
-  encodeMetadata,
-  type Manifest,
-  type Point,
-  type SegmentHeader,
-} from "../format/metadata.ts";
-import { heartbeatName, manifestName, parseName, segmentName } from "../format/names.ts";
-import { anchorOf, redact } from "../format/redaction.ts";
-import { encodeSegment } from "../format/segment.ts";
 import { HEARTBEAT_INTERVALS, SEGMENT_BYTES } from "../limits.ts";
 import type { WriterContext } from "./context.ts";
 import type { Mark } from "./protocol.ts";

@@ -7,8 +7,8 @@
 import { fork } from "node:child_process";
 import { constants, getPriority, setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
+import { BackupError } from "@kvorum/archive";
 import { isSetPriorityUnsafe } from "@kvorum/base/host";
-import { BackupError } from "../errors.ts";
 import { connect, type Remote } from "./rpc.ts";
 
 /**

@@ -1,7 +1,6 @@
 /** What the parts of an archiver share. */
 
-import type { Archive } from "../archive/archive.ts";
-import { type Chain, clusterOf, isUsable, type UsableChain } from "../archive/chains.ts";
+import { type Archive, type Chain, clusterOf, isUsable, type UsableChain } from "@kvorum/archive";
 import type { ArchiveClock } from "./archive-clock.ts";
 import type { ArchiverEnvironment } from "./environment.ts";
 import type { BackupSettings, MemberCalls, MemberFacts } from "./protocol.ts";

@@ -3,12 +3,9 @@
  * simulation supplies deterministic ones.
  */
 
+import type { Archive, Chunks, LoadState, Manifest } from "@kvorum/archive";
 import type { Clock, Random, Timers } from "@kvorum/base";
 import type { FileSystem } from "@kvorum/storage";
-import type { Archive } from "../archive/archive.ts";
-import type { Chunks } from "../format/encryption.ts";
-import type { Manifest } from "../format/metadata.ts";
-import type { LoadState } from "../replay/replay-state.ts";
 import type { BackupSettings, JobCalls, MemberCalls, MemberFacts, Spooled } from "./protocol.ts";
 import type { Remote } from "./rpc.ts";
 

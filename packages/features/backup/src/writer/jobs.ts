@@ -3,9 +3,9 @@
  * segment writes and its memory is freed afterwards.
  */
 
-import { BackupError } from "../errors.ts";
-import { verifyChain } from "../replay/verify.ts";
-import { verifyReplacement } from "../replay/verify-replacement.ts";
+import { BackupError } from "@kvorum/archive";
+import { verifyChain } from "../verify/verify.ts";
+import { verifyReplacement } from "../verify/verify-replacement.ts";
 import type { JobEnvironment } from "./environment.ts";
 import type { BackupSettings, JobCalls, MemberFacts } from "./protocol.ts";
 import { uploadFull } from "./upload-full.ts";

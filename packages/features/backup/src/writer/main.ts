@@ -1,9 +1,9 @@
 /** The entry point of the archiver and of its job processes. See child-process.ts. */
 
 import { randomInt } from "node:crypto";
+import { OfflineStore } from "@kvorum/archive";
 import { systemClock, wakefulTimers } from "@kvorum/base/system";
 import { NodeFileSystem } from "@kvorum/storage";
-import { OfflineStore } from "../replay/offline-store.ts";
 import { openArchiver } from "./archiver.ts";
 import { startProcess } from "./child-process.ts";
 import type { ArchiverEnvironment } from "./environment.ts";

@@ -1,6 +1,4 @@
-import { Archive } from "../archive/archive.ts";
-import { openDestination } from "../destination/open-destination.ts";
-import { checkRecipients, readIdentities } from "../format/encryption.ts";
+import { Archive, checkRecipients, openDestination, readIdentities } from "@kvorum/archive";
 import type { BackupSettings, MemberFacts } from "./protocol.ts";
 
 /** Validates a member's settings without accessing the archive. Rejects with a BackupError. */

@@ -1,11 +1,18 @@
 /** The calls between a member, its archiver process and the archiver's job processes. */
 
+import type {
+  ApplySettings,
+  ChainSummary,
+  Damage,
+  FullSummary,
+  Location,
+  Manifest,
+  Point,
+  PointSummary,
+  S3Settings,
+} from "@kvorum/archive";
 import type { KeyspaceImage } from "@kvorum/store";
-import type { ChainSummary, FullSummary, PointSummary } from "../archive/summary.ts";
-import type { Location, S3Settings } from "../destination/location.ts";
-import type { Damage } from "../errors.ts";
-import type { ApplySettings, Manifest, Point } from "../format/metadata.ts";
-import type { Verification } from "../replay/verify.ts";
+import type { Verification } from "../verify/verify.ts";
 
 export interface BackupSettings {
   readonly location: Location;

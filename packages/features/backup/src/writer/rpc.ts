@@ -1,8 +1,8 @@
 /** Calls between a parent and a child process over their IPC channel. */
 
 import type { EventEmitter } from "node:events";
+import { BackupError } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
-import { BackupError } from "../errors.ts";
 
 export type Remote<Calls> = {
   readonly [Name in keyof Calls]: Calls[Name] extends (...args: infer Args) => infer Result

@@ -7,6 +7,14 @@ import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { constants, createGzip } from "node:zlib";
 import {
+  CHUNK_BYTES,
+  digestOf,
+  encodeV2File,
+  encrypt,
+  loadV2File,
+  openStore,
+} from "@kvorum/archive";
+import {
   BboltReader,
   BboltView,
   EditedView,
@@ -14,10 +22,7 @@ import {
   requireFreeSpace,
 } from "@kvorum/storage";
 import type { KeyspaceImage } from "@kvorum/store";
-import { encrypt } from "../format/encryption.ts";
-import { encodeV2File, loadV2File } from "../format/v2-file.ts";
-import { CHUNK_BYTES, SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
-import { digestOf, openStore } from "../replay/state-digest.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
 import type { SpooledFiles } from "./environment.ts";
 import type { MemberCalls, Spooled } from "./protocol.ts";
 import type { Remote } from "./rpc.ts";

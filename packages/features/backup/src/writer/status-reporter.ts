@@ -1,7 +1,7 @@
 /** Tracks which of the archiver's operations are failing, and sends its status to the member. */
 
+import { summarizeFull, summarizePoint } from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
-import { summarizeFull, summarizePoint } from "../archive/summary.ts";
 import type { Backfill } from "./backfill.ts";
 import type { ChainWriter } from "./chain-writer.ts";
 import type { ArchiverStatus, MemberCalls, Operation } from "./protocol.ts";

@@ -1,6 +1,6 @@
 /** The backup status that a member reports to other members, `kvorum backup` and the console. */
 
-import type { FullSummary } from "../archive/summary.ts";
+import type { FullSummary } from "@kvorum/archive/settings";
 import type { ArchiverStatus } from "./protocol.ts";
 
 /** The gRPC methods that a member serves if it takes backups. */

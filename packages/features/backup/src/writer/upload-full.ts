@@ -4,11 +4,17 @@
  */
 
 import { createHash } from "node:crypto";
-import type { Archive } from "../archive/archive.ts";
-import { ObjectError, orObjectError } from "../errors.ts";
-import type { Chunks } from "../format/encryption.ts";
-import { encodeMetadata, type Manifest, type StoredFile } from "../format/metadata.ts";
-import { fullDataName, manifestName } from "../format/names.ts";
+import {
+  type Archive,
+  type Chunks,
+  encodeMetadata,
+  fullDataName,
+  type Manifest,
+  manifestName,
+  ObjectError,
+  orObjectError,
+  type StoredFile,
+} from "@kvorum/archive";
 import { RIVAL_UPLOAD_POLL_MS, RIVAL_UPLOAD_WAIT_MS } from "../limits.ts";
 import type { JobEnvironment } from "./environment.ts";
 import type { FullUpload, UploadResult } from "./protocol.ts";

@@ -50,7 +50,7 @@ function checkDataDirectory(
       evidence: `${problem.message}.`,
       cause: isEmpty
         ? "The directory was wiped, its volume is not mounted, or the path or --wal-dir is wrong. A member cannot restart under its old ID without its data."
-        : "A crash tore the last record, which the next start repairs, or the disk corrupted a file.",
+        : "The disk corrupted a file or lost writes, a file was replaced with an older copy, or --wal-dir is wrong.",
       advice: `${isEmpty ? "Check the mount" : "Start the member"}. If that does not help, delete nothing: the repair command prints the plan that loses least.`,
       commands: [
         `kvorum repair --data-dir=${shellWord(path)}`,

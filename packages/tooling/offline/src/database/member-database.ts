@@ -12,14 +12,17 @@ import {
   type BackendView,
   BBOLT_FILE,
   checkLmdbFile,
+  type DataLayout,
+  dataLayout,
   EditedView,
   exportBbolt,
   exportedBuckets,
   type FileSystem,
   LMDB_FILE,
   LmdbBackend,
-  LOCK_FILE,
   type OpenFile,
+  tryLockForReading,
+  tryLockForWriting,
 } from "@kvorum/storage";
 import type { Backend } from "@kvorum/store";
 import { counted } from "./counted-view.ts";
@@ -58,14 +61,17 @@ const NANOSECONDS_PER_MS = 1_000_000n;
  * Returns the path of the Kvorum store if it exists, and otherwise the path that Go members use.
  */
 export function databasePath(fileSystem: FileSystem, dataDirectory: string): string {
-  const snapDirectory = join(dataDirectory, "member", "snap");
-  const own = join(snapDirectory, LMDB_FILE);
-  return fileSystem.status(own) === null ? join(snapDirectory, BBOLT_FILE) : own;
+  const { lmdbFile, bboltFile } = dataLayout(dataDirectory);
+  return fileSystem.status(lmdbFile) === null ? bboltFile : lmdbFile;
 }
 
 /** The log directory that --data-dir and --wal-dir select. */
-export function walDirectoryOf({ flags }: CommandCall): string {
-  return flags.string("wal-dir") || join(flags.string("data-dir"), "member", "wal");
+export function walDirectoryOf(call: CommandCall): string {
+  return layoutOf(call).walDirectory;
+}
+
+function layoutOf({ flags }: CommandCall): DataLayout {
+  return dataLayout(flags.string("data-dir"), flags.string("wal-dir"));
 }
 
 /** @throws CommandError with exit code 2 if a member still holds the lock after --timeout. */
@@ -79,9 +85,9 @@ export async function openMemberDatabase(
 
 async function openOwn(call: CommandCall, path: string, ports: Ports): Promise<MemberDatabase> {
   const { fileSystem } = ports;
-  const lockPath = join(path, "..", "..", LOCK_FILE);
+  const layout = dataLayout(join(path, "..", "..", ".."));
   const giveToOwner = ownerOf(path);
-  const lock = await lockMember(fileSystem, lockPath, {
+  const lock = await lockMember(fileSystem, layout, {
     timeoutNs: call.flags.int("timeout"),
     terminal: call.terminal,
   });
@@ -113,7 +119,7 @@ async function openOwn(call: CommandCall, path: string, ports: Ports): Promise<M
       try {
         await backend.close();
       } finally {
-        giveToOwner(path, `${path}-lock`, lockPath);
+        giveToOwner(path, `${path}-lock`, layout.lockFile);
         lock.close();
       }
     },
@@ -123,21 +129,20 @@ async function openOwn(call: CommandCall, path: string, ports: Ports): Promise<M
 /** Acquires the lock that a Kvorum member holds while it runs. */
 async function lockMember(
   fileSystem: FileSystem,
-  path: string,
+  layout: DataLayout,
   limit: { readonly timeoutNs: bigint; readonly terminal: Terminal },
 ): Promise<OpenFile> {
   const { timeoutNs, terminal } = limit;
-  const file = fileSystem.open(path, fileSystem.status(path) === null ? "create" : "write");
   const startNs = terminal.monotonicNs();
-  while (!file.lock()) {
+  for (;;) {
+    const file = tryLockForWriting(fileSystem, layout);
+    if (file !== null) return file;
     const waitedNs = terminal.monotonicNs() - startNs;
     if (timeoutNs > 0n && waitedNs + BigInt(RETRY_MS) * NANOSECONDS_PER_MS > timeoutNs) {
-      file.close();
-      throw lockedError(path);
+      throw lockedError(layout.lockFile);
     }
     await terminal.sleep(RETRY_MS);
   }
-  return file;
 }
 
 function lockedError(path: string): CommandError {
@@ -154,7 +159,7 @@ async function openForeign(call: CommandCall, path: string, ports: Ports): Promi
     kind: "exclusive",
     timeoutNs: call.flags.int("timeout"),
     terminal: call.terminal,
-    isMemberRunning: () => isLogLocked(fileSystem, walDirectoryOf(call)),
+    isMemberRunning: () => isRunning(fileSystem, layoutOf(call)),
   });
   if (lock === null) throw lockedError(path);
   let database: DatabaseFile;
@@ -229,18 +234,10 @@ async function replaceWith(
   return sizeBytes;
 }
 
-/** Whether the WAL is locked. A running member holds a lock on its last WAL segment. */
-function isLogLocked(fileSystem: FileSystem, directory: string): boolean {
-  if (fileSystem.status(directory)?.kind !== "directory") return false;
-  const segments = fileSystem.list(directory).filter((name) => name.endsWith(".wal"));
-  const last = segments.sort().at(-1);
-  if (last === undefined) return false;
-  const file = fileSystem.open(join(directory, last), "write");
-  try {
-    return !file.lock();
-  } finally {
-    file.close();
-  }
+function isRunning(fileSystem: FileSystem, layout: DataLayout): boolean {
+  const lock = tryLockForReading(fileSystem, layout);
+  lock?.close();
+  return lock === null;
 }
 
 /**

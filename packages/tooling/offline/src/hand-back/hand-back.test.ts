@@ -412,7 +412,7 @@ test("handBack() leaves no WAL behind if renaming the output fails", async () =>
 test("handBack() rejects a running member, a Go member's data, and a non-empty output directory", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const directory = openDataDirectory({ fileSystem, path: member.dataDirectory });
-  await assert.rejects(handBackOf(member, null), /a member is running on the data directory/);
+  await assert.rejects(handBackOf(member, null), /a member is running on this data directory/);
   directory.release();
   fs.mkdirSync(member.outputDirectory);
   fs.writeFileSync(join(member.outputDirectory, "file"), "");
@@ -435,7 +435,7 @@ test("handBack() rejects a corrupt store and a torn WAL, and leaves no output", 
   const good = fs.readFileSync(wal);
   // Truncate the last frame so that it is shorter than its declared length.
   fs.truncateSync(wal, good.lastIndexOf("key-499") + 4);
-  await assert.rejects(handBackOf(member, null), { name: "CorruptionError" });
+  await assert.rejects(handBackOf(member, null), /but the WAL ends at.*kvorum repair/s);
   fs.writeFileSync(wal, good);
   const mdb = join(member.dataDirectory, "member/snap/kvorum.mdb");
   const bytes = fs.readFileSync(mdb);
@@ -444,6 +444,6 @@ test("handBack() rejects a corrupt store and a torn WAL, and leaves no output", 
   for (let i = bytes.indexOf("key-250"); i >= 0; i = bytes.indexOf("key-250", i + 1))
     bytes[i]! ^= 1;
   fs.writeFileSync(mdb, bytes);
-  await assert.rejects(handBackOf(member, null), { name: "CorruptionError" });
+  await assert.rejects(handBackOf(member, null), /checksum.*kvorum repair/s);
   assert.deepEqual(fs.readdirSync(member.root), ["data"]);
 });

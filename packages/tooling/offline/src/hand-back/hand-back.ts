@@ -43,12 +43,13 @@ import {
 } from "@kvorum/store";
 import { runToEnd } from "../database/load-state.ts";
 import { placeOfLog, publish, syncWayTo } from "../database/publish.ts";
+import { RunningMemberError } from "../stopped/stopped-files.ts";
 import { applyForeign } from "./foreign-entries.ts";
 import { HandBackError } from "./hand-back-error.ts";
 import { openRunningSource } from "./live-source.ts";
 import { lowerVersions } from "./lower-versions.ts";
 import { Release } from "./release.ts";
-import { lockSource, RunningMemberError, type Source } from "./source.ts";
+import { lockSource, type Source } from "./source.ts";
 import { withoutV3Keys } from "./v2-alone.ts";
 
 export interface HandBackOptions {
@@ -130,9 +131,9 @@ export async function handBack(options: HandBackOptions): Promise<void> {
   }
 }
 
-function openSource(options: HandBackOptions): Source | Promise<Source> {
+async function openSource(options: HandBackOptions): Promise<Source> {
   try {
-    return lockSource(options);
+    return await lockSource(options);
   } catch (error) {
     const mayRun = options.mayRun === true && options.identity !== undefined;
     if (!(error instanceof RunningMemberError && mayRun)) throw error;

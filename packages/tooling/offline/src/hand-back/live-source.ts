@@ -3,9 +3,8 @@
  * call and possibly some later writes. The member's files are neither locked nor written.
  */
 
-import { join } from "node:path";
 import type { Timers } from "@kvorum/base";
-import { type FileSystem, LMDB_FILE, lastIndexOfRunningLog, RunningStore } from "@kvorum/storage";
+import { dataLayout, type FileSystem, lastIndexOfRunningLog, RunningStore } from "@kvorum/storage";
 import type { Source } from "./source.ts";
 
 const POLL_MS = 20;
@@ -25,9 +24,11 @@ export async function openRunningSource(options: {
   readonly memberId: bigint;
 }): Promise<Source> {
   const { fileSystem, timers, dataDirectory, memberId } = options;
-  const directory = options.walDirectory ?? join(dataDirectory, "member", "wal");
+  const { walDirectory: directory, lmdbFile: path } = dataLayout(
+    dataDirectory,
+    options.walDirectory,
+  );
   const lastIndex = lastIndexOfRunningLog({ fileSystem, directory });
-  const path = join(dataDirectory, "member", "snap", LMDB_FILE);
   const store = RunningStore.open({ fileSystem, path });
   for (let waitedMs = 0; waitedMs < LONGEST_WAIT_MS; waitedMs += POLL_MS) {
     if (store.appliedIndex() >= lastIndex) break;

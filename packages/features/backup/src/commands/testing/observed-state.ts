@@ -1,11 +1,11 @@
 /** The parts of a state that a restore must reproduce, read from a member or from a replay. */
 
+import type { OfflineStore } from "@kvorum/archive";
 import { EMPTY_BYTES } from "@kvorum/base";
 import { auth, lease, maintenance } from "@kvorum/client";
 import type { Etcd } from "@kvorum/library";
 import { leasepb } from "@kvorum/proto";
 import { finishSteps, readKeyspaceImage } from "@kvorum/store";
-import type { OfflineStore } from "../../replay/offline-store.ts";
 
 /**
  * Leases with IDs below this value expire at an unpredictable time. Their keys are still checked

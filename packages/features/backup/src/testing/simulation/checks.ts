@@ -1,15 +1,18 @@
 /** Reads the simulated archive as the `kvorum backup` commands do, and compares it with the history. */
 
 import assert from "node:assert/strict";
+import {
+  Archive,
+  BackupError,
+  type Chain,
+  findRestorePoint,
+  parseName,
+  replayTo,
+  summarize,
+  type Target,
+} from "@kvorum/archive";
 import { messageOf } from "@kvorum/base";
-import { Archive } from "../../archive/archive.ts";
-import type { Chain } from "../../archive/chains.ts";
-import { findRestorePoint, type Target } from "../../archive/restore-point.ts";
-import { summarize } from "../../archive/summary.ts";
-import { BackupError } from "../../errors.ts";
-import { parseName } from "../../format/names.ts";
 import { HEARTBEAT_INTERVALS } from "../../limits.ts";
-import { replayTo } from "../../replay/replay.ts";
 import type { MemberBackupStatus } from "../../writer/status.ts";
 import type { ModelCluster } from "./cluster.ts";
 import { loadModel } from "./model-state.ts";

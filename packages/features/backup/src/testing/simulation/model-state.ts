@@ -1,8 +1,7 @@
 /** A stand-in for the store: a hash of the applied entries. Each non-empty entry is one revision. */
 
+import type { LoadState, ReplayState, StateDigest } from "@kvorum/archive";
 import { crc32c } from "@kvorum/base";
-import type { StateDigest } from "../../format/metadata.ts";
-import type { LoadState, ReplayState } from "../../replay/replay-state.ts";
 
 export interface ModelState {
   readonly index: number;

@@ -1,10 +1,8 @@
 /** Runs the archiver and its jobs as simulated processes. */
 
 import { EventEmitter } from "node:events";
+import { Archive, BackupError, type Destination, openSource } from "@kvorum/archive";
 import type { FaultyObjectStore, SimulatedProcess } from "@kvorum/testkit/faults";
-import { Archive } from "../../archive/archive.ts";
-import { type Destination, openSource } from "../../destination/destination.ts";
-import { BackupError } from "../../errors.ts";
 import { openArchiver } from "../../writer/archiver.ts";
 import type { BackupProcess } from "../../writer/child-process.ts";
 import { openJobs } from "../../writer/jobs.ts";

@@ -1,8 +1,8 @@
 /** One run of the backup simulation: faults, recovery, and a graceful stop of the whole cluster. */
 
 import assert from "node:assert/strict";
+import { DEFAULT_S3_SETTINGS, parseLocation } from "@kvorum/archive";
 import type { FaultWorld } from "@kvorum/testkit/faults";
-import { DEFAULT_S3_SETTINGS, parseLocation } from "../../destination/location.ts";
 import type { BackupSettings } from "../../writer/protocol.ts";
 import { Checks } from "./checks.ts";
 import { ModelCluster } from "./cluster.ts";

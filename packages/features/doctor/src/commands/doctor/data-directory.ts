@@ -1,22 +1,18 @@
 /** Examines the data directory of a stopped Kvorum or Go member, without changing it. */
 
-import { join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
-import { etcdserverpb } from "@kvorum/proto";
-import {
-  BBOLT_FILE,
-  checkLmdbFile,
-  LMDB_FILE,
-  LockedLog,
-  NodeFileSystem,
-  StorageError,
-  Wal,
-} from "@kvorum/storage";
+import { CommandError } from "@kvorum/command-kit";
+import { examine, RunningMemberError, StoppedFiles } from "@kvorum/offline";
+import { NodeFileSystem, StorageError } from "@kvorum/storage";
 import type { DataDirectoryEvidence } from "../../evidence/evidence.ts";
 
-export function examineDataDirectory(path: string, walDirectory: string): DataDirectoryEvidence {
+export async function examineDataDirectory(
+  path: string,
+  separateWal: string,
+): Promise<DataDirectoryEvidence> {
   const fileSystem = new NodeFileSystem();
-  const directory = walDirectory || join(path, "member", "wal");
+  using files = new StoppedFiles(path, separateWal, fileSystem);
+  const { layout } = files;
   const availableBytes = fileSystem.freeBytes(path);
   const evidence = {
     path,
@@ -26,33 +22,28 @@ export function examineDataDirectory(path: string, walDirectory: string): DataDi
     storeBytes: null,
     availableBytes: Number.isFinite(availableBytes) ? availableBytes : null,
   };
+  const failed = (kind: "empty" | "corrupt" | "unreadable", message: string) => ({
+    ...evidence,
+    problem: { kind, message },
+  });
   try {
-    if (!Wal.exists({ fileSystem, directory })) {
-      return {
-        ...evidence,
-        problem: { kind: "empty", message: `There is no WAL in ${directory}` },
-      };
-    }
-    const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
-    log.close();
-    const { ClusterID, NodeID } = etcdserverpb.decodeMetadata(log.records.metadata);
-    const store = (name: string) => fileSystem.status(join(path, "member", "snap", name));
-    const file = join(path, "member", "snap", LMDB_FILE);
-    if (store(LMDB_FILE)?.sizeBytes) checkLmdbFile(fileSystem, file, "data");
-    else if (store(BBOLT_FILE) === null)
-      throw new CorruptionError("the store is missing", { file, offset: -1 });
+    files.lock();
+    if (!files.hasWal) return failed("empty", `There is no WAL in ${layout.walDirectory}`);
+    const { damage, identity } = await examine(files);
+    if (damage[0] !== undefined) return failed("corrupt", damage[0]);
+    const store = files.format === "go" ? layout.bboltFile : layout.lmdbFile;
     return {
       ...evidence,
-      clusterId: ClusterID.toString(16),
-      memberId: NodeID.toString(16),
-      storeBytes: (store(LMDB_FILE) ?? store(BBOLT_FILE))?.sizeBytes ?? null,
+      clusterId: identity!.clusterId.toString(16),
+      memberId: identity!.memberId.toString(16),
+      storeBytes: fileSystem.status(store)?.sizeBytes ?? null,
     };
   } catch (error) {
-    if (error instanceof CorruptionError) {
-      return { ...evidence, problem: { kind: "corrupt", message: error.message } };
-    }
-    if (!(error instanceof StorageError)) throw error;
-    const message = error.code === "locked" ? "a member is running on it" : error.message;
-    return { ...evidence, problem: { kind: "unreadable", message } };
+    if (error instanceof RunningMemberError)
+      return failed("unreadable", "a member is running on it");
+    if (error instanceof CorruptionError || error instanceof CommandError)
+      return failed("corrupt", error.message);
+    if (error instanceof StorageError) return failed("unreadable", error.message);
+    throw error;
   }
 }

@@ -21,7 +21,10 @@ export const run = defineRun(async (session) => {
   const dataDirectory =
     path === ""
       ? null
-      : (await import("./data-directory.ts")).examineDataDirectory(path, flags.string("wal-dir"));
+      : await (await import("./data-directory.ts")).examineDataDirectory(
+          path,
+          flags.string("wal-dir"),
+        );
   const isOffline =
     path !== "" && !flags.isChanged("endpoints") && !flags.isChanged("discovery-srv");
   if (isOffline && dataDirectory?.problem?.kind === "unreadable") {

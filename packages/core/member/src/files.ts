@@ -1,0 +1,4 @@
+/** The small files in a data directory, for offline tools that must not load the whole member. */
+
+export { PeerReleaseFile } from "./disk/peer-release-file.ts";
+export { RecoveryIntentFile } from "./disk/recovery-intent.ts";

@@ -1,0 +1,200 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fullDataName, manifestName, type ParsedName, parseName } from "@kvorum/archive";
+import { HOUR_MS, SketchedArchive } from "@kvorum/archive/testing";
+import { testSeeds } from "@kvorum/base/testing";
+import fc from "fast-check";
+import { verifyReplacement } from "../verify/verify-replacement.ts";
+import { applyRetention } from "./retention.ts";
+
+const clean = (sketch: SketchedArchive, hours: number, keepDaily = 0) =>
+  applyRetention(
+    sketch.archive,
+    { windowMs: hours * HOUR_MS, keepDaily, clusterId: sketch.clusterId },
+    { timeMs: sketch.timeMs, archiveClockMs: sketch.archiveClockMs },
+    (full) =>
+      verifyReplacement(
+        {
+          archive: sketch.archive,
+          workDirectory: "",
+          load: () => assert.fail("no replay is expected"),
+        },
+        full,
+        "checksums",
+      ),
+  );
+
+const namesOf = (sketch: SketchedArchive, chain = "") =>
+  [...sketch.destination.objects.keys()].filter((name) => name.startsWith(chain));
+
+/** An independent model of a restore: a complete full snapshot, then segments without a gap. */
+function canRestore(all: readonly ParsedName[], chain: string, index: number): boolean {
+  const objects = all.filter((object) => object.chain === chain);
+  return objects.some((full) => {
+    if (full.kind !== "manifest" || full.index > index) return false;
+    if (
+      objects.filter(({ kind, index: at }) => kind === "full-data" && at === full.index).length < 2
+    )
+      return false;
+    for (let next = full.index + 1; next <= index; next++) {
+      if (!objects.some((one) => one.kind === "segment" && one.first <= next && next <= one.index))
+        return false;
+    }
+    return true;
+  });
+}
+
+const event = fc.record({
+  kind: fc.constantFrom(
+    ...Array<string>(5).fill("segment"),
+    "full",
+    "full",
+    "full within a segment",
+    "gap",
+    "restore",
+    "emptied",
+    "other cluster",
+  ),
+  count: fc.integer({ min: 1, max: 3 }),
+  hours: fc.integer({ min: 1, max: 20 }),
+});
+
+test("retention never removes what a restore inside the window needs", async () => {
+  const inputs = [
+    fc.array(event, { minLength: 10, maxLength: 40 }),
+    fc.integer({ min: 1, max: 72 }),
+    fc.nat(3),
+  ] as const;
+  let removedCount = 0;
+  const property = fc.asyncProperty(...inputs, async (events, windowHours, keepDaily) => {
+    const sketch = new SketchedArchive();
+    const points = [{ chain: sketch.startChain(), ...sketch.point }];
+    const frozen = new Map<string, string[]>();
+    for (const { kind, count, hours } of events) {
+      if (kind === "full within a segment") {
+        sketch.write(count, hours);
+        sketch.full();
+        points.push({ chain: sketch.chain, ...sketch.point });
+      }
+      sketch.segment(count, hours);
+      points.push({ chain: sketch.chain, ...sketch.point });
+      if (kind === "full") sketch.full();
+      if (kind === "emptied" || kind === "other cluster")
+        frozen.set(sketch.chain, namesOf(sketch, sketch.chain));
+      if (kind === "gap") sketch.write(count, hours);
+      if (kind === "restore") Object.assign(sketch, { index: 5, revision: sketch.revision + 1e9 });
+      if (kind === "emptied") Object.assign(sketch, { index: 5, revision: 1 });
+      if (kind === "other cluster") sketch.clusterId += "0";
+      if (["gap", "restore", "emptied", "other cluster"].includes(kind)) {
+        points.push({ chain: sketch.startChain(), ...sketch.point });
+      }
+
+      const fullsBefore = namesOf(sketch).filter((name) => name.endsWith(".json"));
+      removedCount += (await clean(sketch, windowHours, keepDaily)).removedCount;
+      const names = namesOf(sketch);
+      const objects = names.map((name) => parseName(name)!);
+      // The last point before the window defines the state at the start of the window.
+      const start = points.findLastIndex(
+        ({ timeMs }) => timeMs <= sketch.timeMs - windowHours * HOUR_MS,
+      );
+      for (const { chain, index } of points.slice(Math.max(0, start))) {
+        assert.ok(canRestore(objects, chain, index), `index ${index} of ${chain}`);
+      }
+      for (const name of fullsBefore.slice(-2)) assert.ok(names.includes(name), name);
+      for (const [chain, kept] of frozen) assert.deepEqual(namesOf(sketch, chain), kept);
+    }
+  });
+  for (const seed of testSeeds("1")) await fc.assert(property, { seed, numRuns: 40 });
+  assert.ok(removedCount > 100);
+});
+
+function everySixHours(days: number): SketchedArchive {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  for (let i = 0; i < 4 * days; i++) {
+    sketch.segment(1, 6);
+    sketch.full();
+  }
+  return sketch;
+}
+
+test("retention keeps the window, the last snapshot of earlier days, and foreign files", async () => {
+  const sketch = everySixHours(6);
+  const foreign = ["notes.txt", `${sketch.chain}/full/copy.db`];
+  for (const name of foreign) sketch.destination.objects.set(name, Buffer.alloc(1));
+  await clean(sketch, 12, 3);
+  const [chain] = await sketch.archive.chains();
+  assert.deepEqual(
+    chain!.fulls.map(({ timeMs }) => new Date(timeMs).toISOString().slice(8, 13)),
+    ["04T18", "05T18", "06T12", "06T18", "07T00"],
+  );
+  assert.equal(chain!.segments.length, 2);
+  assert.deepEqual(chain!.strays, []);
+  for (const name of foreign) assert.ok(sketch.destination.objects.has(name));
+});
+
+test("retention removes nothing while the snapshot that replaces it is corrupt", async () => {
+  const sketch = everySixHours(2);
+  const name = fullDataName((await sketch.archive.chains())[0]!.fulls.at(-3)!, "db");
+  sketch.destination.objects.set(name, Buffer.from("altered"));
+  const { removedCount, damage } = await clean(sketch, 12);
+  assert.equal(removedCount, 0);
+  assert.ok(damage[0]!.message.includes(name));
+});
+
+test("retention removes nothing while a segment after the replacement is missing or corrupt", async () => {
+  for (const isMissing of [true, false]) {
+    const sketch = everySixHours(2);
+    const { name } = (await sketch.archive.chains())[0]!.segments.at(-2)!;
+    if (isMissing) sketch.destination.objects.delete(name);
+    else sketch.destination.objects.set(name, Buffer.from("altered"));
+    const { removedCount, damage } = await clean(sketch, 12);
+    assert.equal(removedCount, 0);
+    assert.ok(damage[0]!.message.includes(name));
+  }
+});
+
+test("retention keeps the files of a snapshot whose manifest the listing omits", async () => {
+  const sketch = everySixHours(2);
+  const full = (await sketch.archive.chains())[0]!.fulls[3]!;
+  sketch.destination.unlisted.add(manifestName(full.chain, full.index));
+  assert.ok((await clean(sketch, 12)).removedCount > 0);
+  await sketch.archive.checkFull(full);
+});
+
+test("retention keeps the chain of an emptied v2-only cluster, but not one before a gap", async () => {
+  for (const isEmptied of [true, false]) {
+    const sketch = new SketchedArchive();
+    const writeV2 = () => {
+      sketch.index += 100;
+      sketch.segment(0, 6);
+      sketch.full();
+    };
+    const old = sketch.startChain();
+    writeV2();
+    const names = namesOf(sketch, old);
+    sketch.index = isEmptied ? 5 : sketch.index + 10;
+    sketch.startChain();
+    for (let i = 0; i < 8; i++) writeV2();
+    await clean(sketch, 12);
+    assert.deepEqual(namesOf(sketch, old), isEmptied ? names : []);
+  }
+});
+
+test("a rejected deletion is a warning", async () => {
+  const sketch = everySixHours(2);
+  sketch.destination.remove = () => Promise.reject(new Error("object is locked"));
+  assert.deepEqual(await clean(sketch, 12), {
+    removedCount: 0,
+    warnings: ["cannot remove an expired backup: object is locked"],
+    damage: [],
+  });
+});
+
+test("retention is not affected by a wall clock that jumps forward", async () => {
+  const sketch = everySixHours(1);
+  sketch.jumpClock(10_000);
+  assert.equal((await clean(sketch, 48)).removedCount, 0);
+  sketch.write(0, 48);
+  assert.ok((await clean(sketch, 48)).removedCount > 0);
+});

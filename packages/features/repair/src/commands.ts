@@ -1,0 +1,2 @@
+export { recoverCommand } from "./recover/command.ts";
+export { repairCommand } from "./repair/command.ts";

@@ -1,0 +1,28 @@
+import { replayFlags } from "@kvorum/archive/flags";
+import { bool, type Command, text } from "@kvorum/command-kit";
+import { directoryFlags, probeFlags } from "../recover/command.ts";
+
+export const repairCommand: Command = {
+  name: "repair",
+  summary: "Finds the damage in a stopped member's data, and salvages the data",
+  notes:
+    "Prints the plan that loses least, and what it loses. Never changes the original directory. Exits with 1 if there is damage that --apply would not repair with these flags.",
+  flags: [
+    ...directoryFlags,
+    bool("apply", "write the repaired member to --out"),
+    text("out", "the new data directory, which must be empty or absent"),
+    bool("others-lost", "declare that all other members are permanently lost"),
+    bool(
+      "keep-readable",
+      "if the store cannot be rebuilt completely, keep its readable records; old values and deleted keys can return",
+    ),
+    bool(
+      "disable-auth",
+      "accept that authentication is off if the root user, or the write that enabled it, is lost",
+    ),
+    text("name", "the member's name, if its ID is lost; by default $ETCD_NAME"),
+    ...probeFlags,
+    ...replayFlags,
+  ],
+  load: async () => (await import("./run.ts")).run,
+};

@@ -1,0 +1,182 @@
+/** Verifies all data of a stopped member, and compares its log with its store. Changes nothing. */
+
+import { CorruptionError } from "@kvorum/base";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
+import { PeerReleaseFile, RecoveryIntentFile } from "@kvorum/member/files";
+import { DecodeError, etcdserverpb, type raftpb } from "@kvorum/proto";
+import {
+  findIntactCommit,
+  LogSurvey,
+  type MemberIdentity,
+  type ReadableFile,
+  ReadableRecords,
+  readIdentity,
+  type SnapshotMarker,
+} from "@kvorum/storage";
+import { AuthField, authFieldOf, EntryParser, memberIdText } from "@kvorum/store";
+import { runToEnd } from "../database/load-state.ts";
+import { type KnownMembers, knownMembers } from "./known-members.ts";
+import type { StoppedFiles } from "./stopped-files.ts";
+import { readStoreFacts, type StoreFacts, type StoreRecords } from "./store-facts.ts";
+
+export interface ExaminedStore extends StoreFacts {
+  /** The file as of its newest intact commit, or null if there is none. */
+  readonly intact: ReadableFile | null;
+  readonly records: StoreRecords;
+  readonly sizeBytes: number;
+  readonly corruption: CorruptionError | null;
+}
+
+export interface Examination {
+  readonly identity: MemberIdentity | null;
+  readonly members: KnownMembers;
+  readonly log: LogSurvey;
+  readonly store: ExaminedStore | null;
+  /** The highest index and term of which any file has evidence. */
+  readonly highest: SnapshotMarker;
+  /** The last readable entry that enables authentication or logs in. 0 if it was disabled afterwards. */
+  readonly lastAuthIndex: number;
+  readonly damage: readonly string[];
+  /** Damage to files that the member no longer needs. */
+  readonly harmless: readonly string[];
+}
+
+const CHECK_WAL_DIR = "if the WAL has a separate directory, check --wal-dir";
+
+/** Runs a long step, which yields its completed fraction. */
+export type RunWork = <Result>(action: string, work: Generator<number, Result>) => Promise<Result>;
+
+/**
+ * Of a Go member, only the WAL is examined.
+ * @throws CommandError if the WAL belongs to another member.
+ */
+export async function examine(
+  files: StoppedFiles,
+  runWork: RunWork = async (_action, work) => runToEnd(work),
+): Promise<Examination> {
+  const { fileSystem } = files;
+  const { walDirectory: directory, snapDirectory } = files.layout;
+  let lastAuthIndex = 0;
+  const log = await runWork(
+    "verifying the WAL",
+    LogSurvey.read({ fileSystem, directory }, (entry) => {
+      const field = decodedAuthField(entry);
+      if (field === AuthField.ENABLE || field === AuthField.AUTHENTICATE)
+        lastAuthIndex = entry.Index;
+      else if (field === AuthField.DISABLE) lastAuthIndex = 0;
+    }),
+  );
+  const store = files.store && (await examineStore(runWork, files.store, log));
+  const members = knownMembers(files, store, log);
+  const { needed, obsolete } = log.corruptions();
+  const applied = store?.applied ?? { index: 0, term: 0 };
+  const damage = [
+    ...needed.map(({ message }) =>
+      log.metadata === null ? `${message}; ${CHECK_WAL_DIR}` : message,
+    ),
+    store === null && files.format !== "go"
+      ? `there is no store in ${snapDirectory}`
+      : (store?.corruption?.message ?? null),
+    store?.corruption === null && needed.length === 0 ? mismatch(applied, log) : null,
+    intentCorruption(files),
+  ].filter((message) => message !== null);
+  return {
+    identity: identify(files, store, log),
+    members,
+    log,
+    store,
+    highest: {
+      index: Math.max(applied.index, log.highest.index),
+      term: Math.max(applied.term, log.highest.term),
+    },
+    lastAuthIndex,
+    damage,
+    harmless: obsolete.map(({ message }) => message),
+  };
+}
+
+const parser = new EntryParser();
+
+/** An entry that cannot be decoded matters only if it is applied, which reports it. */
+function decodedAuthField(entry: raftpb.Entry): number {
+  try {
+    return authFieldOf(entry, parser);
+  } catch (error) {
+    if (error instanceof DecodeError) return 0;
+    throw error;
+  }
+}
+
+async function examineStore(
+  runWork: RunWork,
+  file: ReadableFile,
+  log: LogSurvey,
+): Promise<ExaminedStore> {
+  const { corruption, intact } = await runWork("verifying the store", findIntactCommit(file));
+  const read = (commit: ReadableFile | null): ExaminedStore => {
+    const records = new ReadableRecords(commit ?? file);
+    return {
+      ...readStoreFacts(records),
+      corruption,
+      intact: commit,
+      records,
+      sizeBytes: file.sizeBytes(),
+    };
+  };
+  const store = read(intact);
+  if (corruption === null || intact === null) return store;
+  // The previous commit is of use only if the log has the entries of the corrupt one.
+  const newest = read(null);
+  return log.reach(store.applied).index >= newest.applied.index ? store : newest;
+}
+
+function mismatch({ index }: SnapshotMarker, log: LogSurvey): string | null {
+  if (index > log.highest.index) {
+    return `the store holds index ${index}, but the WAL ends at ${log.highest.index}; ${CHECK_WAL_DIR}`;
+  }
+  const start = log.start?.index ?? 0;
+  if (index >= start) return null;
+  return `the store ends at index ${index}, before the last snapshot at ${start}; if the member was installing that snapshot, start it once`;
+}
+
+function intentCorruption({ fileSystem, layout: { snapDirectory } }: StoppedFiles): string | null {
+  try {
+    new RecoveryIntentFile(fileSystem, snapDirectory).read();
+    return null;
+  } catch (error) {
+    if (error instanceof CorruptionError) return error.message;
+    throw error;
+  }
+}
+
+function identify(
+  files: StoppedFiles,
+  store: StoreFacts | null,
+  log: LogSurvey,
+): MemberIdentity | null {
+  const { members = [], removedIds = [] } = store?.membership ?? {};
+  const file = readIdentity(files.fileSystem, files.layout.path);
+  // A recovery by an earlier release changes the ID without updating the file.
+  const recorded = file !== null && removedIds.includes(file.memberId) ? null : file;
+  if (log.metadata === null) return recorded;
+  const { ClusterID: clusterId, NodeID: memberId } = etcdserverpb.decodeMetadata(log.metadata);
+  const listed = [...members.map(({ id }) => id), ...removedIds];
+  const isSame =
+    recorded === null
+      ? !isPeer(files, memberId) &&
+        (!store?.isMembershipComplete || listed.length === 0 || listed.includes(memberId))
+      : recorded.memberId === memberId && recorded.clusterId === clusterId;
+  const { index = 0, term = 0 } = store?.applied ?? {};
+  if (isSame && (term === 0 || (log.termAt(index) ?? term) === term))
+    return { clusterId, memberId };
+  throw new CommandError(
+    ExitCode.Error,
+    `the WAL in ${files.layout.walDirectory}, of member ${memberIdText(memberId)}, does not belong to the store in ${files.layout.path}; check --wal-dir`,
+  );
+}
+
+/** Earlier releases do not record a member's own ID outside the WAL, but they record its peers. */
+function isPeer({ fileSystem, layout: { path } }: StoppedFiles, id: bigint): boolean {
+  // An unreadable file is no evidence, and the next startup reports it.
+  return new PeerReleaseFile(path, { fileSystem, logger: { warn() {} } }).read().has(id);
+}

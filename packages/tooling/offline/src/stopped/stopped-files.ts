@@ -1,0 +1,71 @@
+/** Read-only access to the files of a stopped member, any of which may be corrupt or missing. */
+
+import { shellWord } from "@kvorum/base";
+import { CommandError, ExitCode } from "@kvorum/command-kit";
+import {
+  type DataLayout,
+  dataLayout,
+  type FileSystem,
+  NodeFileSystem,
+  type OpenFile,
+  tryLockForReading,
+  Wal,
+} from "@kvorum/storage";
+
+export class RunningMemberError extends CommandError {
+  constructor() {
+    super(ExitCode.Error, "a member is running on this data directory; stop it first");
+  }
+}
+
+export class StoppedFiles implements Disposable {
+  readonly fileSystem: FileSystem;
+  readonly layout: DataLayout;
+  readonly hasSeparateWal: boolean;
+  #store: OpenFile | null = null;
+  #lock: { close(): void } | null = null;
+
+  constructor(path: string, separateWal: string, fileSystem: FileSystem = new NodeFileSystem()) {
+    this.fileSystem = fileSystem;
+    this.layout = dataLayout(path, separateWal);
+    this.hasSeparateWal = separateWal !== "";
+  }
+
+  /** Prevents the member from starting. @throws RunningMemberError */
+  lock(): void {
+    this.#lock = tryLockForReading(this.fileSystem, this.layout);
+    if (this.#lock === null) throw new RunningMemberError();
+  }
+
+  /** The program whose store is in the directory. Null if there is no store. */
+  get format(): "kvorum" | "go" | null {
+    const { fileSystem, layout } = this;
+    const own = fileSystem.status(layout.lmdbFile);
+    if (!own?.sizeBytes && fileSystem.status(layout.bboltFile) !== null) return "go";
+    return own === null ? null : "kvorum";
+  }
+
+  get hasWal(): boolean {
+    return Wal.exists({ fileSystem: this.fileSystem, directory: this.layout.walDirectory });
+  }
+
+  /** Kvorum's store. Null if it is missing or empty. */
+  get store(): OpenFile | null {
+    const { fileSystem, layout } = this;
+    if (this.#store === null && fileSystem.status(layout.lmdbFile)?.sizeBytes)
+      this.#store = fileSystem.open(layout.lmdbFile, "read");
+    return this.#store;
+  }
+
+  /** The flags that select these files, quoted for a shell. */
+  get flags(): string {
+    const { path, walDirectory } = this.layout;
+    const wal = this.hasSeparateWal ? ` --wal-dir ${shellWord(walDirectory)}` : "";
+    return `--data-dir ${shellWord(path)}${wal}`;
+  }
+
+  [Symbol.dispose](): void {
+    this.#store?.close();
+    this.#lock?.close();
+  }
+}
