@@ -2,8 +2,9 @@
  * Keeps the store within its quota while a member works through a backlog of entries. A replay applies
  * writes much faster than they arrived, but compactions delete records no faster than before.
  *
- * If the backlog might not fit, applying waits until the pending compaction has freed its pages. A
- * member that keeps up has almost no backlog, so it waits only if it is about to exceed the quota.
+ * A replay leaves a margin, because the file never shrinks. If the backlog might not fit, applying
+ * waits until the pending compaction has freed enough pages. A member that has caught up since that
+ * compaction needs no margin, and waits only if its backlog exceeds the free space.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -23,8 +24,19 @@ const COMMITS_UNTIL_REUSE = 3;
 const POLL_MS = 2;
 
 export interface ReplayPacingOptions {
-  readonly store: Store;
-  readonly backend: Backend;
+  readonly store: Pick<
+    Store,
+    | "appliedIndex"
+    | "appliedTerm"
+    | "compactRevision"
+    | "isCompactionDue"
+    | "isCompactionHeld"
+    | "quotaBytes"
+  >;
+  readonly backend: Pick<
+    Backend,
+    "flush" | "pendingBytes" | "setApplied" | "sizeBytes" | "sizeInUseBytes"
+  >;
   readonly compactions: Pick<CompactionJobs, "wake" | "isUrgent">;
   readonly timers: Timers;
   readonly guarded: (action: () => void) => void;
@@ -32,9 +44,13 @@ export interface ReplayPacingOptions {
 
 export class ReplayPacing {
   readonly #options: ReplayPacingOptions;
-  /** The entries that were applied since the last wait. */
+  /** The entries that were applied since the member caught up, or waited for a whole compaction. */
   #bytes = 0;
   #count = 0;
+  /** Whether the previous entry was the last one of its backlog. */
+  #hasCaughtUp = false;
+  /** The store's compact revision when the member last had no backlog. */
+  #caughtUpCompactRevision = -1;
   #suspensions = 0;
   #isStopped = false;
 
@@ -45,15 +61,20 @@ export class ReplayPacing {
   /** Returns whether the next entry may be applied now. If not, calls `backlog.resume` later. */
   admit(entryBytes: number, backlog: ApplyBacklog): boolean {
     const { store, compactions } = this.#options;
-    if (!store.isCompactionDue || this.#isBlocked || this.#fits(backlog)) {
+    if (this.#hasCaughtUp) {
+      this.#caughtUpCompactRevision = store.compactRevision;
+      this.#bytes = this.#count = 0;
+    }
+    this.#hasCaughtUp = false;
+    if (!store.isCompactionDue || this.#isBlocked || this.#fits(entryBytes, backlog)) {
+      this.#hasCaughtUp = backlog.unappliedCount <= 1 && backlog.queuedBytes <= entryBytes;
       this.#bytes += RECORD_OVERHEAD_BYTES + entryBytes;
       this.#count++;
       return true;
     }
-    this.#bytes = this.#count = 0;
     compactions.isUrgent = true;
     compactions.wake();
-    this.#wait(COMMITS_UNTIL_REUSE, backlog);
+    this.#wait(COMMITS_UNTIL_REUSE, entryBytes, backlog);
     return false;
   }
 
@@ -73,30 +94,37 @@ export class ReplayPacing {
     return this.#suspensions > 0 || this.#options.store.isCompactionHeld;
   }
 
-  #fits({ queuedBytes, unappliedCount }: ApplyBacklog): boolean {
+  #fits(entryBytes: number, { queuedBytes, unappliedCount }: ApplyBacklog): boolean {
     const { store, backend } = this.#options;
     // A store that already exceeds its quota must not delay the requests that repair it.
-    if (this.#count === 0 || backend.sizeBytes >= store.quotaBytes) return true;
-    const backlogBytes = Math.max(queuedBytes, (unappliedCount * this.#bytes) / this.#count);
+    if (backend.sizeBytes >= store.quotaBytes) return true;
+    const meanBytes = this.#count === 0 ? 0 : this.#bytes / this.#count;
+    const backlogBytes = Math.max(queuedBytes, unappliedCount * meanBytes);
     // Compactions that follow each other closely share one wait.
-    const bytes = Math.min(this.#bytes, backlogBytes) / FREE_SPACE_SHARE + backend.pendingBytes;
-    const limitBytes = store.quotaBytes - PAGE_FACTOR * bytes;
+    const replayedBytes = Math.min(this.#bytes, backlogBytes) / FREE_SPACE_SHARE;
+    let neededBytes = entryBytes + PAGE_FACTOR * (replayedBytes + backend.pendingBytes);
+    if (store.compactRevision === this.#caughtUpCompactRevision) {
+      neededBytes = Math.min(neededBytes, backlogBytes + backend.pendingBytes);
+    }
+    const limitBytes = store.quotaBytes - neededBytes;
     // The size of the file is cheaper to read.
     return backend.sizeBytes < limitBytes || backend.sizeInUseBytes < limitBytes;
   }
 
-  #wait(commitsLeft: number, backlog: ApplyBacklog): void {
+  #wait(commitsLeft: number, entryBytes: number, backlog: ApplyBacklog): void {
     const { store, backend, compactions, timers, guarded } = this.#options;
     const poll = (): void => {
       if (this.#isStopped) return;
       if (this.#isBlocked || commitsLeft === 0) {
+        if (!store.isCompactionDue) this.#bytes = this.#count = 0;
         compactions.isUrgent = false;
         backlog.resume();
-      } else if (store.isCompactionDue) this.#wait(commitsLeft, backlog);
-      else {
+      } else if (store.isCompactionDue && !this.#fits(entryBytes, backlog)) {
+        this.#wait(commitsLeft, entryBytes, backlog);
+      } else {
         // The marker keeps the commit from being empty. A failed commit stops the member.
         backend.setApplied({ index: store.appliedIndex, term: store.appliedTerm, confState: null });
-        backend.flush(() => this.#wait(commitsLeft - 1, backlog));
+        backend.flush(() => this.#wait(commitsLeft - 1, entryBytes, backlog));
       }
     };
     if (!this.#isStopped) timers.after(POLL_MS, () => guarded(poll));

@@ -17,7 +17,7 @@ import type { PendingRequests } from "./pending-requests.ts";
 
 /** The committed entries that have not been applied. */
 export interface ApplyBacklog {
-  /** Includes the entries that the leader has not sent yet. */
+  /** Includes the entries that the leader has not sent yet. Not positive on the leader itself. */
   readonly unappliedCount: number;
   /** The size of the entries that are ready to be applied. */
   readonly queuedBytes: number;
