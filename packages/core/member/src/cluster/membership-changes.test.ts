@@ -14,6 +14,7 @@ function changes() {
   const loop = {
     hasStopped: false,
     changesCount: 0,
+    syncCommitIndex: (synced: () => void) => synced(),
     proposeConfChange: (change: raftpb.ConfChange, isWanted: () => boolean) => {
       proposed.push(change);
       wanted.push(isWanted);
@@ -28,7 +29,7 @@ function changes() {
     clientUrls: [],
     isLearner: false,
   };
-  const members = { list: [member] };
+  const members = { list: [member], isRemoved: () => false };
   const part = new MembershipChanges({
     localId: 1n,
     loop,
@@ -160,4 +161,19 @@ test("view() treats a member as healthy after it has been connected for five sec
   assert.equal(part.view().isActive(2n), true);
   assert.equal(part.view().isConnected(2n), true);
   assert.deepEqual(part.list()[0]?.peerURLs, ["http://a"]);
+});
+
+test("an applied change waits for the sync, which a new leader does not fail", () => {
+  const { part, loop, proposed, propose, applied, outcomes } = changes();
+  const syncs: (() => void)[] = [];
+  loop.syncCommitIndex = (synced) => void syncs.push(synced);
+  propose(2n);
+  propose(3n);
+  part.markOrphaned([]);
+  for (const { id } of proposed) applied(id);
+  part.failOrphaned();
+  assert.deepEqual(outcomes, []);
+  syncs[0]!();
+  part.failAll(new RequestError("Stopped"));
+  assert.deepEqual(outcomes, ["done", "Stopped"]);
 });

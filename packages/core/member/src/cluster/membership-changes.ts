@@ -1,6 +1,9 @@
 /**
  * Lists the members and proposes membership changes. A change has no server-side timeout: without a
  * quorum it waits until the caller cancels. docs/spec/api.md 6.
+ *
+ * A change is acknowledged only after the commit index that covers it is durable. Otherwise this
+ * member could restart with the previous voters, and wait for one that has been shut down since.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -29,9 +32,12 @@ const HEALTHY_AFTER_MS = 5000;
 
 export interface MembershipChangesOptions {
   readonly localId: bigint;
-  readonly members: Pick<Members, "list">;
+  readonly members: Pick<Members, "list" | "isRemoved">;
   readonly ids: RequestIds;
-  readonly loop: Pick<EffectLoop, "proposeConfChange" | "hasStopped" | "changesCount">;
+  readonly loop: Pick<
+    EffectLoop,
+    "proposeConfChange" | "syncCommitIndex" | "hasStopped" | "changesCount"
+  >;
   readonly links: Pick<PeerLinks, "isActive" | "isActiveSince">;
   readonly clock: Clock;
   readonly reads: Pick<Reading, "afterReadIndex">;
@@ -49,6 +55,8 @@ export class MembershipChanges implements Membership {
    * proposed again until it is applied.
    */
   readonly #due = new Map<bigint, () => void>();
+  /** The requests in `#waiting` that only wait for the sync of the commit index. */
+  readonly #syncing = new Set<bigint>();
   /** Changes that were passed to a leader that has been lost. */
   #orphanedIds: bigint[] = [];
 
@@ -102,11 +110,15 @@ export class MembershipChanges implements Membership {
     };
   }
 
+  #isUnapplied(id: bigint): boolean {
+    return this.#waiting.has(id) && !this.#syncing.has(id);
+  }
+
   #propose(change: raftpb.ConfChange): void {
     const { loop } = this.#options;
     const { changesCount } = loop;
     loop.proposeConfChange(change, () => {
-      if (!this.#waiting.has(change.id)) return false;
+      if (!this.#isUnapplied(change.id)) return false;
       if (loop.changesCount === changesCount || this.#due.has(change.id)) return true;
       const rejection = this.rejectionOf(change);
       if (rejection !== null) this.#settle(change.id, rejection);
@@ -163,7 +175,7 @@ export class MembershipChanges implements Membership {
     });
     const proposeWhenLeading = (): void => {
       reads.afterReadIndex((error) => {
-        if (!this.#waiting.has(id)) return;
+        if (!this.#isUnapplied(id)) return;
         if (error === null) this.#propose({ ...change, id });
         else if (error.code === "Stopped") this.#settle(id, error);
         else proposeWhenLeading();
@@ -178,14 +190,40 @@ export class MembershipChanges implements Membership {
 
   /** Call when a ConfChange entry has been applied, whichever member proposed it. */
   applied(outcome: ApplyOutcome): void {
-    this.#settle(outcome.requestId, outcome.error);
+    const { localId, members } = this.#options;
+    const { requestId, error } = outcome;
+    // A removed member is about to stop, possibly before a slow disk has synced.
+    if (error !== null || members.isRemoved(localId)) this.#settle(requestId, error);
+    else if (this.#waiting.has(requestId)) this.#settleWhenDurable(requestId);
     for (const proposeAgain of this.#due.values()) proposeAgain();
+  }
+
+  /**
+   * Calls `settled` once the changes that other members have acknowledged also survive a crash of
+   * this member. They have taken effect, so a failure is reported as an unknown outcome.
+   */
+  syncAcknowledged(settled: ChangeSettled): void {
+    const { ids, reads } = this.#options;
+    const id = ids.next();
+    this.#waiting.set(id, settled);
+    this.#syncing.add(id);
+    reads.afterReadIndex((error) => {
+      if (error === null) this.#settleWhenDurable(id);
+      else this.#settle(id, error.code === "Stopped" ? error : new RequestError("Timeout"));
+    });
+  }
+
+  #settleWhenDurable(id: bigint): void {
+    this.#due.delete(id);
+    this.#syncing.add(id);
+    this.#options.loop.syncCommitIndex(() => this.#settle(id, null));
   }
 
   #settle(id: bigint, error: RequestError | null): void {
     const settled = this.#waiting.get(id);
     this.#waiting.delete(id);
     this.#due.delete(id);
+    this.#syncing.delete(id);
     settled?.(error);
   }
 
@@ -198,7 +236,7 @@ export class MembershipChanges implements Membership {
   /** Like `PendingRequests.failOrphaned`. */
   failOrphaned(): void {
     for (const id of this.#orphanedIds.splice(0)) {
-      this.#settle(id, new RequestError("TimeoutDueToLeaderFail"));
+      if (!this.#syncing.has(id)) this.#settle(id, new RequestError("TimeoutDueToLeaderFail"));
     }
   }
 

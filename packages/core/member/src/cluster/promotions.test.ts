@@ -7,7 +7,7 @@ import { Counter, Labelled } from "@kvorum/telemetry";
 import type { Membership } from "../common/interfaces.ts";
 import { FakePeerRequests } from "../testing/fakes.ts";
 import type { ChangeSettled } from "./membership-changes.ts";
-import { Promotions } from "./promotions.ts";
+import { Promotions, type PromotionsOptions } from "./promotions.ts";
 
 const REQUEST_TIMEOUT_MS = 7000;
 
@@ -25,7 +25,7 @@ function promotions() {
   const progress = [1n, 2n].map((id) => ({ id, match: 10 }));
   const part = new Promotions({
     localId: 1n,
-    membership: membership as Membership,
+    membership: membership as PromotionsOptions["membership"],
     node: { status: () => ({ progress }) } as unknown as RawNode,
     requests: new FakePeerRequests(),
     way: {

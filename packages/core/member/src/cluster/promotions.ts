@@ -11,13 +11,14 @@ import { checkPromoteMember, encodeConfChangeContext } from "@kvorum/store";
 import type { Membership } from "../common/interfaces.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import { LeaderForwarding, type LeaderForwardingPorts } from "../leadership/leader-forwarding.ts";
+import type { MembershipChanges } from "./membership-changes.ts";
 
 /** Fraction of the leader's log that a learner must have before it can be promoted. */
 const READY_SHARE = 0.9;
 
 export interface PromotionsOptions {
   readonly localId: bigint;
-  readonly membership: Membership;
+  readonly membership: Membership & Pick<MembershipChanges, "syncAcknowledged">;
   readonly node: RawNode;
   readonly requests: Pick<PeerRequests, "promote">;
   readonly way: LeaderForwardingPorts;
@@ -34,14 +35,23 @@ export class Promotions {
   }
 
   /** Rejects with a RequestError. */
-  promote(id: bigint, credentials: () => Promise<string>): Promise<readonly etcdserverpb.Member[]> {
-    const { requests } = this.#options;
-    return this.#forwarding.forward({
-      here: () => this.#judge(id),
-      there: async (urls, limits) =>
-        await requests.promote(urls, id, { ...limits, token: await credentials() }),
+  async promote(
+    id: bigint,
+    credentials: () => Promise<string>,
+  ): Promise<readonly etcdserverpb.Member[]> {
+    const { membership, requests } = this.#options;
+    const { members, isForwarded } = await this.#forwarding.forward({
+      here: async () => ({ members: await this.#judge(id), isForwarded: false }),
+      there: async (urls, limits) => ({
+        members: await requests.promote(urls, id, { ...limits, token: await credentials() }),
+        isForwarded: true,
+      }),
       isWanted: () => true,
     });
+    if (!isForwarded) return members;
+    const error = await new Promise((resolve) => membership.syncAcknowledged(resolve));
+    if (error !== null) throw error;
+    return members;
   }
 
   stop(): void {

@@ -130,8 +130,9 @@ export interface Membership {
   /** The cluster state that strict reconfiguration checks use. */
   view(): ReconfigurationView;
   /**
-   * Proposes a change and calls `settled` once with the result when it is applied. There is no
-   * timeout. Returns a function that cancels the wait.
+   * Proposes a change and calls `settled` once with the result. A change succeeds when it is
+   * applied and survives a crash of this member. There is no timeout. Returns a function that cancels
+   * the wait.
    */
   propose(
     change: Pick<raftpb.ConfChange, "type" | "nodeId" | "context">,

@@ -196,7 +196,7 @@ export class EffectLoop {
       this.#isSyncing ||
       // Paused entries are left to the next startup.
       (!this.#applying.isPaused && (this.#heldAppends !== null || !this.#applying.isEmpty)) ||
-      this.#awaitingSync.length > 0 ||
+      this.#awaitingSync.length + this.#afterSync.length > 0 ||
       // Ignore proposals that are waiting for a leader, because a leader may never be elected.
       this.#queue.isReady
     );
@@ -246,6 +246,17 @@ export class EffectLoop {
    */
   proposeConfChange(change: raftpb.ConfChange, isWanted: () => boolean): void {
     this.#queue.addChange(change, isWanted);
+    this.schedule();
+  }
+
+  /**
+   * Calls `synced` once the commit index is durable, so that a restart applies the same entries
+   * without contacting a quorum. It is not called if the loop stops first.
+   */
+  syncCommitIndex(synced: () => void): void {
+    if (this.#hasStopped) return;
+    this.#wal.saveCommitIndex();
+    this.#afterSync.push(synced);
     this.schedule();
   }
 

@@ -5,7 +5,7 @@
  * append() encodes into a buffer and does no I/O. sync() and syncAsync() persist everything
  * appended with one write and one data sync. Nothing may be acknowledged until one of them
  * succeeds. A hard state that only advances the commit index needs no sync: it is deferred until
- * the next batch, segment cut or close.
+ * the next batch, segment cut, saveCommitIndex() or close.
  *
  * Any write or sync error is fatal to the log, because the state on disk is unknown and retrying a
  * sync proves nothing. Every later call throws `closed` with that error as its cause. The member
@@ -331,6 +331,13 @@ export class Wal {
       this.#isStateHeldBack = false;
       writer.state(this.#state!);
     }
+  }
+
+  /** Encodes a deferred commit index, so that the next sync makes it durable. */
+  saveCommitIndex(): void {
+    this.#assertUsable();
+    if (this.#isStateHeldBack) this.#needsSync = true;
+    this.#writeHeldBackState();
   }
 
   /**

@@ -532,6 +532,11 @@ export const plantedBugs: readonly PlantedBug[] = [
       ),
   },
   {
+    name: "membership change acknowledged before its commit index is durable",
+    shape: shaped({ kinds: ["membership"], count: 8 }),
+    plant: () => patch(Wal.prototype, "saveCommitIndex", () => () => {}),
+  },
+  {
     name: "token of somebody else",
     firstSeed: 3,
     shape: shaped({ kinds: ["auth"], count: 12, profile: "plain" }, withAuth),

@@ -5,6 +5,7 @@
 
 import type { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
+import type { MembershipChange } from "../checks/acknowledged-changes.ts";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
 import type { Credentials } from "../cluster/credentials.ts";
 import type { Host } from "../environment/network.ts";
@@ -36,6 +37,8 @@ export class Administrator {
   mayRemove: () => boolean = () => true;
   /** The operator's credentials, or null if it does not authenticate. */
   credentials: Credentials | null = null;
+  /** Called when a member's successful response to a membership change arrives. */
+  acknowledged: (by: SimulatedMember, change: MembershipChange) => void = () => {};
   /** Breaks the clients' watch streams. */
   moveWatches: () => void = () => {};
 
@@ -246,7 +249,11 @@ export class Administrator {
         ...(credentials === null ? {} : { metadata: credentials.metadata }),
       },
       {
-        responded: (message) => end(message, null),
+        responded: (message) => {
+          const change = changeOf(name, request, message);
+          if (change !== null) this.acknowledged(member, change);
+          end(message, null);
+        },
         failed: ({ message }) => end(null, message),
         lost: (reason) => end(null, reason),
       },
@@ -255,5 +262,22 @@ export class Administrator {
 
   #note(line: string): void {
     this.#trace.note(this.#scheduler.nowMs, line);
+  }
+}
+
+function changeOf(
+  method: string,
+  request: Uint8Array,
+  response: Uint8Array,
+): MembershipChange | null {
+  switch (method) {
+    case "MemberAdd":
+      return { kind: "added", id: etcdserverpb.decodeMemberAddResponse(response).member!.ID };
+    case "MemberPromote":
+      return { kind: "promoted", id: etcdserverpb.decodeMemberPromoteRequest(request).ID };
+    case "MemberRemove":
+      return { kind: "removed", id: etcdserverpb.decodeMemberRemoveRequest(request).ID };
+    default:
+      return null;
   }
 }

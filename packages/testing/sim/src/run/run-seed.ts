@@ -7,6 +7,7 @@
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { checkHistory, HistoryRecorder, violationsText, WorkloadClient } from "@kvorum/testkit";
+import { AcknowledgedChanges, type MembershipChange } from "../checks/acknowledged-changes.ts";
 import { AppliedLog } from "../checks/applied-log.ts";
 import { AuthStates } from "../checks/auth-states.ts";
 import { checkClientPermissions } from "../checks/client-permissions.ts";
@@ -105,6 +106,7 @@ class Run {
   readonly #leaseDeadlines: LeaseDeadlines;
   readonly #leaseHolder: LeaseHolder;
   readonly #applied: AppliedLog;
+  readonly #changes = new AcknowledgedChanges((text) => this.#violate(text));
   readonly #violations: string[] = [];
   /** Members that clients may use. Null means all members, as in the fault phase. */
   #usable: ReadonlySet<SimulatedMember> | null = null;
@@ -164,6 +166,12 @@ class Run {
     });
     this.#administrator.moveWatches = () => {
       for (const client of this.#clients) client.watches.move();
+    };
+    const crashes = new SeededRandom(plan.seed + 0xacc);
+    this.#administrator.acknowledged = (member, change) => {
+      this.#changes.acknowledged(member, change);
+      if (scheduler.nowMs < plan.durationMs && crashes.chance(1, 2))
+        this.#crashAfter(member, change, crashes);
     };
     this.#replacements = new Replacements({
       cluster: this.#cluster,
@@ -550,6 +558,7 @@ class Run {
     } catch (error) {
       this.#violate(String(error));
     }
+    this.#changes.opened(member);
     this.#applied.follow(member.name, store);
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
@@ -561,6 +570,14 @@ class Run {
       this.#violate(`P9: ${member.name} reopened another store than it had closed`);
     }
     this.#onReopened(member);
+  }
+
+  /** Crashes a member that has just acknowledged a change. A removed member is never started again. */
+  #crashAfter(member: SimulatedMember, { kind, id }: MembershipChange, random: SeededRandom): void {
+    const cluster = this.#cluster;
+    cluster.crash(member, random.pick(["power", "exit"] as const), "after a membership change");
+    const removed = cluster.members.find((one) => kind === "removed" && one.id === id);
+    if (removed !== undefined && removed !== member) cluster.retire(removed);
   }
 
   /** Restarts members that are down, as a process supervisor would. */
