@@ -259,6 +259,11 @@ export class Member {
     return this.#parts.releases.allClaimLockKeys;
   }
 
+  /** See `PeerReleases.votersClaimLockKeys`. */
+  get votersClaimLockKeys(): boolean {
+    return this.#parts.releases.votersClaimLockKeys;
+  }
+
   get readIndexCounters(): Readonly<ReadIndexCounters> {
     return this.#parts.readIndexes.counters;
   }

@@ -92,14 +92,19 @@ export class PeerReleases {
     return version === PLACEHOLDER_VERSION ? this.mayHaveGo : version !== CLUSTER_VERSION;
   }
 
-  /** Whether every peer that can serve clients is known to claim the key of a retried Lock call. */
+  /** Whether every peer that has ever started is known to claim the key of a retried Lock call. */
   get allClaimLockKeys(): boolean {
-    const { localId, members } = this.#options;
-    return members.list.every((member) => {
-      if (member.id === localId || !hasStarted(member)) return true;
-      this.connected(member.id);
-      return this.#claiming.has(member.id);
-    });
+    return this.#options.members.list.every((member) => this.#claimsLockKeys(member));
+  }
+
+  /**
+   * Like `allClaimLockKeys`, but exempts learners, which reject Lock calls. The caller must confirm
+   * the membership, because a learner may have been promoted.
+   */
+  get votersClaimLockKeys(): boolean {
+    return this.#options.members.list.every(
+      (member) => member.isLearner || this.#claimsLockKeys(member),
+    );
   }
 
   /** A peer that is known or presumed to have no v2 store, or null if there is none. */
@@ -109,6 +114,12 @@ export class PeerReleases {
       return release !== null && !hasV2Store(release);
     });
     return peer?.id ?? null;
+  }
+
+  #claimsLockKeys(member: Member): boolean {
+    if (member.id === this.#options.localId || !hasStarted(member)) return true;
+    this.connected(member.id);
+    return this.#claiming.has(member.id);
   }
 
   #lastKnown(id: bigint): PeerRelease | null {

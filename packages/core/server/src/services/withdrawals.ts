@@ -4,11 +4,14 @@
  * If every member claims the key of a retried call, a withdrawal is harmless at any time, and is
  * retried until it is applied. Otherwise a late one could release the lock that a retry has acquired.
  * It is then proposed only promptly, and only after a quorum has confirmed the leader.
+ *
+ * Learners reject such calls, so their release does not matter. An exemption for a learner is valid
+ * only promptly after a read index, which shows that the learner has not been promoted.
  */
 
 import { backoff, type Clock, type Timers } from "@kvorum/base";
 import type { Member, Waiter } from "@kvorum/member";
-import { type Init, etcdserverpb as pb } from "@kvorum/proto";
+import { type Init, etcdserverpb as pb, type RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 
 /** Within this share of the election timeout, a withdrawal is prompt. */
@@ -52,13 +55,20 @@ export class Withdrawals {
     // A member that was frozen notices the cancellation late.
     const untilMs =
       replica.leadership.leaderSilenceMs < promptMs ? canceledMs + promptMs : -Infinity;
-    const isSafe = (): boolean => replica.peersClaimLockKeys || this.#clock.monotonicMs() < untilMs;
-    for (let retries = 0; isSafe(); retries++) {
-      if (!replica.peersClaimLockKeys) {
-        const error = await new Promise((resolve) => replica.reads.afterReadIndex(resolve));
-        if (error !== null || !isSafe()) return;
-      }
-      if (!(await this.#attempt(request, isSafe)).needsRetry) return;
+    const isBefore = (timeMs: number): boolean => this.#clock.monotonicMs() < timeMs;
+    for (let retries = 0; replica.votersClaimLockKeys || isBefore(untilMs); retries++) {
+      const confirmedUntilMs = this.#clock.monotonicMs() + promptMs;
+      const isSafe = (): boolean =>
+        replica.peersClaimLockKeys ||
+        isBefore(untilMs) ||
+        (replica.votersClaimLockKeys && isBefore(confirmedUntilMs));
+      const error = replica.peersClaimLockKeys
+        ? null
+        : await new Promise<RequestError | null>((resolve) =>
+            replica.reads.afterReadIndex(resolve),
+          );
+      if (error?.code === "Stopped") return;
+      if (error === null && isSafe() && !(await this.#attempt(request, isSafe)).needsRetry) return;
       const delayMs = backoff(retries, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
       await new Promise<void>((resolve) => void this.#timers.after(delayMs, resolve));
     }

@@ -258,7 +258,8 @@ for (const [caller, metadata, error] of [
 for (const isLate of [false, true]) {
   test(`next to an earlier release, a ${isLate ? "late" : "prompt"} withdrawal is ${isLate ? "dropped" : "applied"}`, async () => {
     const { cluster, network, leader, victim, run } = await setUpLock();
-    Object.defineProperty(victim.life!.member!.replica, "peersClaimLockKeys", { value: false });
+    for (const name of ["peersClaimLockKeys", "votersClaimLockKeys"])
+      Object.defineProperty(victim.life!.member!.replica, name, { value: false });
     const receiver = { responded() {}, failed() {}, lost() {} };
     const cancel = cluster
       .connect(victim)!
