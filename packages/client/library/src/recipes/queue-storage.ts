@@ -21,11 +21,11 @@ import { keyText } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import { DEFAULT_CALL_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
-import { CleanupRunner } from "../retry-cleanup.ts";
 import type { Store } from "../store.ts";
 import type { Condition, Operation } from "../transaction.ts";
 import { CompactedError, needsReload, WatchRefusedError } from "../watch.ts";
 import { type Fence, FencedWriter } from "./queue-fence.ts";
+import { Settlement } from "./queue-settlement.ts";
 import { withinTime } from "./within-time.ts";
 
 export interface AttemptRecord {
@@ -195,13 +195,17 @@ export class QueueStorage {
     );
     if (found === null) return null;
     const candidate = candidates.find(({ id }) => found.item.key === `items/${id}`)!;
+    const { id } = candidate;
+    const token = found.claim.revision;
+    const release = (options: CallOptions) =>
+      this.#run(this.held({ id, token }), [{ delete: `claims/${id}` }], options);
     return {
-      id: candidate.id,
+      id,
       record: nextAttempt(candidate),
       entry: values.recode(found.item),
-      token: found.claim.revision,
+      token,
       mayBeAcked: false,
-      cleanup: new CleanupRunner(lease.signal, this.#keys.ports.timers, { isCancelable: true }),
+      settlement: new Settlement(lease, this.#keys.ports.timers, release),
     };
   }
 
@@ -224,7 +228,7 @@ export class QueueStorage {
    * Returns the transaction conditions that pass while the claim is held. They fail once a retry is
    * scheduled, because that overwrites the claim's key.
    */
-  held({ id, token }: Claim<unknown>): readonly Condition<Uint8Array>[] {
+  held({ id, token }: Pick<Claim<unknown>, "id" | "token">): readonly Condition<Uint8Array>[] {
     return [{ key: `claims/${id}`, revision: token }];
   }
 
@@ -359,6 +363,5 @@ export interface Claim<Value> {
   readonly token: number;
   /** An ack was sent, but its outcome is unknown. */
   mayBeAcked: boolean;
-  /** Retries a failed ack or nack, because the claim does not expire while the worker runs. */
-  readonly cleanup: CleanupRunner;
+  readonly settlement: Settlement;
 }

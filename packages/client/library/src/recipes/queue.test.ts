@@ -4,7 +4,7 @@ import { settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
 import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
-import { Queue } from "./queue.ts";
+import { Queue, type QueueItem } from "./queue.ts";
 
 const unavailable = (): never => {
   throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
@@ -114,4 +114,76 @@ test("Queue: finish() returns false if another worker finished the item", async 
     await next.end;
     break;
   }
+});
+
+/** A worker with a TTL of 5 s that holds the items "a" and "b". */
+async function holdTwo() {
+  const etcd = new SmallEtcd();
+  const queue = new Queue(etcd.connect().store, "q");
+  for (const value of ["a", "b"]) await queue.push(value);
+  const items = queue.take({ ttlSeconds: 5 });
+  const next = async () => (await items.next()).value!;
+  const claimsCount = () => etcd.keys.filter((key) => key.includes("claims/")).length;
+  return { etcd, queue, items, next, claimsCount, a: await next(), b: await next() };
+}
+
+/** Makes a call with an aborted signal. SmallEtcd ignores signals, so the failure is injected. */
+async function abort(
+  etcd: SmallEtcd,
+  item: QueueItem<string>,
+  method: "ack" | "nack",
+): Promise<void> {
+  etcd.onCall = () => {
+    throw new CallFailure({ status: 1, message: "canceled", isSent: false });
+  };
+  await assert.rejects(item[method]({ signal: AbortSignal.abort() }), {
+    outcome: "did not happen",
+  });
+  etcd.onCall = () => {};
+}
+
+for (const method of ["ack", "nack"] as const) {
+  test(`Queue: one TTL after an aborted ${method}(), only that claim is released`, async () => {
+    const { etcd, items, next, claimsCount, a, b } = await holdTwo();
+    await abort(etcd, a, method);
+    await etcd.time.advanceSettled(4_900);
+    assert.deepEqual([claimsCount(), a.signal.aborted], [2, false]);
+    await etcd.time.advanceSettled(200);
+    assert.deepEqual([claimsCount(), a.signal.aborted, b.signal.aborted], [1, true, false]);
+    const again = await next();
+    assert.deepEqual([again.value, again.attempts, again.signal.aborted], ["a", 2, false]);
+    assert.deepEqual([await a.ack(), await again.ack(), await b.ack()], [false, true, true]);
+    await items.return();
+  });
+}
+
+test("Queue: an aborted call has no effect on an item that is settled before or after it", async () => {
+  const { etcd, items, claimsCount, a, b } = await holdTwo();
+  await abort(etcd, a, "ack");
+  await etcd.time.advanceSettled(4_000);
+  assert.deepEqual([await a.nack({ delaySeconds: 60 }), await b.ack()], ["retry", true]);
+  await abort(etcd, b, "nack");
+  await etcd.time.advanceSettled(20_000);
+  assert.deepEqual([claimsCount(), a.signal.aborted, b.signal.aborted], [1, false, false]);
+  await items.return();
+});
+
+test("Queue: the release after an aborted call is retried, and spares a later claim", async () => {
+  const { etcd, items, next, claimsCount, a } = await holdTwo();
+  await abort(etcd, a, "nack");
+  etcd.onResponse = (method) => (method === "Txn" ? timeOut() : undefined);
+  await etcd.time.advanceSettled(5_100);
+  etcd.onResponse = () => {};
+  const again = await next();
+  await etcd.time.advanceSettled(20_000);
+  assert.deepEqual([again.value, claimsCount(), await again.ack()], ["a", 2, true]);
+  await items.return();
+});
+
+test("Queue: the listeners of an item's signal are notified when the worker's lease ends", async () => {
+  const { items, a } = await holdTwo();
+  let isNotified = false;
+  a.signal.addEventListener("abort", () => (isNotified = true));
+  await items.return();
+  assert.ok(isNotified);
 });

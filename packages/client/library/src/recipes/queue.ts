@@ -149,7 +149,8 @@ export class Queue<Value = string> {
    * the items that the worker held are redelivered to other workers, and each such item's `signal`
    * is aborted.
    *
-   * @param options.ttlSeconds - how long items stay claimed after this process crashes. Default 15.
+   * @param options.ttlSeconds - how long items stay claimed after this process crashes, or after an
+   * aborted `ack()` or `nack()`. Default 15.
    */
   async *take(
     options: { readonly signal?: AbortSignal; readonly ttlSeconds?: number } = {},
@@ -337,7 +338,7 @@ export class Queue<Value = string> {
       const claim = await this.#storage.claim(offer, lease, this.#keys, call);
       if (claim === null) contention.lost(clock.monotonicMs() - startMs);
       else contention.won(claim.id === offer.candidates[0]!.id);
-      return claim && new QueueItem(claim, lease, this.#storage, this.#policy);
+      return claim && new QueueItem(claim, this.#storage, this.#policy);
     } catch (error) {
       const isTooLarge = error instanceof ClientError && error.code === "TooManyOps";
       if (isTooLarge && contention.shrink()) return null;
@@ -408,22 +409,20 @@ export class Job<Value> {
 /** An item that `Queue.take()` has claimed for this worker. Call `ack()` or `nack()` when the work is over. */
 export class QueueItem<Value> extends Job<Value> {
   readonly #claim: Claim<Value>;
-  readonly #lease: Lease;
   readonly #storage: QueueStorage;
   readonly #policy: RetryPolicy;
 
   /** @internal */
-  constructor(claim: Claim<Value>, lease: Lease, storage: QueueStorage, policy: RetryPolicy) {
+  constructor(claim: Claim<Value>, storage: QueueStorage, policy: RetryPolicy) {
     super(claim.id, claim.entry, claim.record);
     this.#claim = claim;
-    this.#lease = lease;
     this.#storage = storage;
     this.#policy = policy;
   }
 
   /** Aborted when this worker loses its claim, after which another worker may receive the item. */
   get signal(): AbortSignal {
-    return this.#lease.signal;
+    return this.#claim.settlement.signal;
   }
 
   /**
@@ -433,7 +432,9 @@ export class QueueItem<Value> extends Job<Value> {
   async ack(options: CallOptions = {}): Promise<boolean> {
     checkOptions("ack()", options, callSchema);
     const claim = this.#claim;
-    return await claim.cleanup.run(callOptions(options), (call) => this.#storage.ack(claim, call));
+    return await claim.settlement.run(callOptions(options), (call) =>
+      this.#storage.ack(claim, call),
+    );
   }
 
   /**
@@ -449,7 +450,7 @@ export class QueueItem<Value> extends Job<Value> {
       error == null ? {} : { error: String(error).slice(0, MAX_STORED_ERROR_LENGTH) };
     const record = { ...this.#claim.record, ...reported };
     const failed = { id: this.id, record, guard: this.#storage.held(this.#claim) };
-    return await this.#claim.cleanup.run(callOptions(options), async (call) => {
+    return await this.#claim.settlement.run(callOptions(options), async (call) => {
       if (options.retry === false || this.#policy.isExhausted(record)) {
         return (await this.#storage.deadLetter(failed, call)) ? "dead" : "lost";
       }
@@ -472,7 +473,7 @@ export class QueueItem<Value> extends Job<Value> {
     checkOptions("giveBack()", options, callSchema);
     const claim = this.#claim;
     const returned = { ...claim, guard: this.#storage.held(claim) };
-    await claim.cleanup.run(callOptions(options), (call) =>
+    await claim.settlement.run(callOptions(options), (call) =>
       this.#storage.scheduleRetry(returned, 0, call),
     );
   }
