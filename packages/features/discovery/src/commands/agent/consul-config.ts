@@ -46,10 +46,15 @@ export function withConsulServices(
     (line) =>
       log(`${path}: ${line}`);
   const services = new Map<string, ServiceRegistration<FileCheck> & { readonly path: string }>();
+  const skippedIds = new Set<string>();
   for (const { path, services: bodies } of files) {
     const warn = warnAbout(path);
     for (const body of bodies) {
       const service = inFile(path, () => readService(body, node.address, warn));
+      if (service.host === "") {
+        skippedIds.add(service.id);
+        continue;
+      }
       const other = services.get(service.id);
       if (other !== undefined) warn(`the service ${service.id} replaces the one in ${other.path}`);
       // As in Consul, the checks of the replaced service still apply.
@@ -72,7 +77,8 @@ export function withConsulServices(
           const { id } = check.input;
           if (hostChecks.delete(id)) warn(replacedCheck(id));
           hostChecks.set(id, hostCheckOf(check, node, [...node.checks, ...hostChecks.values()]));
-        } else throw invalid(`the check ${check.input.id} names the unknown service ${serviceId}`);
+        } else if (!skippedIds.has(serviceId))
+          throw invalid(`the check ${check.input.id} names the unknown service ${serviceId}`);
       });
     }
   }
@@ -89,7 +95,10 @@ export function withConsulServices(
   };
 }
 
-/** Unlike the API, a file may register the unspecified address. */
+/**
+ * Unlike in the API, an address may have a port, or be the unspecified address. Consul accepts any
+ * string, so an unusable address is not an error; the result's `host` is then empty.
+ */
 function readService(
   body: unknown,
   nodeAddress: string,
@@ -98,11 +107,23 @@ function readService(
   const parse = (fields: unknown) =>
     parseService(fields, nodeAddress, (...args) => readCheck(...args, warn));
   const address = isObject(body) ? body["address"] : "";
-  if (address !== "0.0.0.0" && address !== "::" && address !== "[::]") return parse(body);
+  if (typeof address !== "string" || address === "") return parse(body);
   const service = parse({ ...(body as object), address: "" });
-  warn(`other hosts cannot reach the service ${service.id} at ${address}`);
-  const { host } = parseAddress(address)!;
-  const { port } = parseAddress(service.definition.address)!;
+  const parsed = parseAddress(address);
+  if (parsed === null) {
+    warn(
+      `skipping the service ${service.id}, because its address ${JSON.stringify(address)} is not a host name or an IP address with an optional port`,
+    );
+    return { ...service, host: "" };
+  }
+  const { host } = parsed;
+  if (host === "0.0.0.0" || host === "::")
+    warn(`other hosts cannot reach the service ${service.id} at ${address}`);
+  const port = parseAddress(service.definition.address)!.port || parsed.port;
+  if (parsed.port !== 0 && parsed.port !== port)
+    warn(
+      `the service ${service.id} uses its port ${port}, and not the one in its address ${address}`,
+    );
   return {
     ...service,
     host,

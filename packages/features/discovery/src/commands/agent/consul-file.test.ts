@@ -100,3 +100,36 @@ test("a file gets Consul's weights and check IDs, with a warning only if the IDs
   assert.match(parseConsulFile("a.hcl", file("")).warnings.join(), /"checks" before "check"/);
   assert.deepEqual(parseConsulFile("a.hcl", file('id = "b"')).warnings, []);
 });
+
+test("an address may have a port, which applies unless the service has its own", () => {
+  for (const [fields, expected, warningsCount] of [
+    ['address = "10.0.0.8:5432" port = 5432', "10.0.0.8:5432", 0],
+    ['address = "db.internal:5432"', "db.internal:5432", 0],
+    ['address = "[fd00::1]:5432"', "[fd00::1]:5432", 0],
+    ['address = "fd00::1" port = 80', "[fd00::1]:80", 0],
+    ['address = "10.0.0.8:5432" port = 6432', "10.0.0.8:6432", 1],
+    ['address = "0.0.0.0:5432"', "0.0.0.0:5432", 1],
+  ] as const) {
+    const warnings: string[] = [];
+    const [service] = load("a.hcl", `service { name = "db" ${fields} }`, warnings).services;
+    assert.deepEqual([service!.definition.address, warnings.length], [expected, warningsCount]);
+  }
+});
+
+test("a service without a usable host is skipped with its checks, and the others are loaded", () => {
+  for (const address of ["unix:///run/db.sock", "http://db/", ":5432", "db:99999", "two words"]) {
+    const warnings: string[] = [];
+    const { services, checks } = load(
+      "a.hcl",
+      `services { name = "db" address = "${address}" }
+      services { name = "web" port = 80 }
+      check { id = "c" service_id = "db" tcp = "localhost:1" interval = "5s" }`,
+      warnings,
+    );
+    assert.deepEqual(
+      [services.map(({ service }) => service), checks, warnings.length],
+      [["web"], [], 1],
+    );
+    assert.match(warnings[0]!, /^a.hcl: skipping the service db, because its address "/);
+  }
+});
