@@ -49,5 +49,13 @@ export function memoryLimits(heapBytes = 4 * 2 ** 30) {
   };
 }
 
+/**
+ * Retained copies have limits of their own. They equal those of `memoryLimits`, except for this share
+ * of the total: an instance has a listing as well as a definition, but only one copy.
+ */
+export const RETAINED_TOTAL_SHARE = 2 / 3;
+/** Above this share of a limit on retained copies, the members remove the oldest failed hosts. */
+export const RETAINED_EVICTION_SHARE = 7 / 8;
+
 /** The minimum time between two loads of a view that has skipped keys. */
 export const RELOAD_INTERVAL_MS = 30_000;

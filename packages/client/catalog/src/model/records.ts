@@ -50,6 +50,8 @@ export interface NodeRecord {
   readonly isRetained?: boolean;
   /** The agent's lease has expired. The view derives such a record from a `RetainedNode`. */
   readonly hasFailed?: boolean;
+  /** The agent has stopped cleanly. The members delete this record with the retained copies. */
+  readonly hasLeft?: boolean;
   /** The node was registered through Consul's `catalog/register`, with these optional fields. */
   readonly external?: { readonly id: string; readonly addresses: Readonly<Record<string, string>> };
 }
@@ -115,6 +117,7 @@ export function decodeNode(text: string): NodeRecord {
     ...unlessZero({
       isAgentless: fields.flag("isAgentless"),
       isRetained: fields.flag("isRetained"),
+      hasLeft: fields.flag("hasLeft"),
     }),
     ...(external instanceof Fields
       ? { external: { id: external.text("id", ""), addresses: external.textMap("addresses") } }

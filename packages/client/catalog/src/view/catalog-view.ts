@@ -48,6 +48,7 @@ import {
   withoutAgent,
 } from "./instance.ts";
 import { estimateBytes, KeyBudget, type MemoryLimits, ownerOf } from "./key-budget.ts";
+import { type FailedHost, isRetainedCopy, RetainedBudget } from "./retained-budget.ts";
 import { type Services, ServiceTable } from "./service-table.ts";
 
 export interface KeyUpdate {
@@ -114,6 +115,7 @@ export class CatalogView {
   readonly #liveImports = new Map<string, true>();
   readonly #unreadable = new Map<string, string>();
   readonly #budget: KeyBudget;
+  readonly #retainedBudget: RetainedBudget;
   readonly #listeners = new Set<(change: CatalogChange) => void>();
   #loadedRevision = 0;
   #nodesRevision = 1;
@@ -123,16 +125,17 @@ export class CatalogView {
   constructor(layout: CatalogLayout, limits: MemoryLimits = memoryLimits()) {
     this.layout = layout;
     this.#budget = new KeyBudget(limits);
+    this.#retainedBudget = new RetainedBudget(limits);
   }
 
   /** True if the view omits keys because of its memory limits. */
   get isIncomplete(): boolean {
-    return this.#budget.isIncomplete;
+    return this.#budget.isIncomplete || this.#retainedBudget.isIncomplete;
   }
 
   /** True if keys that the view omits may fit now. Only a new load can add them. */
   get needsReload(): boolean {
-    return this.#budget.needsReload;
+    return this.#budget.needsReload || this.#retainedBudget.needsReload;
   }
 
   /**
@@ -220,6 +223,18 @@ export class CatalogView {
     return this.#retainedNodes.get(name) ?? null;
   }
 
+  /** Returns the failed hosts that must be removed to make space for new hosts, oldest first. */
+  failedHostsToEvict(): string[] {
+    return this.#retainedBudget.selectEvictions(this.#failedHosts());
+  }
+
+  *#failedHosts(): Generator<FailedHost> {
+    const failed = [...this.#retainedNodes]
+      .filter(([name, { failedAtMs }]) => failedAtMs > 0 && !this.#agents.has(name))
+      .sort(([a, first], [b, second]) => first.failedAtMs - second.failedAtMs || (a < b ? -1 : 1));
+    for (const [name] of failed) yield { name, instances: this.#instancesByNode.get(name) ?? [] };
+  }
+
   nodeFacts(name: string): NodeFacts {
     const record = this.#agents.get(name) ?? failedRecord(this.retainedNode(name));
     const nodeDrain = this.#nodeDrains.get(name) ?? null;
@@ -257,7 +272,7 @@ export class CatalogView {
    * Returns 0 if the key does not exist or the view omits it.
    */
   revisionOfKey(key: string): number {
-    return this.#budget.revisionOf(key) ?? 0;
+    return this.#budget.revisionOf(key) ?? this.#retainedBudget.revisionOf(key) ?? 0;
   }
 
   /**
@@ -291,11 +306,13 @@ export class CatalogView {
   /** Starts a read of all keys, which also reconsiders the keys that the view omits. */
   startLoad(): void {
     this.#budget.startLoad();
+    this.#retainedBudget.startLoad();
   }
 
   /** Completes a read of all keys at `revision`. Keys that are not in `found` are deleted. */
   finishLoad(found: ReadonlySet<string>, revision: number): void {
-    const missing = this.#budget.keys().filter((key) => !found.has(key));
+    const held = [...this.#budget.keys(), ...this.#retainedBudget.keys()];
+    const missing = held.filter((key) => !found.has(key));
     this.apply(
       missing.map((key) => ({ key, entry: null })),
       revision,
@@ -342,23 +359,28 @@ export class CatalogView {
     return table;
   }
 
+  #budgetOf(key: ParsedKey): KeyBudget {
+    return isRetainedCopy(key) ? this.#retainedBudget : this.#budget;
+  }
+
   #update({ key, entry }: KeyUpdate, batch: Batch): void {
     const parsed = parseKey(this.layout, key);
     if (parsed === null) return;
     const owner = ownerOf(parsed);
-    if (entry === null) this.#budget.noteDeletion(owner);
-    if (this.#budget.revisionOf(key) === entry?.revision) return;
+    const budget = this.#budgetOf(parsed);
+    if (entry === null) budget.noteDeletion(owner);
+    if (budget.revisionOf(key) === entry?.revision) return;
     const removed =
       entry === null
         ? [key]
-        : this.#budget.admit(key, owner, estimateBytes(key, entry.valueBytes), entry.revision);
+        : budget.admit(key, owner, estimateBytes(key, entry.valueBytes), entry.revision);
     if (removed === null) this.#put(key, parsed, entry!, batch);
     else for (const one of removed) this.#remove(one, batch);
   }
 
   #remove(key: string, batch: Batch): void {
     const parsed = parseKey(this.layout, key)!;
-    this.#budget.release(key, ownerOf(parsed));
+    this.#budgetOf(parsed).release(key, ownerOf(parsed));
     this.#unreadable.delete(key);
     this.#store(parsed, null, batch);
   }

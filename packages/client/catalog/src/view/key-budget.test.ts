@@ -116,3 +116,65 @@ test("the revision of an imported service keeps increasing after its data center
   });
   assert.deepEqual(revisions, [3, 4, 5]);
 });
+
+/** Returns the keys of a host that runs from Consul's files, and their retained copies. */
+function hostKeys(name: string, { service = "web", failedAtMs = 0 } = {}) {
+  const node = { address: "10.0.0.7", metadata: { zone: "eu-west-1a" } };
+  const input = { address: "10.0.0.7:80", node: name, tags: ["v1"], extra: { consul: true } };
+  const definition = parseDefinition(input, true);
+  const prefix = `${ROOT}services/${service}/${name}/`;
+  return {
+    originals: [
+      [`${ROOT}nodes/${name}`, JSON.stringify({ ...node, isRetained: true })],
+      [`${prefix}definition`, JSON.stringify(definition)],
+      [`services/${service}/${name}`, encodeListing(listingOf(definition))],
+    ],
+    copies: [
+      [`${ROOT}nodes/${name}/retained`, JSON.stringify({ ...node, failedAtMs })],
+      [`${prefix}retained`, JSON.stringify(definition)],
+    ],
+  } as const;
+}
+
+test("the copies of live and failed hosts do not reduce the number of live hosts", () => {
+  const liveCount = (hasCopies: boolean): number => {
+    const { view, set } = smallView(memoryLimits(8 * 2 ** 20));
+    for (const at of range(hasCopies ? 500 : 0))
+      for (const [key, value] of hostKeys(`failed-${at}`, { failedAtMs: 1 }).copies)
+        set(key, value);
+    for (const at of range(500)) {
+      const { originals, copies } = hostKeys(`live-${at}`);
+      for (const [key, value] of [...originals, ...(hasCopies ? copies : [])]) set(key, value);
+    }
+    assert.ok(view.local.instances("web").length < 500);
+    return view.local.instances("web").filter(({ isListed }) => isListed).length;
+  };
+  assert.ok(liveCount(false) > 50);
+  assert.equal(liveCount(true), liveCount(false));
+});
+
+test("the oldest failed hosts of a crowded service are evicted before a copy is omitted", () => {
+  const { view, set } = smallView({
+    ...SMALL,
+    scopeBytes: 30_000,
+    totalBytes: 1e6,
+    folderBytes: 1e6,
+  });
+  const live = hostKeys("live");
+  const other = hostKeys("other", { service: "db", failedAtMs: 1 });
+  for (const [key, value] of [...live.originals, ...live.copies, ...other.copies]) set(key, value);
+  const evicted: string[] = [];
+  for (const at of range(30)) {
+    for (const [key, value] of hostKeys(`h${99 - at}`, { failedAtMs: 10 + at }).copies)
+      set(key, value);
+    for (const name of view.failedHostsToEvict()) {
+      evicted.push(name);
+      for (const [key] of hostKeys(name).copies) set(key, null);
+    }
+  }
+  assert.ok(evicted.length > 15 && evicted.length < 25, `${evicted.length}`);
+  assert.deepEqual(
+    [evicted, view.isIncomplete],
+    [range(evicted.length).map((at) => `h${99 - at}`), false],
+  );
+});

@@ -73,6 +73,21 @@ export class KeyBudget {
     return this.#keys.get(key)?.revision;
   }
 
+  /** Returns the estimated size of a key, or 0 if it has not been admitted. */
+  bytesOf(key: string): number {
+    return this.#keys.get(key)?.bytes ?? 0;
+  }
+
+  /** Returns the scopes that use more than `share` of their limit, each with the excess in bytes. */
+  excess(share: number): Map<string, number> {
+    const excess = new Map<string, number>();
+    for (const [scope, bytes] of this.#bytesByScope) {
+      const excessBytes = bytes - share * this.#limitOf(scope);
+      if (excessBytes > 0) excess.set(scope, excessBytes);
+    }
+    return excess;
+  }
+
   startLoad(): void {
     this.#full.clear();
     this.#incomplete.clear();

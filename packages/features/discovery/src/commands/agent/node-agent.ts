@@ -111,7 +111,7 @@ export class NodeAgent {
   async #announceLeave(): Promise<void> {
     const { isRetained, name } = this.#config;
     if (!isRetained || this.#lease === null) return;
-    await announceLeave(this.#etcd, name, this.#lease).catch((error: Error) => {
+    await announceLeave(this.#etcd, name, this.#lease, this.#log).catch((error: Error) => {
       this.#log(
         `the node may stay as failed until "consul force-leave" removes it: ${error.message}`,
       );

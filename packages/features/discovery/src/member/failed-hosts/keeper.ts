@@ -1,6 +1,7 @@
 /**
- * Writes the retained copies of retention.ts, and removes a host 72 hours after it has failed. Every
- * voter with the catalog or the Consul API does this; the writes are conditional, so one succeeds.
+ * Writes the retained copies of retention.ts, and removes a host 72 hours after it has failed, or
+ * earlier if the copies are close to their memory limit. Every voter with the catalog or the Consul
+ * API does this; the writes are conditional, so one succeeds.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -10,10 +11,12 @@ import { localClient } from "@kvorum/feature-kit/local-client";
 import type { Etcd } from "@kvorum/library";
 import { type ExtensionHost, SharedKey } from "@kvorum/server-core/extension";
 import { Wakeup } from "../../wakeup.ts";
-import { retentionWrites } from "./retention.ts";
+import { type RetentionWrite, retentionWrites } from "./retention.ts";
 
 const RETRY_INTERVAL_MS = 2000;
 const EXPIRY_CHECK_INTERVAL_MS = 60_000;
+/** The writes of different hosts run concurrently up to this number, so that they share WAL syncs. */
+const BATCH_WRITES = 256;
 const KEEPER = new SharedKey<FailedHostKeeper>("failed host keeper");
 
 /** Starts the member's keeper, unless another extension has. */
@@ -27,6 +30,10 @@ export function keepFailedHosts(
     timers: host.timers,
     canWrite: () => !host.replica.status().isLearner,
     warn: (error) => host.log.warn("failed to record a host; retrying", { error }),
+    evicting: (count) =>
+      host.log.warn("removing the oldest failed hosts to stay within the catalog's memory limit", {
+        count,
+      }),
   });
   host.provide(KEEPER, keeper);
   host.run("retain failed hosts", () => keeper.run(host.stopping));
@@ -37,6 +44,7 @@ export interface KeeperPorts {
   readonly timers: Timers;
   readonly canWrite: () => boolean;
   readonly warn: (error: string) => void;
+  readonly evicting: (count: number) => void;
 }
 
 export class FailedHostKeeper {
@@ -65,16 +73,46 @@ export class FailedHostKeeper {
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       if (this.#pending.size === 0) await this.#wakeup.wait(signal, EXPIRY_CHECK_INTERVAL_MS);
+      this.#evict();
       for (const name of this.#expiries.keys()) if (this.#isExpired(name)) this.#pending.add(name);
+      const names = [...this.#pending];
       let isComplete = true;
-      for (const name of [...this.#pending]) {
-        this.#pending.delete(name);
-        if (signal.aborted || (await this.#update(name, signal))) continue;
-        this.#pending.add(name);
-        isComplete = false;
+      while (names.length > 0 && !signal.aborted) {
+        if (!(await this.#updateBatch(names, signal))) isComplete = false;
       }
       if (!isComplete) await pause(RETRY_INTERVAL_MS, signal, this.#ports.timers);
     }
+  }
+
+  /** Expires the hosts, so that their removal is completed even once there is enough space. */
+  #evict(): void {
+    const names = this.#view.failedHostsToEvict().filter((name) => !this.#isExpired(name));
+    for (const name of names)
+      this.#expiries.set(name, { ...this.#expiries.get(name)!, deadlineMs: -Infinity });
+    if (names.length > 0) this.#ports.evicting(names.length);
+  }
+
+  /** Takes one batch of nodes from the end of `names`. Returns false if one of them must be retried. */
+  async #updateBatch(names: string[], signal: AbortSignal): Promise<boolean> {
+    const nowMs = Math.floor(this.#ports.clock.wallMs());
+    const updates: Promise<boolean>[] = [];
+    for (let count = 0; count < BATCH_WRITES && names.length > 0; ) {
+      const name = names.pop()!;
+      this.#pending.delete(name);
+      const writes = retentionWrites(this.#view, name, {
+        nowMs,
+        isDismissed: this.#isExpired(name),
+      });
+      count += writes.length;
+      if (writes.length === 0) continue;
+      updates.push(
+        this.#write(writes, signal).then((isDone) => {
+          if (!isDone) this.#pending.add(name);
+          return isDone;
+        }),
+      );
+    }
+    return (await Promise.all(updates)).every(Boolean);
   }
 
   #noteChange({ instances, nodes }: CatalogChange): void {
@@ -88,11 +126,8 @@ export class FailedHostKeeper {
   }
 
   /** Returns false if it must be retried. After a write or a conflict, the view reports the node again. */
-  async #update(name: string, signal: AbortSignal): Promise<boolean> {
-    const { canWrite, clock, warn } = this.#ports;
-    const options = { nowMs: Math.floor(clock.wallMs()), isDismissed: this.#isExpired(name) };
-    const writes = retentionWrites(this.#view, name, options);
-    if (writes.length === 0) return true;
+  async #write(writes: readonly RetentionWrite[], signal: AbortSignal): Promise<boolean> {
+    const { canWrite, warn } = this.#ports;
     if (!canWrite()) return false;
     try {
       await Promise.all(writes.map((write) => this.#etcd.transaction(write)));

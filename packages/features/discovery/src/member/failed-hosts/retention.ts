@@ -4,7 +4,8 @@
  * All keys of an agent share one lease, so they vanish when its host crashes. While an agent runs
  * from Consul's files, the members therefore keep copies of its node and services without a lease.
  * The view shows a copy, as failed, only if its original is missing. Earlier releases ignore the
- * copies, and the agent needs no permission for them.
+ * copies, and the agent needs no permission for them. An agent that stops cleanly replaces its node's
+ * record with one that outlives it, so that a member can distinguish the two cases at any later time.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -64,8 +65,10 @@ export function retentionWrites(
       copy === null ? { delete: copyKey } : { put: copyKey, value: encodeDefinition(copy) };
     return [guarded(operation, definitionKey(instance), copyKey)];
   });
-  const isObsolete = wanted === null && stored !== null;
-  return writes.length === 0 && isObsolete ? [guarded({ delete: key })] : writes;
+  if (writes.length > 0 || wanted !== null) return writes;
+  if (node?.hasLeft)
+    return [{ ...guarded({ delete: key }), do: [{ delete: key }, { delete: nodeKey(name) }] }];
+  return stored === null ? [] : [guarded({ delete: key })];
 }
 
 /** Clients control the originals, so a copy that does not read back must not be written forever. */
