@@ -21,6 +21,7 @@ import { COMMIT_TIMEOUT_MS, LARGE_COMMIT_BYTES, LARGE_COMMIT_OPERATIONS } from "
 import { Batch } from "./batch.ts";
 import { type CommitThread, writeOnThread } from "./commit-parts.ts";
 import { engineFailure } from "./engine-failure.ts";
+import { metaKeys } from "./meta-keys.ts";
 import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 import { withChecksum } from "./stored-value.ts";
 import { ValueArena } from "./value-arena.ts";
@@ -216,12 +217,21 @@ export class LmdbCommits {
     };
     let written: Promise<unknown>;
     try {
+      this.#touchAppliedIndex(batch);
       written = this.#write(batch);
     } catch (error) {
       fail(error);
       return;
     }
     written.then(() => this.#finish(batch, chunks), fail);
+  }
+
+  /** Every commit rewrites the page of the applied index, because `findStaleRoots` checks only the last. */
+  #touchAppliedIndex(batch: Batch): void {
+    const key = metaKeys.consistentIndex;
+    if (batch.get("meta", key) !== undefined) return;
+    const stored = this.#store.records.engine.get("meta", key, null);
+    if (stored !== undefined) batch.put("meta", key, Uint8Array.from(stored));
   }
 
   #write(batch: Batch): Promise<unknown> {

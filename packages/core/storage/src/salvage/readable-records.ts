@@ -24,7 +24,7 @@ import { childOf, isPage } from "../backend/lmdb-pages.ts";
 import type { StoredPair } from "../backend/merge.ts";
 import { checkedKey, plainValue } from "../backend/stored-value.ts";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
-import { PAGE_SIZES, readCommits, readOrZeros } from "./store-commits.ts";
+import { PAGE_SIZES, readCommits, readOrZeros, staleBuckets } from "./store-commits.ts";
 
 /** A range of keys in which records may be missing. The bounds are exclusive, and null if open. */
 export interface KeyGap {
@@ -63,12 +63,17 @@ export class ReadableRecords {
     const commits = readCommits(file);
     this.#file = file;
     this.#pageBytes = commits[0]?.pageBytes ?? guessPageBytes(file);
-    for (const { page, transactionId } of commits) {
+    for (const commit of commits) {
+      const { page, transactionId } = commit;
+      const stale = staleBuckets(file, commit);
+      if (stale.includes(null)) continue;
       this.#transactionId = transactionId;
       for (const node of this.#treeNodes(page.subarray(DIRECTORY_OFFSET))) {
         if (node?.value.length === TREE_BYTES) this.#trees.set(bytesToLatin1(node.key), node.value);
       }
-      if (this.#trees.size > 0) break;
+      if (this.#trees.size === 0) continue;
+      for (const bucket of stale) this.#trees.delete(`${bucket}\0`);
+      break;
     }
   }
 
@@ -115,6 +120,8 @@ export class ReadableRecords {
       isInGap(gaps, key) && !isCheckpointRecord(bucket, key) && !seen.has(bytesToLatin1(key));
     for (const leaf of this.#leaves) {
       if (leaf.bucket !== bucket) continue;
+      // The applied index of a later commit would claim entries that the trees lack.
+      if (bucket === "meta" && leaf.transactionId > (this.#transactionId || Infinity)) continue;
       for (const node of this.#leafNodes(this.#page(leaf.number), isWanted)) {
         const record = this.#verified(bucket, node);
         if (node === null || record === null) continue;
@@ -147,17 +154,36 @@ export class ReadableRecords {
     if (hasRoot) yield* this.#pageNodes(readUint64(tree, 40), Math.min(depth, MAX_DEPTH));
   }
 
-  *#pageNodes(number: number, depth: number): Generator<StoredPair | null, void> {
+  /** @param bounds - the keys that the parent assigns to the page. A stale page often has others. */
+  *#pageNodes(
+    number: number,
+    depth: number,
+    bounds: readonly [from: Uint8Array | null, to: Uint8Array | null] = [null, null],
+  ): Generator<StoredPair | null, void> {
     const page = this.#page(number);
+    const count = readUint16(page, 20) / 2;
+    const [from, to] = bounds;
+    const keyOf = (node: number): Uint8Array => {
+      const at = nodeOffset(page, 0, node) + NODE_HEADER_BYTES;
+      return page.subarray(at, at + readUint16(page, at - 2));
+    };
     const isValid =
       isPage(page, 0, number, depth > 1 ? BRANCH_PAGE : LEAF_PAGE) &&
       readUint64(page, 8) <= this.#transactionId &&
-      isPacked(page, 0, page.length);
+      isPacked(page, 0, page.length) &&
+      (from === null ||
+        (depth > 1 && count === 1) ||
+        compareBytes(keyOf(depth > 1 ? 1 : 0), from) >= 0) &&
+      (to === null || compareBytes(keyOf(count - 1), to) < 0);
     if (!isValid) yield null;
     else if (depth <= 1) yield* this.#leafNodes(page);
     else {
-      for (let node = 0; node < readUint16(page, 20) / 2; node++)
-        yield* this.#pageNodes(childOf(page, node), depth - 1);
+      for (let node = 0; node < count; node++) {
+        yield* this.#pageNodes(childOf(page, node), depth - 1, [
+          node === 0 ? from : keyOf(node),
+          node === count - 1 ? to : keyOf(node + 1),
+        ]);
+      }
     }
   }
 

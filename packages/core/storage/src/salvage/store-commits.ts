@@ -12,6 +12,7 @@ import {
   type ReadableFile,
 } from "../backend/lmdb-format.ts";
 import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
+import { findStaleRoots } from "../backend/stale-roots.ts";
 import { readUint32, readUint64 } from "../bbolt/page.ts";
 import { corruptionOf } from "../errors.ts";
 import { VERIFY_SLICE_BYTES } from "../limits.ts";
@@ -31,9 +32,21 @@ export function* findIntactCommit(file: ReadableFile): Generator<number, StoreVe
   if (corruption === null) return { corruption, intact: file };
   for (const commit of readCommits(file)) {
     const intact = readLmdbFile(file, commit);
+    // The view hides the other meta page, which this check needs.
+    if (staleBuckets(file, commit).length > 0) continue;
     if ((yield* findCorruption(intact)) === null) return { corruption, intact };
   }
   return { corruption, intact: null };
+}
+
+/** Returns the buckets whose root page is older than the commit. Null is their directory. */
+export function staleBuckets(file: ReadableFile, commit: LmdbMeta): (string | null)[] {
+  const tolerant: ReadableFile = {
+    path: file.path,
+    sizeBytes: () => file.sizeBytes(),
+    read: (offset, length) => readOrZeros(file, offset, length),
+  };
+  return findStaleRoots(tolerant, commit).map(({ bucket }) => bucket);
 }
 
 /** Returns the commits whose meta pages are readable, newest first. */
