@@ -67,6 +67,7 @@ export { memoryEngine } from "./import-export/memory-engine.ts";
 export { finishTakeOver, takeOverDatabase } from "./import-export/take-over.ts";
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
+export { RollbackMark } from "./rollback-mark.ts";
 export { LogSurvey } from "./salvage/log-survey.ts";
 export { type BucketLoss, isInGap, ReadableRecords } from "./salvage/readable-records.ts";
 export { findIntactCommit } from "./salvage/store-commits.ts";

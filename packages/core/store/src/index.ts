@@ -55,7 +55,7 @@ export {
 } from "./kv/record-batch.ts";
 export { checkDeleteRange, checkTxn, isReadOnlyTxn, isSerializableTxn } from "./kv/txn-check.ts";
 export { CHECKPOINTS_PER_ENTRY } from "./lease/lease-limits.ts";
-export { Lessor, type RenewOutcome } from "./lease/lessor.ts";
+export { Lessor, leaseKey, type RenewOutcome } from "./lease/lessor.ts";
 export { visitPackedKeys } from "./lease/packed-keys.ts";
 export { authFieldOf } from "./log-entry/auth-field.ts";
 export { canonicalRequest } from "./log-entry/canonical-request.ts";
@@ -95,7 +95,9 @@ export {
   type MembershipState,
   type SnapshotTree,
 } from "./membership/snapshot-tree.ts";
+export { FINISHED_COMPACT_REVISION, SCHEDULED_COMPACT_REVISION } from "./mvcc/compactor.ts";
 export { isCheckpointRecord } from "./mvcc/index-checkpoint.ts";
+export { type Interval, IntervalList } from "./mvcc/interval-list.ts";
 export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export { NO_VALUE, type SizeObserver } from "./mvcc/mvcc-store.ts";

@@ -15,12 +15,18 @@ export {
   lastConfirmed,
   problemsOf,
   resetAfter,
+  restorableRanges,
   type SegmentFile,
   supersedingFull,
   type UsableChain,
 } from "./archive/chains.ts";
 export { describeHole, type Hole, holesAt, holesOf } from "./archive/holes.ts";
-export { findRestorePoint, type RestorePoint, type Target } from "./archive/restore-point.ts";
+export {
+  findRestorePoint,
+  namedChain,
+  type RestorePoint,
+  type Target,
+} from "./archive/restore-point.ts";
 export {
   type ChainSummary,
   type FullSummary,
@@ -81,7 +87,7 @@ export {
   segmentName,
 } from "./format/names.ts";
 export { anchorOf, hashPassword, redact } from "./format/redaction.ts";
-export { encodeSegment } from "./format/segment.ts";
+export { encodeSegment, entriesOf } from "./format/segment.ts";
 export { encodeV2File, loadV2File } from "./format/v2-file.ts";
 export { CHUNK_BYTES, CLOCK_TOLERANCE_MS } from "./limits.ts";
 export { OfflineStore } from "./replay/offline-store.ts";

@@ -103,6 +103,17 @@ export class LogSurvey {
     return this.#runs.find(({ first, last }) => first <= index && index <= last)?.term ?? null;
   }
 
+  /** The ranges of consecutive readable entries, in order. */
+  get spans(): { readonly first: number; readonly last: number }[] {
+    const spans: { first: number; last: number }[] = [];
+    for (const { first, last } of this.#runs) {
+      const previous = spans.at(-1);
+      if (previous?.last === first - 1) previous.last = last;
+      else spans.push({ first, last });
+    }
+    return spans;
+  }
+
   /** Returns the position to which the log can advance a store that is at `base`. */
   reach(base: SnapshotMarker): SnapshotMarker {
     let { index, term } = base;

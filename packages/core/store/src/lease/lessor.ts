@@ -651,7 +651,7 @@ function grown(array: Float64Array<ArrayBuffer>, length: number): Float64Array<A
 }
 
 /** Key in bucket `lease`: the id, 8 bytes, big-endian. */
-function leaseKey(id: bigint): Uint8Array {
+export function leaseKey(id: bigint): Uint8Array {
   const key = new Uint8Array(8);
   new DataView(key.buffer).setBigInt64(0, BigInt.asIntN(64, id));
   return key;

@@ -2,9 +2,8 @@
 
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Examination, StoreRecords } from "@kvorum/offline";
-import { readAuth } from "./partial-auth.ts";
-import { mayLoseWrites } from "./report.ts";
-import type { Source } from "./source.ts";
+import { readAuth } from "../sources/partial-auth.ts";
+import { mayLoseWrites, type Source } from "../sources/source.ts";
 
 /** @throws CommandError if authentication is off in `result`, although a lost write may have enabled it. */
 export function requireAuthKept(found: Examination, source: Source, result: StoreRecords): void {

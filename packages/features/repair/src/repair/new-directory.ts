@@ -17,7 +17,7 @@ import {
 } from "@kvorum/storage";
 import { convertDirectory } from "../recover/conversion.ts";
 import { reporter } from "../recover/long-work.ts";
-import type { Source } from "./source.ts";
+import type { Source } from "../sources/source.ts";
 
 /** @throws CommandError */
 export function checkTarget({ fileSystem, layout }: StoppedFiles, out: string): void {
@@ -46,7 +46,7 @@ export async function writeRepaired<Result>(
     const report = reporter(session, "applying the log");
     for (const entry of log.entries(source.index + 1, source.reach.index)) {
       report((entry.Index - source.index) / (source.reach.index - source.index));
-      yield entry;
+      yield source.skipped?.has(entry.Index) ? { ...entry, Data: null } : entry;
     }
   }
   const { fileSystem } = files;

@@ -5,7 +5,7 @@ import { count } from "@kvorum/command-kit";
 import type { Examination, StoppedFiles } from "@kvorum/offline";
 import { memberIdText } from "@kvorum/store";
 import { CONFIG_FILE_STEP } from "../recover/advice.ts";
-import type { Source } from "./source.ts";
+import { mayLoseWrites, type Proved, type Source } from "../sources/source.ts";
 
 const MAX_LISTED = 10;
 
@@ -15,6 +15,9 @@ export const RISKS: readonly string[] = [
   "The original directory, and the data of any other member, must never be started again.",
 ];
 
+export const ONLY_ONE =
+  "Compare the plans of all members, and repair only one: a second one would become a separate cluster.";
+
 export const labeled = (label: string, lines: readonly string[]): string[] =>
   lines.map((line, i) => (i === 0 ? `${label}:` : "").padEnd(9) + line);
 
@@ -23,7 +26,8 @@ const shortened = (lines: readonly string[]): readonly string[] =>
     ? lines
     : [...lines.slice(0, MAX_LISTED), `and ${lines.length - MAX_LISTED} more`];
 
-export function describeFindings({ identity, damage, harmless, highest }: Examination): string[] {
+export function describeFindings(found: Examination): string[] {
+  const { identity, damage, harmless, highest, suspicion } = found;
   const member =
     identity === null
       ? "its IDs are lost"
@@ -34,6 +38,7 @@ export function describeFindings({ identity, damage, harmless, highest }: Examin
       "Damage",
       damage.length === 0 ? ["none in the files that the member needs"] : shortened(damage),
     ),
+    ...labeled("Suspect", suspicion === null ? [] : [suspicion]),
     ...labeled("Ignored", shortened(harmless)),
   ];
 }
@@ -44,12 +49,12 @@ export function describePlan({ summary, index, reach }: Source): string {
     : `${summary}, and apply the log up to index ${reach.index}.`;
 }
 
-export function mayLoseWrites({ highest, log }: Examination, { reach }: Source): boolean {
-  return (
-    highest.index > reach.index ||
-    log.highest.index < reach.index ||
-    log.corruptions().needed.length > 0
-  );
+export function describeProof({ index, revision }: Proved): string {
+  const end =
+    index === null
+      ? `revision ${revision}, which precedes the log`
+      : `index ${index}, revision ${revision}`;
+  return `The keys are proved complete up to ${end}. Any later write is possibly lost.`;
 }
 
 export function describeLosses(found: Examination, source: Source): string[] {

@@ -19,21 +19,23 @@ import { randomId } from "../recover/conversion.ts";
 import { examineWithProgress } from "../recover/long-work.ts";
 import { versionObjection } from "../recover/objection.ts";
 import { peerTable, probePeers } from "../recover/peers.ts";
-import { clusterPlan, type Refusal } from "./cluster-plan.ts";
-import { bestIntactSource } from "./intact-sources.ts";
+import { findSources } from "../sources/find-sources.ts";
+import { readAuth } from "../sources/partial-auth.ts";
+import { preview } from "../sources/preview.ts";
+import type { Source } from "../sources/source.ts";
 import { requireAuthKept } from "./lost-auth.ts";
 import { checkTarget, writeRepaired } from "./new-directory.ts";
-import { readAuth } from "./partial-auth.ts";
-import { partialSource } from "./partial-source.ts";
+import { choosePlan, needsSources } from "./plan.ts";
 import {
   describeFindings,
   describeLosses,
   describePlan,
+  describeProof,
   labeled,
+  ONLY_ONE,
   RISKS,
   stepsAfterRepair,
 } from "./report.ts";
-import type { Source } from "./source.ts";
 
 export const run = defineRun(async (session) => {
   const { flags } = session;
@@ -72,13 +74,13 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
   const { flags } = session;
   const found = await examineWithProgress(session, files);
   if (found.store !== null) requireSupportedVersion(found.store);
-  const { damage, harmless, identity, members, log } = found;
-  const json = { repaired: false, damage, harmless, lastKnownIndex: found.highest.index };
+  const { damage, harmless, suspicion, identity, members, log, committed, highest } = found;
+  const json = { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
   const blocks: Block[] = describeFindings(found);
-  if (damage.length === 0) {
+  const startAsItIs = (...notes: string[]): void => {
     session.print({ ...json, plan: { kind: "start" } }, [
       ...blocks,
-      ...labeled("Plan", ["Start the member as it is."]),
+      ...labeled("Plan", ["Start the member as it is.", ...notes]),
     ]);
     // A script must not continue with an empty directory, in which a member would bootstrap.
     if (flags.bool("apply"))
@@ -86,8 +88,8 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
         ExitCode.Error,
         `there is nothing to repair, so ${out} was not written`,
       );
-    return;
-  }
+  };
+  if (damage.length === 0 && suspicion === null) return startAsItIs();
 
   const local = localMember(session, found);
   const peers = await probePeers(session, {
@@ -96,34 +98,50 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
     members: members.list,
   });
   if (peers.length > 0) blocks.push("", peerTable(peers), "");
-  const choice =
-    clusterPlan(local, members, peers, flags.bool("others-lost")) ??
-    (await chooseSource(session, found));
-  if ("reason" in choice) {
-    session.print({ ...json, peers, plan: choice }, [
+  const evidence = {
+    isDamaged: damage.length > 0,
+    local,
+    members,
+    committed,
+    highest,
+    peers,
+    areOthersLost: flags.bool("others-lost"),
+    hasArchive: hasArchive(session),
+  };
+  const sources = needsSources(evidence) ? await findSources(session, found) : [];
+  const chosen = choosePlan(evidence, sources);
+  if (chosen.kind === "start") {
+    return startAsItIs(
+      "The others may need its vote. If it exits again although they have a quorum, run this command again.",
+    );
+  }
+  if (chosen.kind !== "salvage") {
+    session.print({ ...json, peers, plan: chosen }, [
       ...blocks,
       "Plan:",
-      ...numbered(choice.steps),
+      ...numbered(chosen.steps),
     ]);
-    throw new CommandError(ExitCode.Error, `nothing was changed: ${choice.reason}`);
+    throw new CommandError(ExitCode.Error, `nothing was changed: ${chosen.reason}`);
   }
 
+  const { source: choice, options } = chosen;
+  const keptIndex = choice.reach.index;
+  const proved = choice.proved ?? {
+    index: keptIndex,
+    revision: (await preview(session, choice, log)).revision,
+  };
   const losses = describeLosses(found, choice);
   if (peers.length > 0) losses.push("Any writes that only the other members held.");
-  const options = alternatives(session, found, choice);
-  const plan = {
-    kind: choice.kind,
-    keptIndex: choice.reach.index,
-    losses,
-    options,
-    warnings: RISKS,
-  };
+  const warnings = chosen.hasOtherVoters ? [ONLY_ONE, ...RISKS] : RISKS;
+  const { kind, uncertainKeys = [] } = choice;
+  const plan = { kind, keptIndex, proved, losses, uncertainKeys, options, warnings };
   blocks.push(
     ...labeled("Plan", [describePlan(choice)]),
+    ...labeled("Proved", [describeProof(proved)]),
     ...labeled("Loses", losses),
     ...labeled("Options", options),
     "",
-    ...RISKS,
+    ...warnings,
     "",
   );
   if (!flags.bool("apply")) {
@@ -179,44 +197,6 @@ function localMember(
     clientUrls: [],
     isLearner: false,
   };
-}
-
-async function chooseSource(session: Session, found: Examination): Promise<Source | Refusal> {
-  const intact = await bestIntactSource(session, found);
-  if (session.flags.bool("keep-readable") && hasNewerRecords(found, intact))
-    return await partialSource(session, found.store!, found.log);
-  const steps = [
-    ...alternatives(session, found, null),
-    "If you have a snapshot file, restore it with 'etcdutl snapshot restore'.",
-  ];
-  return (
-    intact ?? {
-      kind: "none",
-      reason: "the store is not intact, and the log does not reach back far enough to rebuild it",
-      steps,
-    }
-  );
-}
-
-/** Whether a corrupt store may hold writes that the source lacks. */
-function hasNewerRecords({ store, highest }: Examination, source: Source | null): boolean {
-  if (!store?.corruption || source?.kind === "readable-records") return false;
-  return store.intact === null && (source?.reach.index ?? -1) < highest.index;
-}
-
-function alternatives(session: Session, found: Examination, source: Source | null): string[] {
-  const isComplete =
-    source !== null && source.losses.length === 0 && source.reach.index >= found.highest.index;
-  return [
-    ...(isComplete || hasArchive(session)
-      ? []
-      : ["If there is a continuous backup, pass it with --from."]),
-    ...(hasNewerRecords(found, source)
-      ? [
-          "To see what the store's readable records would save, add --keep-readable. Old values and deleted keys can then return.",
-        ]
-      : []),
-  ];
 }
 
 function intentOf(

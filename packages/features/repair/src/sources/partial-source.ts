@@ -1,148 +1,137 @@
-/** The last resort: a store that consists of the readable records of a corrupt one. */
+/** The readable records of a corrupt store, completed from the log and from the best intact source. */
 
-import { promisify } from "node:util";
-import { bytesToHex, bytesToUtf8, compareBytes, EMPTY_BYTES } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
-import { count } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import { type ExaminedStore, type LoadedBucket, loadBucket } from "@kvorum/offline";
+import { type ExaminedStore, loadBucket, type StoreRecords } from "@kvorum/offline";
 import {
-  type BucketLoss,
   type BucketName,
   bucketNames,
-  LmdbBackend,
   type LogSurvey,
-  readUint64,
-  TOMBSTONE_KEY_BYTES,
+  metaKeys,
+  uint64Bytes,
 } from "@kvorum/storage";
-import { reporter, runWork } from "../recover/long-work.ts";
-import { AUTH_ENABLED, decideAuth } from "./partial-auth.ts";
+import { type KeySurvey, revisionName, surveyKeys, withRevisions } from "../history/key-survey.ts";
+import {
+  compactedRevision,
+  mainOf,
+  type StoredRecord,
+  withoutRevisions,
+} from "../history/revisions.ts";
+import { salvage } from "../history/salvage.ts";
+import { runWork } from "../recover/long-work.ts";
+import { describeBucketLoss, describeRevisionLoss, describeUncertainKeys } from "./losses.ts";
+import { AUTH_ENABLED, decideAuth, readAuth } from "./partial-auth.ts";
 import { mendV2Store } from "./partial-v2.ts";
+import { preview } from "./preview.ts";
 import type { Source } from "./source.ts";
+import { writeStore } from "./write-store.ts";
 
-const MAX_PENDING_BYTES = 4 << 20;
-const MAX_LISTED_GAPS = 20;
+const CONSENT =
+  "To see what the store's readable records would save, add --keep-readable. Old values and deleted keys can then return.";
 
-const CONTENTS: { readonly [bucket in BucketName]: string } = {
-  alarm: "Alarms",
-  auth: "Authentication settings",
-  authRoles: "Roles",
-  authUsers: "Users",
-  cluster: "Cluster version",
-  key: "Keys",
-  kvorum: "v2 keys",
-  lease: "Leases (the keys of a lost lease never expire)",
-  members: "Members",
-  members_removed: "Removed members",
-  meta: "Metadata",
-};
-
-type Records = Iterable<LoadedBucket["records"][number]>;
-
-/** @throws CommandError if authentication would be turned off without `--disable-auth`. */
+/**
+ * Returns null if the records hold nothing that `intact` lacks.
+ * @throws CommandError if authentication would be turned off without `--disable-auth`.
+ */
 export async function partialSource(
   session: Session,
-  store: ExaminedStore,
+  { newest, sizeBytes }: Pick<ExaminedStore, "newest" | "sizeBytes">,
   log: LogSurvey,
-): Promise<Source> {
-  const { applied, records } = store;
-  const losses = await runWork(session, "reading the records", findLosses(store));
-  const auth = decideAuth(records, session.flags.bool("disable-auth"));
+  intact: Source | null,
+): Promise<Source | null> {
+  const { applied, isAppliedExact } = newest;
+  const compacted = compactedRevision(newest.records);
+  const surveyed = await runWork(
+    session,
+    "reading the records",
+    surveyKeys(newest.records, compacted, sizeBytes),
+  );
+  const own = { records: newest.records, keys: surveyed };
+  const merged = intact && (await merge(session, own, compacted, intact, log));
+  const { records, keys } = merged ?? own;
+  const isAuthEnabled = readAuth(records).mayBeEnabled;
+  const task = { applied, isAppliedExact, records, keys, compacted, isAuthEnabled, log };
+  const result = await runWork(session, "comparing the log with the records", salvage(task));
+  const { index, lastIndex, gaps, uncertainKeys } = result;
+  const isNewer = !isAppliedExact && surveyed.lastRevision > (merged?.revision ?? 1);
+  if (!isNewer && lastIndex <= (intact?.reach.index ?? 0)) return null;
+
+  const losses = [
+    ...(gaps.length === 0 ? [] : [describeRevisionLoss(keys.loss, gaps)]),
+    ...(uncertainKeys.length === 0 ? [] : [describeUncertainKeys(uncertainKeys)]),
+    ...bucketNames.flatMap((bucket) => {
+      const loss = bucket === "key" ? null : loadBucket(records, bucket);
+      return loss?.gaps.length ? describeBucketLoss(bucket, loss) : [];
+    }),
+    ...(result.mayRepeat
+      ? [
+          `Changes to users, roles, alarms and v2 keys after index ${applied.index} can be missing or applied twice.`,
+        ]
+      : []),
+  ];
+  const isAccepted = losses.length === 0 || session.flags.bool("keep-readable");
+  const auth = decideAuth(records, !isAccepted || session.flags.bool("disable-auth"));
   const v2 = mendV2Store(loadBucket(records, "kvorum"));
-  function* recordsOf(bucket: BucketName): Records {
-    yield* bucket === "kvorum" ? v2.records : records.read(bucket);
+  if (losses.length > 0) {
+    const caveat = "Old values and deleted keys can return, and a transaction can be incomplete.";
+    losses.push(caveat, auth.summary, ...v2.warnings);
+  }
+  const completed = withRevisions(records, result.added);
+  function* recordsOf(bucket: BucketName): Iterable<StoredRecord> {
+    if (bucket === "kvorum") yield* v2.records;
+    else yield* (bucket === "lease" && result.leases) || completed.read(bucket);
     if (bucket === "auth")
       yield { key: AUTH_ENABLED, value: Uint8Array.of(auth.isEnabled ? 1 : 0) };
+    if (bucket === "meta") yield { key: metaKeys.consistentIndex, value: uint64Bytes(index) };
   }
+  const isCompleted = result.added.length > 0 || keys.loss !== surveyed.loss;
   return {
     kind: "readable-records",
-    summary: `Keep the readable records of the store, at index ${applied.index}`,
-    index: applied.index,
-    // Without the exact index, entries could be applied twice.
-    reach: store.isAppliedExact ? log.reach(applied) : applied,
-    losses: [
-      ...losses,
-      "Old values and deleted keys can return, and a transaction can be incomplete.",
-      auth.summary,
-      ...v2.warnings,
-    ],
-    write: (directory) => writeStore(session, directory, recordsOf, store.sizeBytes),
+    summary: `Keep the readable records of the store${isCompleted ? " and those that can be reproduced" : ""}, at index ${index}`,
+    index,
+    reach: { index: lastIndex, term: log.termAt(lastIndex) ?? applied.term },
+    losses,
+    needsConsent: isAccepted ? undefined : CONSENT,
+    proved: result.proved,
+    uncertainKeys,
+    skipped: result.skipped,
+    read: (body) => body(completed),
+    write: (directory) => writeStore(session, directory, recordsOf, sizeBytes),
   };
 }
 
-function* findLosses({ records, sizeBytes }: ExaminedStore): Generator<number, string[]> {
-  const losses: string[] = [];
-  let bytes = 0;
-  for (const bucket of bucketNames) {
-    const reader = records.read(bucket);
-    let step = reader.next();
-    for (; step.done !== true; step = reader.next()) {
-      bytes += step.value.value.length;
-      yield bytes / sizeBytes;
-    }
-    if (step.value.gaps.length > 0) losses.push(describeLoss(bucket, step.value));
-  }
-  return losses;
-}
-
-function describeLoss(bucket: BucketName, { gaps, lostCount, foundCount }: BucketLoss): string {
-  const bound = (key: Uint8Array): string => {
-    if (bucket === "key") return `revision ${readUint64(key, 0)}`;
-    return bucket === "lease" ? bytesToHex(key) : JSON.stringify(bytesToUtf8(key));
-  };
-  const listed =
-    gaps.length <= MAX_LISTED_GAPS
-      ? gaps
-      : [{ after: gaps[0]!.after, before: gaps.at(-1)!.before }];
-  const ranges = listed.map(
-    ({ after, before }) =>
-      `from ${after ? bound(after) : "the start"} to ${before ? bound(before) : "the end"}`,
-  );
-  const lost =
-    lostCount === null ? "an unknown number of records" : `up to ${count(lostCount, "record")}`;
-  const found =
-    foundCount === 0
-      ? ""
-      : ` A search of all pages found ${count(foundCount, "record")} there, possibly outdated.`;
-  return `${CONTENTS[bucket]}: ${lost}, ${ranges.join(", ")}.${found}`;
-}
-
-async function writeStore(
+/** Takes the missing revision records from an intact source. A revision record never changes. */
+async function merge(
   session: Session,
-  directory: string,
-  recordsOf: (bucket: BucketName) => Records,
-  expectedBytes: number,
-): Promise<void> {
-  const report = reporter(session, "writing the readable records");
-  // Failures are reported through `flush`.
-  const backend = LmdbBackend.open({
-    directory,
-    expectedBytes,
-    timers: systemTimers,
-    onFailure() {},
+  { records, keys }: { readonly records: StoreRecords; readonly keys: KeySurvey },
+  compacted: number,
+  intact: Source,
+  log: LogSurvey,
+) {
+  const { gaps, loss } = keys;
+  const missing = new Map<string, StoredRecord>();
+  const source = await preview(session, intact, log, (record) => {
+    const main = mainOf(record);
+    if (
+      main > keys.lastRevision ||
+      gaps.some(({ after, before }) => after <= main && main <= before)
+    )
+      missing.set(revisionName(record), record);
   });
-  const flush = promisify(backend.flush.bind(backend));
-  try {
-    let previous: Uint8Array = EMPTY_BYTES;
-    for (const bucket of bucketNames) {
-      for (const { key, value } of recordsOf(bucket)) {
-        // Ascending revisions are appended, which fills the pages, so that the store does not grow.
-        if (bucket === "key" && compareBytes(previous, key) < 0) {
-          backend.putRevision(
-            readUint64(key, 0),
-            readUint64(key, 9),
-            key.length === TOMBSTONE_KEY_BYTES,
-            value,
-          );
-          previous = key;
-        } else backend.put(bucket, key, value);
-        if (backend.pendingBytes < MAX_PENDING_BYTES) continue;
-        await flush();
-        report(backend.sizeBytes / expectedBytes);
-      }
-    }
-    await flush();
-  } finally {
-    await backend.close();
-  }
+  for (const record of missing.size === 0 ? [] : records.read("key"))
+    missing.delete(revisionName(record));
+  const added = [...missing.values()];
+  // Below the compacted revision, the source can have records whose deletion the store has dropped.
+  const from = Math.max(compacted, source.compacted);
+  const left = withoutRevisions(gaps, from, source.revision);
+  const isCounted = loss.lostCount !== null && added.every((record) => mainOf(record) > from);
+  const lostCount = isCounted ? Math.max(0, loss.lostCount - added.length) : null;
+  return {
+    revision: source.revision,
+    records: withRevisions(records, added),
+    keys: {
+      gaps: left,
+      loss: added.length === 0 ? loss : { ...loss, lostCount },
+      lastRevision: Math.max(keys.lastRevision, source.revision),
+    },
+  };
 }

@@ -10,6 +10,7 @@ import {
   type MemberIdentity,
   type ReadableFile,
   ReadableRecords,
+  RollbackMark,
   readIdentity,
   type SnapshotMarker,
 } from "@kvorum/storage";
@@ -23,6 +24,8 @@ export interface ExaminedStore extends StoreFacts {
   /** The file as of its newest intact commit, or null if there is none. */
   readonly intact: ReadableFile | null;
   readonly records: StoreRecords;
+  /** What is readable of the last commit, even if `intact` is the previous one. */
+  readonly newest: StoreFacts & { readonly records: StoreRecords };
   readonly sizeBytes: number;
   readonly corruption: CorruptionError | null;
 }
@@ -34,9 +37,13 @@ export interface Examination {
   readonly store: ExaminedStore | null;
   /** The highest index and term of which any file has evidence. */
   readonly highest: SnapshotMarker;
+  /** The last entry that the member knew to be committed, or else had applied. */
+  readonly committed: SnapshotMarker;
   /** The last readable entry that enables authentication or logs in. 0 if it was disabled afterwards. */
   readonly lastAuthIndex: number;
   readonly damage: readonly string[];
+  /** Set if the leader has reported writes that the files lack, even if they are intact. */
+  readonly suspicion: string | null;
   /** Damage to files that the member no longer needs. */
   readonly harmless: readonly string[];
 }
@@ -86,11 +93,13 @@ export async function examine(
     log,
     store,
     highest: {
-      index: Math.max(applied.index, log.highest.index),
+      index: Math.max(applied.index, store?.newest.applied.index ?? 0, log.highest.index),
       term: Math.max(applied.term, log.highest.term),
     },
+    committed: committedOf(applied, log),
     lastAuthIndex,
     damage,
+    suspicion: suspicionOf(files, log),
     harmless: obsolete.map(({ message }) => message),
   };
 }
@@ -113,21 +122,35 @@ async function examineStore(
   log: LogSurvey,
 ): Promise<ExaminedStore> {
   const { corruption, intact } = await runWork("verifying the store", findIntactCommit(file));
+  const factsOf = (commit: ReadableFile) => {
+    const records = new ReadableRecords(commit);
+    return { ...readStoreFacts(records), records };
+  };
+  const newest = factsOf(file);
   const read = (commit: ReadableFile | null): ExaminedStore => {
-    const records = new ReadableRecords(commit ?? file);
     return {
-      ...readStoreFacts(records),
+      ...(commit === null || commit === file ? newest : factsOf(commit)),
       corruption,
       intact: commit,
-      records,
+      newest,
       sizeBytes: file.sizeBytes(),
     };
   };
   const store = read(intact);
   if (corruption === null || intact === null) return store;
   // The previous commit is of use only if the log has the entries of the corrupt one.
-  const newest = read(null);
-  return log.reach(store.applied).index >= newest.applied.index ? store : newest;
+  return log.reach(store.applied).index >= newest.applied.index ? store : read(null);
+}
+
+function committedOf(applied: SnapshotMarker, log: LogSurvey): SnapshotMarker {
+  const index = log.committedIndex;
+  return index > applied.index ? { index, term: log.termAt(index) ?? applied.term } : applied;
+}
+
+function suspicionOf({ fileSystem, layout }: StoppedFiles, log: LogSurvey): string | null {
+  const index = new RollbackMark(fileSystem, layout.path).read() ?? 0;
+  if (index <= log.highest.index) return null;
+  return `the member had acknowledged index ${index} to the leader, but its log ends at ${log.highest.index}; the data is an older copy, or the disk has lost writes`;
 }
 
 function mismatch({ index }: SnapshotMarker, log: LogSurvey): string | null {

@@ -1,0 +1,89 @@
+/**
+ * Reproduces the revisions that a corrupt store lacks by applying the log again from an earlier
+ * position. Every readable revision on the way must come out the same. The replay stops at the first
+ * entry whose result depends on something that is lost.
+ */
+
+import type { StoreRecords } from "@kvorum/offline";
+import type { LogSurvey } from "@kvorum/storage";
+import type { Write } from "./log-writes.ts";
+import { MemoryReplay } from "./memory-replay.ts";
+import type { Position } from "./positions.ts";
+import { type Change, changeOf, type StoredRecord } from "./revisions.ts";
+
+/** What the readable records prove about a state. */
+export interface Certainty {
+  /** A key's state is known if it has a record after this revision. 0 if no revision is lost. */
+  readonly lostUpTo: number;
+  readonly areLeasesKnown: boolean;
+  /** Whether the permissions and alarms are known. */
+  readonly isAccessKnown: boolean;
+}
+
+export interface Reproduction {
+  readonly start: Position;
+  /** The last position that is certain. */
+  readonly end: Position;
+  /** The records up to `end` that were not readable. */
+  readonly added: readonly StoredRecord[];
+  readonly leases: readonly StoredRecord[];
+}
+
+/**
+ * Whether a write has its original result in a state that may have lost records.
+ * @param revisions - the revision of each key's last readable record.
+ */
+export function isCertain(
+  { read, deleted, revoked, needsLease }: Write,
+  { lostUpTo, areLeasesKnown, isAccessKnown }: Certainty,
+  revisions: ReadonlyMap<string, number>,
+): boolean {
+  if (!isAccessKnown || (needsLease && !areLeasesKnown)) return false;
+  if (revoked !== null) return areLeasesKnown && lostUpTo === 0;
+  return (
+    lostUpTo === 0 ||
+    [...read, ...deleted].every(
+      ({ start, end }) => end === `${start}\0` && (revisions.get(start) ?? 0) >= lostUpTo,
+    )
+  );
+}
+
+export function* reproduce(task: {
+  readonly records: StoreRecords;
+  readonly log: LogSurvey;
+  readonly start: Position;
+  readonly last: number;
+  readonly writes: ReadonlyMap<number, Write>;
+  readonly changes: ReadonlyMap<number, readonly Change[]>;
+  readonly certainty: Certainty;
+}): Generator<number, Reproduction> {
+  const { records, log, start, last, writes, changes, certainty } = task;
+  const undone = [...writes].flatMap(([index, write]) =>
+    index > start.index && index <= last ? write : [],
+  );
+  const replay = yield* MemoryReplay.load(records, undone, { revision: start.revision, undone });
+  const added: StoredRecord[] = [];
+  let end = start;
+  let confirmed = { end, count: 0 };
+  for (const entry of log.entries(start.index + 1, last)) {
+    yield (entry.Index - start.index) / (last - start.index);
+    const write = writes.get(entry.Index);
+    const readable = changes.get(replay.revision + 1) ?? [];
+    const created = replay.apply(entry);
+    const made = created.map(changeOf);
+    const isSame = ({ sub, key, value }: Change) =>
+      made[sub]?.key === key && made[sub].value === value;
+    if (made.length > 0 && !readable.every(isSame)) {
+      end = confirmed.end;
+      added.length = confirmed.count;
+      break;
+    }
+    const isReadable = readable.length > 0 && readable.length >= made.length;
+    if (write !== undefined && !isReadable && !isCertain(write, certainty, replay.loaded)) break;
+    const subs = new Set(readable.map(({ sub }) => sub));
+    for (const [sub, record] of created.entries()) if (!subs.has(sub)) added.push(record);
+    end = { index: entry.Index, revision: replay.revision };
+    if (made.length > 0 && readable.length > 0) confirmed = { end, count: added.length };
+  }
+  return { start, end, added, leases: replay.records("lease") };
+}
