@@ -11,4 +11,11 @@ export {
   type WonElection,
 } from "./election.ts";
 export { type AcquiredLock, acquireLock, tryLock } from "./lock.ts";
-export { type Candidate, isWaiter, queueRange, waiterKey, waitForOwner } from "./queue.ts";
+export {
+  type Candidate,
+  isWaiter,
+  queueRange,
+  waiterKey,
+  waiterNames,
+  waitForOwner,
+} from "./queue.ts";

@@ -179,3 +179,32 @@ test("a call that is canceled while it is enqueued releases only a lock that it 
   await assert.rejects(acquireLock(calls, { name, leaseId: 1n }));
   assert.equal(store.get("jobs/1")?.version, 1);
 });
+
+for (const lease of [7587869753155678981n, -2n]) {
+  test(`a holder whose key is the decimal lease ID ${lease} blocks, also among other keys`, async () => {
+    for (const unrelatedCount of [0, 1, 1500]) {
+      const { store, acquired, lock } = setUp();
+      const addUnrelated = (name: string) => {
+        for (let i = 0; i < unrelatedCount; i++) store.put(`jobs/${name}-${i}`);
+      };
+      addUnrelated("before");
+      store.put(`jobs/${lease}`, "", lease);
+      addUnrelated("after");
+      assert.equal(await tryLock(store.calls(), { name, leaseId: 1n }), null);
+      const waiting = lock(1n);
+      await settled();
+      assert.deepEqual(acquired, []);
+      store.expireLease(lease);
+      await waiting;
+    }
+  });
+}
+
+test("a holder blocks even if its transaction also created unrelated keys", async () => {
+  const { store } = setUp();
+  for (const key of ["jobs/0 before", "jobs/7", "jobs/z after"]) {
+    store.revision = 1;
+    store.put(key, "", 7n);
+  }
+  assert.equal(await tryLock(store.calls(), { name, leaseId: 1n }), null);
+});

@@ -47,13 +47,22 @@ export function queueRange(name: Uint8Array): { key: Uint8Array; rangeEnd: Uint8
 }
 
 /**
- * Whether a key under the prefix is a waiter key. As in the Go client, a waiter key is named after
- * the lease that it is attached to. Other keys are unrelated and do not block any waiter.
+ * The names that clients give to the waiter key of a lease: its ID in hexadecimal, as Go's client
+ * does, or in decimal, as the npm package `etcd3` does.
+ */
+export function waiterNames(lease: bigint): string[] {
+  return [BigInt.asUintN(64, lease), lease].flatMap((id) => [id.toString(16), id.toString()]);
+}
+
+/** Matches every result of `waiterNames`. */
+const WAITER_NAME = /^-?(?:[0-9a-f]{1,16}|\d{1,20})$/;
+
+/**
+ * Whether a key under the prefix is a waiter key, which is named after the lease that it is attached
+ * to. Other keys are unrelated and do not block any waiter.
  */
 export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
-  if (lease === 0n) return false;
-  const suffix = bytesToLatin1(key.subarray(name.length + 1));
-  return suffix === BigInt.asUintN(64, lease).toString(16) || suffix === lease.toString(16);
+  return lease !== 0n && waiterNames(lease).includes(bytesToLatin1(key.subarray(name.length + 1)));
 }
 
 export interface FoundWaiter {
@@ -95,8 +104,10 @@ export async function findWaiter(
       if (kv !== null && isWaiter(name, kv)) return { kv, header };
     }
     if (response.kvs.length < limit) return { kv: null, header };
+    // The page may end among the keys of one transaction, so the next one repeats that revision.
     const last = response.kvs.at(-1)!.createRevision;
-    bounds = isOldest ? { minCreateRevision: last + 1 } : { maxCreateRevision: last - 1 };
+    const step = limit === MAX_PAGE_KEYS && response.kvs[0]!.createRevision === last ? 1 : 0;
+    bounds = isOldest ? { minCreateRevision: last + step } : { maxCreateRevision: last - step };
   }
 }
 
@@ -106,7 +117,7 @@ async function readCandidate(
   name: Uint8Array,
   { key, createRevision }: mvccpb.KeyValue,
 ): Promise<mvccpb.KeyValue | null> {
-  if (!/^-?[0-9a-f]{1,16}$/.test(bytesToLatin1(key.subarray(name.length + 1)))) return null;
+  if (!WAITER_NAME.test(bytesToLatin1(key.subarray(name.length + 1)))) return null;
   const [kv] = (await calls.range({ key })).kvs;
   return kv?.createRevision === createRevision ? kv : null;
 }

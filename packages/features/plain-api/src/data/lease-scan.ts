@@ -11,7 +11,7 @@ import {
   openView,
   permittedParts,
 } from "@kvorum/feature-kit";
-import { isWaiter } from "@kvorum/locks";
+import { isWaiter, waiterNames } from "@kvorum/locks";
 import type { KeyValue } from "@kvorum/proto/mvccpb";
 import { MAX_SAMPLE_ITEMS } from "../limits.ts";
 
@@ -106,7 +106,7 @@ export async function findQueues<Participant>(
     let visited = 0;
     for (const id of yield* replica.leases.listInSteps()) {
       calls.throwIfCanceled();
-      const suffixes = [BigInt.asUintN(64, id), id].map((one) => `/${one.toString(16)}`);
+      const suffixes = waiterNames(id).map((name) => `/${name}`);
       for (const key of replica.leases.attachedKeys(id)) {
         const isCandidate = suffixes.some((suffix) => key.endsWith(suffix));
         if (isCandidate) visit(key);

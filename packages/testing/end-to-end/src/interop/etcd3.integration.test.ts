@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { Election, Etcd } from "@kvorum/library";
+import { until } from "@kvorum/testkit";
 import { Etcd3, EtcdLeaseInvalidError, type IKeyValue, isRecoverableError } from "etcd3";
 import { ServerFixture } from "./server-fixture.ts";
 
@@ -152,5 +154,42 @@ test("etcd3 acquires locks exclusively and campaigns in an election", { skip }, 
     });
     assert.equal(await election.leader(), "candidate");
     await campaign.resign();
+  }),
+);
+
+test("etcd3, the library and the Election service elect one leader at a time", { skip }, () =>
+  withClient(async (client) => {
+    using etcd = new Etcd(fixture.member.clientUrl);
+    const name = "election/shared";
+    const post = async (method: string, request: object) => {
+      const body = JSON.stringify({ name: btoa(name), ...request });
+      const url = `${fixture.member.clientUrl}/v3/election/${method}`;
+      return JSON.parse(await (await fetch(url, { method: "POST", body })).text());
+    };
+    const queued = (count: number) =>
+      until(async () => (await etcd.count({ prefix: `${name}/` })) === count, {
+        what: "a candidate",
+      });
+    const elected: string[] = [];
+
+    const first = await client.election("shared").campaign("etcd3").wait();
+    const election = new Election(etcd, name);
+    const second = election.campaign("library").finally(() => elected.push("library"));
+    await queued(2);
+    const { ID } = await etcd.raw.lease.grant({ TTL: 60 });
+    const third = post("campaign", { lease: String(ID), value: btoa("service") });
+    void third.then(() => elected.push("service"));
+    await queued(3);
+    assert.equal((await election.leader())?.value, "etcd3");
+    assert.equal(atob((await post("leader", {})).kv.value), "etcd3");
+    assert.deepEqual(elected, []);
+
+    await first.resign();
+    const leadership = await second;
+    assert.equal(await client.election("shared").leader(), "library");
+    assert.deepEqual(elected, ["library"]);
+    await leadership.release();
+    await third;
+    assert.equal(await client.election("shared").leader(), "service");
   }),
 );
