@@ -20,6 +20,7 @@ import {
   SnapshotFiles,
   uint64Bytes,
   Wal,
+  writeIdentity,
 } from "@kvorum/storage";
 import {
   decodeConfState,
@@ -532,6 +533,56 @@ test("prepareData() uses --wal-dir if the default location holds an old copy of 
     }
     const { takenOver } = await prepareData(settings, { ...places, walDir }, environment);
     assert.deepEqual(takenOver, { appliedIndex: 2 }, leftover);
+  }
+});
+
+/** Returns an imported directory in which Go etcd has created a `db` with the given records. */
+async function startedByGo(records: readonly string[] = []) {
+  const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
+  await prepareData(settings, places, environment);
+  const database = join(places.dataDir, "member", "snap", "db");
+  const file = fileSystem.open(database, "create");
+  const writer = new BboltWriter({ file });
+  writer.beginBucket(utf8ToBytes("meta"));
+  for (const key of records) writer.add(utf8ToBytes(key), utf8ToBytes("value"));
+  writer.endBucket();
+  await writer.finish();
+  file.close();
+  return { places, database, wal: join(places.dataDir, "member", "wal") };
+}
+
+test("prepareData() sets aside the empty database of an accidental start of Go etcd", async () => {
+  const { places, database } = await startedByGo();
+  const prepared = await prepareData(settings, places, environment);
+  assert.deepEqual(prepared, { takenOver: null, installed: null });
+  assert.deepEqual([database, `${database}.empty`].map(fs.existsSync), [false, true]);
+});
+
+test("prepareData() keeps a second database if it or the WAL leaves any doubt", async () => {
+  const replaceLog = async (wal: string, data: GoData) => {
+    fs.rmSync(wal, { recursive: true });
+    fs.cpSync(join((await goDirectory(data)).dataDir, "member", "wal"), wal, { recursive: true });
+  };
+  const cases: Record<string, (site: Awaited<ReturnType<typeof startedByGo>>) => unknown> = {
+    "a record": () => {},
+    "a corrupt file": ({ database }) => fs.truncateSync(database, 5000),
+    "a shorter log": ({ wal }) => replaceLog(wal, { entries: FIRST_MEMBERS.slice(0, 1) }),
+    "a later snapshot": ({ wal }) =>
+      replaceLog(wal, { entries: [empty, empty, empty], snapshotIndex: 3 }),
+    "another term": ({ places }) =>
+      withStore(places.dataDir, (backend) => {
+        backend.setApplied({ index: 2, term: TERM + 1, confState: new Uint8Array(0) });
+        backend.commit();
+      }),
+    "another member's log": ({ places }) =>
+      writeIdentity(fileSystem, places.dataDir, { clusterId: 100n, memberId: 2n }),
+  };
+  for (const [name, change] of Object.entries(cases)) {
+    const site = await startedByGo(name === "a record" ? ["key"] : []);
+    await change(site);
+    const rejection = name === "a corrupt file" ? /bbolt: 3 pages/ : /cannot choose/;
+    await assert.rejects(prepareData(settings, site.places, environment), rejection, name);
+    assert.ok(fs.existsSync(site.database), name);
   }
 });
 

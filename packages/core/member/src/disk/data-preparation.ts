@@ -18,6 +18,7 @@ import {
   StorageError,
 } from "@kvorum/storage";
 import type { MemberDirectories } from "../common/member-options.ts";
+import { setAsideEmptyGoDatabase } from "./empty-go-database.ts";
 import { takeOverGoMember } from "./go-take-over.ts";
 import { LOST_LOG_ADVICE } from "./lost-tail.ts";
 import type { PreparationEnvironment, PreparationSettings } from "./preparation-task.ts";
@@ -56,7 +57,10 @@ export async function prepareData(
         logger.warn("renamed a corrupt snapshot file", { path, reason }),
     });
     const task = { directory, snapshotFiles, settings, environment };
-    if (directory.stores === "bbolt" || directory.stores === "both") {
+    const hasGoDatabase =
+      directory.stores === "bbolt" ||
+      (directory.stores === "both" && !(await setAsideEmptyGoDatabase(task)));
+    if (hasGoDatabase) {
       return { takenOver: await takeOverGoMember(task), installed: null };
     }
     if (directory.stores === "lmdb" && !directory.hasWal && !settings.forceNewCluster) {
