@@ -1,6 +1,7 @@
 /** Implements the interfaces of channel.ts on @kvorum/http2. This is the production transport. */
 
 import {
+  type ChannelOptions,
   type ClientStream,
   GrpcChannel,
   GrpcError,
@@ -35,6 +36,8 @@ export interface TlsOptions {
   readonly isServerVerified?: boolean;
 }
 
+export type OpenChannel = (options: ChannelOptions) => Promise<GrpcChannel>;
+
 export interface ConnectorOptions {
   /** TLS options, or null for plaintext. */
   readonly tls: TlsOptions | null;
@@ -43,11 +46,13 @@ export interface ConnectorOptions {
   readonly keepaliveTimeMs?: number;
   readonly keepaliveTimeoutMs?: number;
   readonly maxResponseBytes?: number;
+  /** Defaults to a direct connection. */
+  readonly openChannel?: OpenChannel;
 }
 
 /** Creates a connector for one client's endpoints. */
 export function grpcConnector(options: ConnectorOptions): Connect {
-  const { tls, keepaliveTimeMs, keepaliveTimeoutMs } = options;
+  const { tls, keepaliveTimeMs, keepaliveTimeoutMs, openChannel = GrpcChannel.connect } = options;
   const names = new CachingResolver({ clock: systemClock, timers: systemTimers });
   const shared = {
     lookup: names.lookup,
@@ -64,7 +69,7 @@ export function grpcConnector(options: ConnectorOptions): Connect {
     const target =
       address.kind === "unix" ? { path: address.path } : { host: address.host, port: address.port };
     try {
-      return new GrpcChannelAdapter(await GrpcChannel.connect({ ...target, ...shared }));
+      return new GrpcChannelAdapter(await openChannel({ ...target, ...shared }));
     } catch (error) {
       throw connectFailure(error, { endpoint, isTls: tls !== null });
     }

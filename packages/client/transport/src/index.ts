@@ -47,6 +47,7 @@ export {
 export { acquireLock, type HeldLock } from "./lock.ts";
 export { auth, cluster, kv, lease, type Method, maintenance, watchMethod } from "./methods.ts";
 export { pause } from "./pause.ts";
+export { withProxyFallback } from "./proxy-fallback.ts";
 export { asClientErrors, ClientRecipeCalls, type RecipeCallsOptions } from "./recipe-calls.ts";
 export { type ReadTls, renewingConnector } from "./renewing-connector.ts";
 export { type Retried, retryWrite } from "./retry-write.ts";

@@ -14,6 +14,7 @@ import {
   type ReadTls,
   statusText,
   usesTls,
+  withProxyFallback,
 } from "@kvorum/client";
 import {
   type CommandCall,
@@ -51,6 +52,7 @@ export class Session {
    */
   readonly tls: ReadTls | null;
   readonly #connection: Connection;
+  readonly #openChannel: ReturnType<typeof withProxyFallback>;
   readonly #clients: Client[] = [];
 
   /** @throws CommandError for an unknown output format. */
@@ -63,6 +65,9 @@ export class Session {
     this.commandTimeoutMs = flags.durationMs("command-timeout");
     this.tls = connection.tls;
     this.#connection = connection;
+    this.#openChannel = withProxyFallback(terminal.env, (message) =>
+      terminal.writeError(`Warning: ${message}; connecting directly\n`),
+    );
   }
 
   /**
@@ -76,7 +81,7 @@ export class Session {
       const isTls = usesTls(connection.endpoints.map(parseEndpoint), connection.tls !== null);
       const client = new Client({
         probesLiveness: true,
-        ...clientOptions(this, connection),
+        ...clientOptions(this, connection, { openChannel: this.#openChannel }),
         onFailedAttempt: (failed) =>
           terminal.writeError(
             failedAttemptLine(terminal, { failed, logger, isTls, target: client.endpoints[0]! }),

@@ -18,7 +18,7 @@ export {
   type UnaryHandler,
 } from "./grpc/routes.ts";
 export { GrpcStatus, parseGrpcTimeout } from "./grpc/status.ts";
-export { ClientStream, GrpcChannel } from "./shell/channel.ts";
+export { type ChannelOptions, ClientStream, GrpcChannel } from "./shell/channel.ts";
 export { Http2Server } from "./shell/server.ts";
 export { sniffProtocol } from "./shell/sniff.ts";
 export { UnfinishedHandshakes } from "./shell/unfinished-handshakes.ts";

@@ -1,11 +1,14 @@
 export { isServerAbsent } from "./absence.ts";
 export {
   HttpClient,
+  type HttpProxy,
   type HttpRequest,
   type HttpResponse,
   HttpTimeoutError,
+  openTunnel,
   readBody,
 } from "./http/http-client.ts";
+export { ProxySettingError, proxyFor } from "./http/https-proxy.ts";
 export { listening, listenTcp, type TcpAddress } from "./listen.ts";
 export { MemberMonitor } from "./member-monitor.ts";
 export { CachingResolver } from "./resolver/caching-resolver.ts";

@@ -4,6 +4,7 @@ import {
   type Client,
   ClientError,
   type ClientOptions,
+  type ConnectorOptions,
   type Credentials,
   DEFAULT_MAX_REQUEST_BYTES,
   DEFAULT_MAX_RESPONSE_BYTES,
@@ -82,6 +83,7 @@ export function dialLimitMs(flags: FlagSet): number | null {
 export function clientOptions(
   { terminal, flags }: Pick<CommandCall, "terminal" | "flags">,
   { endpoints, tls, credentials }: Connection,
+  connector: Pick<ConnectorOptions, "openChannel"> = {},
 ): ClientOptions {
   const maxRequestBytes = flags.counter("max-request-bytes");
   const maxResponseBytes = flags.counter("max-recv-bytes");
@@ -89,6 +91,7 @@ export function clientOptions(
   return {
     endpoints,
     connect: renewingConnector(isTls ? withSystemCas(tls, terminal.env) : null, {
+      ...connector,
       dialTimeoutMs: flags.durationMs("dial-timeout"),
       keepaliveTimeMs: flags.durationMs("keepalive-time"),
       keepaliveTimeoutMs: flags.durationMs("keepalive-timeout"),

@@ -32,6 +32,8 @@ export interface ChannelOptions {
   readonly host?: string;
   readonly port?: number;
   readonly path?: string;
+  /** An open connection to that host and port, such as a tunnel through a proxy. */
+  readonly socket?: Socket;
   /** Resolves the host name. Defaults to Node's resolver. */
   readonly lookup?: LookupFunction;
   /** Absent for a plaintext connection. */
@@ -259,10 +261,14 @@ class ConnectAttempt {
           }
         : { path: options.path };
     const onConnected = (): void => this.#connected();
-    this.#socket =
-      options.tls === undefined
-        ? netConnect({ ...target, noDelay: true }, onConnected)
-        : connectTls({ ...target, ALPNProtocols: ["h2"] }, options.tls, onConnected);
+    const { socket, tls } = options;
+    if (tls !== undefined) {
+      const route = socket === undefined ? target : { ...target, socket };
+      this.#socket = connectTls({ ...route, ALPNProtocols: ["h2"] }, tls, onConnected);
+    } else {
+      this.#socket = socket ?? netConnect({ ...target, noDelay: true }, onConnected);
+      if (socket !== undefined) queueMicrotask(onConnected);
+    }
     this.#socket.on("error", this.#onError);
     this.#socket.on("close", () => {
       const reason = new Error(this.#channel === null ? "closed" : "closed before SETTINGS");
@@ -294,7 +300,9 @@ class ConnectAttempt {
       );
       return;
     }
-    this.#channel = GrpcChannel.over(this.#socket, this.#options, () => this.#ready());
+    // A tunnel may already hold the server's SETTINGS, which the constructor then reads.
+    const onReady = (): void => queueMicrotask(() => this.#ready());
+    this.#channel = GrpcChannel.over(this.#socket, this.#options, onReady);
   }
 
   #ready(): void {

@@ -24,7 +24,12 @@ export interface HttpClientOptions {
   /** Keeps connections open between requests. By default, each request opens a new connection. */
   readonly pool?: Pick<AgentOptions, "maxSockets" | "maxFreeSockets">;
   /** A forward proxy. TLS is tunneled through it with CONNECT. */
-  readonly proxy?: { readonly url: string; readonly headers: OutgoingHttpHeaders } | null;
+  readonly proxy?: HttpProxy | null;
+}
+
+export interface HttpProxy {
+  readonly url: string;
+  readonly headers: OutgoingHttpHeaders;
 }
 
 /** Options for one request. A timeout that is absent or 0 is disabled. */
@@ -124,21 +129,11 @@ export class HttpClient {
       const path = origin + (request.path ?? target.path);
       return await new HttpClient().open(proxy.url, { ...request, headers, path });
     }
-    const authority = `${hostname}:${port || 443}`;
-    const tunnel = await new HttpClient().open(proxy.url, {
-      ...request,
-      method: "CONNECT",
-      path: authority,
-      headers: { Host: authority, ...proxy.headers },
-      body: null,
-    });
+    const tunnel = await openTunnel(proxy, `${hostname}:${port || 443}`, request);
     try {
-      if (tunnel.statusCode !== 200) {
-        throw new Error(`the proxy rejected the connection with status ${tunnel.statusCode}`);
-      }
-      return await this.#exchange(target, request, this.#createAgent(true, {}, tunnel.socket));
+      return await this.#exchange(target, request, this.#createAgent(true, {}, tunnel));
     } catch (error) {
-      tunnel.socket.destroy();
+      tunnel.destroy();
       throw error;
     }
   }
@@ -186,7 +181,11 @@ export class HttpClient {
         if (this.#connecting.has(socket)) socket.once(READY, write);
         else write();
       });
-      outgoing.on("response", onResponse).on("connect", onResponse);
+      outgoing.on("response", onResponse).on("connect", (incoming, socket, head) => {
+        // The first bytes from behind the proxy may have arrived with its response.
+        if (head.length > 0) socket.unshift(head);
+        onResponse(incoming);
+      });
       outgoing.on("upgrade", (_, socket) => {
         socket.destroy();
         outgoing.emit("error", new Error("unexpected protocol switch"));
@@ -252,6 +251,24 @@ export class HttpClient {
     };
     return agent;
   }
+}
+
+/** Opens a connection to `authority`, which is `HOST:PORT`, with a CONNECT request to a proxy. */
+export async function openTunnel(
+  proxy: HttpProxy,
+  authority: string,
+  request: HttpRequest,
+): Promise<Socket> {
+  const { statusCode, socket } = await new HttpClient().open(proxy.url, {
+    ...request,
+    method: "CONNECT",
+    path: authority,
+    headers: { Host: authority, ...proxy.headers },
+    body: null,
+  });
+  if (statusCode === 200) return socket;
+  socket.destroy();
+  throw new Error(`the proxy rejected the connection with status ${statusCode}`);
 }
 
 /** Reads a message body. If the body exceeds `maxBytes`, destroys the stream and returns null. */

@@ -8,7 +8,7 @@ import { decodeTextFile, messageOf } from "@kvorum/base";
 import { HttpClient, type HttpRequest, type TlsSettings } from "@kvorum/net";
 import { BackupError } from "../errors.ts";
 import { CREDENTIALS_BYTES, CREDENTIALS_TIMEOUT_MS, METADATA_TIMEOUT_MS } from "../limits.ts";
-import { proxyFor } from "./https-proxy.ts";
+import { backupProxyFor } from "./https-proxy.ts";
 import { awsEndpoint, type Environment } from "./location.ts";
 import { withRetries } from "./retry.ts";
 import { parseResponse, printableMessage, textOf } from "./xml.ts";
@@ -46,7 +46,7 @@ function webIdentity({ environment, region, tls }: CloudContext): FetchCredentia
       environment["AWS_ENDPOINT_URL"] ||
       awsEndpoint("sts", region),
   ).href;
-  const client = new HttpClient({ tls, proxy: proxyFor(url, environment) });
+  const client = new HttpClient({ tls, proxy: backupProxyFor(url, environment) });
   return async () => {
     const form = new URLSearchParams({
       Action: "AssumeRoleWithWebIdentity",

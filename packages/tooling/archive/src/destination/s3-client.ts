@@ -10,7 +10,7 @@ import { messageOf } from "@kvorum/base";
 import { HttpClient, type HttpResponse } from "@kvorum/net";
 import { BackupError } from "../errors.ts";
 import { CHUNK_BYTES, S3_IDLE_TIMEOUT_MS, S3_REQUEST_TIMEOUT_MS } from "../limits.ts";
-import { proxyFor } from "./https-proxy.ts";
+import { backupProxyFor } from "./https-proxy.ts";
 import { awsEndpoint, configuredEndpoint, type Environment, type S3Settings } from "./location.ts";
 import { withRetries } from "./retry.ts";
 import { type CredentialsSource, openCredentials } from "./s3-credentials.ts";
@@ -109,7 +109,7 @@ export class S3Client {
       tls,
       region: address.region,
     });
-    const proxy = proxyFor(address.url, environment);
+    const proxy = backupProxyFor(address.url, environment);
     return new S3Client(address, credentials, new HttpClient({ tls, pool: {}, proxy }));
   }
 
