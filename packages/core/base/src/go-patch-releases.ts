@@ -28,13 +28,19 @@ const FIXES = [
   },
 ];
 
+/** Returns the one of `releases` that is a later patch release of the same series as `version`. */
+export function nextPatchRelease(version: string, releases: readonly string[]): string | undefined {
+  const [, series, patch] = /^(\d+\.\d+\.)(\d+)/.exec(version) ?? [];
+  if (series === undefined) return undefined;
+  return releases.find(
+    (one) => one.startsWith(series) && Number(patch) < Number(one.slice(series.length)),
+  );
+}
+
 /** Returns the fixes that a Go etcd release such as `3.5.21` lacks, newest first. */
 export function missingGoFixes(version: string): MissingGoFix[] {
-  const [, series, patch] = /^(\d+\.\d+\.)(\d+)/.exec(version) ?? [];
-  if (series === undefined) return [];
-  return FIXES.flatMap(({ releases, ...fix }) =>
-    releases
-      .filter((one) => one.startsWith(series) && Number(patch) < Number(one.slice(series.length)))
-      .map((fixedIn) => ({ ...fix, fixedIn })),
-  );
+  return FIXES.flatMap(({ releases, ...fix }) => {
+    const fixedIn = nextPatchRelease(version, releases);
+    return fixedIn === undefined ? [] : [{ ...fix, fixedIn }];
+  });
 }

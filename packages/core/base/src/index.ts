@@ -27,7 +27,7 @@ export {
 export { type Crc32c, carryCrc32c, crc32c, crc32cRange } from "./crc32c.ts";
 export { editDistance } from "./edit-distance.ts";
 export { messageOf } from "./error-message.ts";
-export { missingGoFixes } from "./go-patch-releases.ts";
+export { missingGoFixes, nextPatchRelease } from "./go-patch-releases.ts";
 export { jsonString, jsonStrings, quoteBytes, quotedEnd, quoteText, unquote } from "./go-quote.ts";
 export {
   formatDuration,

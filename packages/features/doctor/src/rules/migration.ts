@@ -6,6 +6,7 @@ import {
   isNewerVersion,
   missingGoFixes,
   neededQuotaBytes,
+  nextPatchRelease,
   parseVersion,
 } from "@kvorum/base";
 import type { Evidence, MigrationEvidence } from "../evidence/evidence.ts";
@@ -37,6 +38,7 @@ export function migrationRules(migration: MigrationEvidence): Rule[] {
   });
   return [
     rule("releases", "Go etcd releases", checkReleases),
+    rule("anonymous-calls", "Calls without a token", checkAnonymousCalls),
     rule("import-size", "Size after the import", checkSize),
     rule("v2", "v2 data", checkV2),
   ];
@@ -91,6 +93,31 @@ function checkReleases(evidence: Evidence, migration: MigrationEvidence, report:
       advice: `Upgrade every Go member to ${fixes[0]!.fixedIn} or later before you migrate.`,
     });
   }
+}
+
+/** The first patch release of each series that requires a token for these calls, as Kvorum does. */
+const TOKEN_REQUIRED_FROM = ["3.4.42", "3.5.28", "3.6.9"];
+
+function checkAnonymousCalls(
+  evidence: Evidence,
+  migration: MigrationEvidence,
+  report: Report,
+): void {
+  report.examined();
+  if (migration.isAuthEnabled === false) return;
+  const lenient = goMembers(evidence, migration).filter(
+    ({ version }) => nextPatchRelease(version ?? "", TOKEN_REQUIRED_FROM) !== undefined,
+  );
+  if (lenient.length === 0) return;
+  report.find({
+    severity: "warning",
+    summary: "Clients that renew leases or list members without a token will be denied",
+    evidence: `The release of ${names(lenient)} allows these calls although authentication is enabled.`,
+    cause: `Kvorum requires a token for them, as etcd does from ${TOKEN_REQUIRED_FROM.join(", ")} on. Patroni 3.0.2 then demotes its primary, and 3.2.2 does not start.`,
+    advice:
+      "Upgrade such clients first. Patroni 4.1.5 works. Try your other clients against a test cluster with authentication.",
+    commands: [clusterCommand(evidence, "endpoint status --cluster -w table")],
+  });
 }
 
 function importedBytesOf(

@@ -29,8 +29,14 @@ test("--migration reports v2 data, and an old patch release once auth is enabled
   await auth.userGrantRole({ user: "root", role: "root" });
   await auth.enable({});
   const { exit, found, findings } = await check(url, "--user=root:p");
-  assert.deepEqual([exit, found], [2, ["critical releases", "warning v2"]]);
+  assert.deepEqual(
+    [exit, found],
+    [2, ["critical releases", "warning anonymous-calls", "warning v2"]],
+  );
   assert.match(findings[0]!.advice, /3\.5\.30/);
+  assert.match(findings[1]!.cause, /Patroni/);
+  const anonymous = await fetch(`${url}/v3/cluster/member/list`, { method: "POST", body: "{}" });
+  assert.equal(anonymous.status, 200, "the warning is true");
   assert.ok(
     (await check(url)).found.includes("critical import-size"),
     "keys are unreadable without a login",
