@@ -20,13 +20,13 @@ import {
 } from "@kvorum/testkit";
 import type { Comparison, Finding } from "./comparison.ts";
 
-/** The heap of a member in a 256 MiB container. */
-const HEAP_MIB = 160;
+/** The heap of a member in a 128 MiB container. */
+const HEAP_MIB = 80;
 /** The point of the first rejection depends on the timing of garbage collections. */
 const TOLERANCE = 0.05;
 const BATCH = 100;
 /** More than any build serves in this heap. */
-const HOSTS_COUNT = 4000;
+const HOSTS_COUNT = 2000;
 
 interface Site {
   readonly release: BuiltRelease;
@@ -69,17 +69,17 @@ async function measure(release: BuiltRelease, count: (site: Site) => Promise<num
 }
 
 /**
- * Adds batches until the member keeps rejecting them. A rejection may only mean that garbage has
- * accumulated, so the member gets time for a collection.
+ * Adds batches until ten rejections have passed without a gain of 1 %. A rejection may only mean that
+ * garbage has accumulated, so the member gets time for a collection.
  */
 async function fill(addBatch: (names: string[]) => Promise<unknown>): Promise<number> {
-  let accepted = 0;
+  let [accepted, milestone] = [0, 0];
   for (let batch = 0, rejections = 0; rejections < 10; batch++) {
     const names = Array.from({ length: BATCH }, (_, at) => `${batch}/${at}`.padStart(60, "k"));
     try {
       await addBatch(names);
       accepted += BATCH;
-      rejections = 0;
+      if (accepted > milestone * 1.01) [milestone, rejections] = [accepted, 0];
     } catch (error) {
       if (!/memory limit exceeded/.test(messageOf(error))) throw error;
       rejections++;
