@@ -174,6 +174,7 @@ test("Queue: the release after an aborted call is retried, and spares a later cl
   etcd.onResponse = (method) => (method === "Txn" ? timeOut() : undefined);
   await etcd.time.advanceSettled(5_100);
   etcd.onResponse = () => {};
+  assert.equal(claimsCount(), 1);
   const again = await next();
   await etcd.time.advanceSettled(20_000);
   assert.deepEqual([again.value, claimsCount(), await again.ack()], ["a", 2, true]);

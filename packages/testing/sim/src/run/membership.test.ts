@@ -79,11 +79,11 @@ for (const [method, prepare] of Object.entries(changes)) {
 
 for (const isPromoted of [false, true]) {
   const title = isPromoted
-    ? "a late withdrawal is dropped if an unidentified learner was promoted during the partition"
+    ? "a late withdrawal is dropped if an unidentified learner was promoted while it was delayed"
     : "a late withdrawal is applied although a learner has been down since the member's startup";
   test(title, async () => {
     const fixture = await start(5);
-    const { cluster, network, leader, followers, cut, run } = fixture;
+    const { cluster, network, leader, followers, run } = fixture;
     const victim = followers[0]!;
     const learner = await addLearner(fixture);
     for (const member of [learner, victim]) cluster.crash(member, "exit");
@@ -99,8 +99,8 @@ for (const isPromoted of [false, true]) {
     const receiver = { responded() {}, failed() {}, lost() {} };
     const cancel = cluster.connect(victim)!.unary(LOCK, lock(2n), { timeoutMs: null }, receiver);
     await run(100);
-    for (const other of cluster.members) if (other !== victim) cut(victim, other);
-    await run(700);
+    for (const other of cluster.members)
+      if (other !== victim) network.clog(victim.name, other.name, 9000);
     cancel();
     if (isPromoted) {
       cluster.start(learner);
@@ -113,9 +113,7 @@ for (const isPromoted of [false, true]) {
       );
       cluster.crash(learner, "exit");
     }
-    await run(10_000);
-    network.healAll();
-    await run(20_000);
+    await run(30_000);
     assert.equal(leader.member!.store.lessor.keysCount(2n), isPromoted ? 1 : 0);
     assert.deepEqual(cluster.violations, []);
   });
