@@ -15,10 +15,19 @@ function startOn(operatingSystem: string, ...flags: readonly string[]): Start {
 
 /** Like `startOn`, with `file` as the contents of the configuration file. */
 function startWith(file: string, operatingSystem: string, ...flags: readonly string[]): Start {
+  return startIn({}, file, operatingSystem, ...flags);
+}
+
+function startIn(
+  environment: Record<string, string>,
+  file: string,
+  operatingSystem: string,
+  ...flags: readonly string[]
+): Start {
   let log = "";
   const decision = decideStart({
     argv: ["etcd", ...flags],
-    environment: {},
+    environment,
     platform: { operatingSystem, goArchitecture: "amd64", nodeVersion: "v20.19.0" },
     clock: realClock,
     timers: realTimers,
@@ -54,6 +63,24 @@ test("decideStart() names the configuration file key whose value is invalid", ()
   const { exitCode, log } = startWith("feature-gates: Foo", "linux", "--config-file=etcd.yml");
   assert.equal(exitCode, 1);
   assert.match(log, /"error":"missing bool value for Foo","key":"feature-gates"/);
+});
+
+test("decideStart() names the settings that a configuration file overrides, except the unit's", () => {
+  const unit = {
+    ETCD_CONFIG_FILE: "etcd.yml",
+    ETCD_NAME: "host",
+    ETCD_DATA_DIR: "/var/lib/etcd/default",
+  };
+  assert.doesNotMatch(startIn(unit, "name: a", "linux").log, /"ignored"/);
+  const variables = { ...unit, ETCD_INITIAL_CLUSTER_TOKEN: "hidden", ETCD_WAL_DIR: "" };
+  const { exitCode, log } = startIn(variables, "name: a", "linux", "--max-wals=3");
+  assert.equal(exitCode, 0);
+  assert.match(log, /"warn".*"ignored":\["--max-wals","ETCD_INITIAL_CLUSTER_TOKEN"\]/);
+  assert.doesNotMatch(log, /hidden/);
+  assert.match(
+    startIn({ ...unit, ETCD_DATA_DIR: "/mnt" }, "name: a", "linux").log,
+    /"ignored":\["ETCD_DATA_DIR"/,
+  );
 });
 
 test("decideStart() redacts command-line passwords in the log", () => {

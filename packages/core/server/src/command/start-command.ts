@@ -26,7 +26,7 @@ import { type ReadFile, readConfigFile } from "../config/config-file.ts";
 import { ConfigFileError } from "../config/config-file-error.ts";
 import { adjustAdvertised } from "../config/default-host.ts";
 import type { Notice, SettingsDraft } from "../config/draft.ts";
-import { applyEnvironment, type Environment } from "../config/environment.ts";
+import { applyEnvironment, type Environment, ignoredSettings } from "../config/environment.ts";
 import { secretFlags } from "../config/flags.ts";
 import { readLogSettings } from "../config/log-settings.ts";
 import { type ServerConfig, toServerConfig } from "../config/server-config.ts";
@@ -181,6 +181,13 @@ function collectFile(
     "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided",
     { path },
   );
+  const ignored = ignoredSettings(draft, context.environment);
+  if (ignored.length > 0) {
+    early.warn(
+      "flags and environment variables are ignored; set them as keys in the configuration file",
+      { path, ignored },
+    );
+  }
   const { settings } = fromFile;
   const discovers =
     settings["discovery-srv"] !== "" ||

@@ -26,6 +26,25 @@ export interface EnvironmentResult {
  */
 const secretName = /PASSWORD|SECRET|TOKEN|CREDENTIAL/;
 
+/** The data directory that etcd.service sets, together with ETCD_NAME. */
+const UNIT_DATA_DIR = "/var/lib/etcd/default";
+
+/**
+ * Returns the names of the flags and variables that a configuration file makes ineffective.
+ * @param draft - holds only the command-line flags
+ */
+export function ignoredSettings(draft: SettingsDraft, environment: Environment): string[] {
+  const flags = [...flagNames, ...olderFlags.keys(), ...Object.keys(draft.extensionFlags)]
+    .filter((flag) => flag !== "config-file" && flag !== "version")
+    .sort();
+  const ofUnit =
+    environment["ETCD_DATA_DIR"] === UNIT_DATA_DIR ? ["ETCD_DATA_DIR", "ETCD_NAME"] : [];
+  const variables = flags
+    .map(environmentName)
+    .filter((name) => environment[name] && !ofUnit.includes(name));
+  return [...flags.filter((flag) => draft.isSet(flag)).map((flag) => `--${flag}`), ...variables];
+}
+
 /** Applies the environment variables to a draft that already holds the command-line flags. */
 export function applyEnvironment(
   draft: SettingsDraft,
