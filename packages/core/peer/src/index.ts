@@ -5,8 +5,10 @@ export { HttpPeerRequests } from "./requests/http-peer-requests.ts";
 export { MAX_RENEWAL_BATCH } from "./requests/limits.ts";
 export { PeerRequestHandler } from "./requests/peer-request-handler.ts";
 export {
+  type MaintenanceResult,
   type PeerHash,
   PeerLease,
+  type PeerMaintenance,
   type PeerMembership,
   type PeerRelease,
   PeerRequestError,

@@ -128,9 +128,26 @@ export interface PeerRequests {
    * Go etcd.
    */
   status(urls: readonly string[], options: RequestLimits): Promise<object>;
+  /**
+   * Runs a maintenance method on the member `id`. Rejects with status 403 unless the connection has
+   * a verified certificate, and with 404 if the member runs Go etcd or a release before 0.6.0.
+   */
+  maintain(
+    urls: readonly string[],
+    request: { readonly id: bigint; readonly method: PeerMaintenance },
+    options: RequestLimits,
+  ): Promise<MaintenanceResult>;
   /** Closes pooled connections. */
   close(): void;
 }
+
+/** The only methods of the Maintenance service that a member runs for its peers. */
+export type PeerMaintenance = "Status" | "Defragment";
+
+/** The encoded response, or the gRPC status and message of a failed call. */
+export type MaintenanceResult =
+  | { readonly response: Uint8Array }
+  | { readonly status: number; readonly message: string };
 
 export interface RequestLimits {
   readonly timeoutMs: number;

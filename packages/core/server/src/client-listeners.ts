@@ -7,6 +7,7 @@ import { systemClock, systemTimers } from "@kvorum/http2";
 import { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
+import { peerSourceAddress } from "./cluster/peer-addresses.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { ProtocolServers } from "./listeners/client-listener.ts";
 import { createListeners } from "./listeners/listeners.ts";
@@ -49,6 +50,7 @@ export async function openClientListeners(
     timers: ports.timers,
     clusterId: () => null,
     tls: tls.dialPeer,
+    localAddress: peerSourceAddress(config),
     names: new CachingResolver(ports),
   });
   return {

@@ -1,6 +1,5 @@
 /** Opens a member with its production dependencies: the disk, peer connections and randomness. */
 
-import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { messageOf, SeededRandom, type StopStack, type Timers } from "@kvorum/base";
 import {
@@ -17,7 +16,7 @@ import { lmdbEngine, NodeFileSystem, writeIdentity } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
-import { peerRouter } from "./cluster/peer-addresses.ts";
+import { peerRouter, peerSourceAddress } from "./cluster/peer-addresses.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { GrpcMember, type MemberEnvironment } from "./member/grpc-member.ts";
 import { toMemberSettings } from "./member/member-settings.ts";
@@ -78,6 +77,7 @@ export async function openMember(
     clusterId: () => opened.member?.clusterId ?? null,
     tls: tls.dialPeer,
     names,
+    localAddress: peerSourceAddress(config),
   });
   const peerRequests = ports.peers?.requests(httpRequests) ?? httpRequests;
   const heap = ports.heap ?? processHeap();
@@ -114,9 +114,7 @@ export async function openMember(
           electionTimeoutMs: config.electionTimeoutMs,
           tls: tls.dialPeer,
           names,
-          localAddress: config.featureGates.SetMemberLocalAddr
-            ? advertisedAddress(config.initialAdvertisePeerUrls)
-            : null,
+          localAddress: peerSourceAddress(config),
           limits: {
             stalledMs: config.raftReadTimeoutMs,
             writeStalledMs: config.raftWriteTimeoutMs,
@@ -153,9 +151,4 @@ function diskStorage(
   const expectedBytes = config.effectiveQuotaBytes || DEFAULT_QUOTA_BYTES;
   const engine = lmdbEngine({ fileSystem, timers, isSynced, expectedBytes, openCommitThread });
   return { fileSystem, engine };
-}
-
-/** Returns the host of the first advertised peer URL that is an IP address, or null. */
-function advertisedAddress(urls: ServerConfig["initialAdvertisePeerUrls"]): string | null {
-  return urls.find(({ hostname }) => isIP(hostname) !== 0)?.hostname ?? null;
 }

@@ -316,6 +316,10 @@ async function serve(
       services: peerServices(member.replica, (token) => checkPromotion(member, token)),
       clusterId: member.clusterId,
       status: () => extensions.status.local(member),
+      maintenance: {
+        memberId: member.id,
+        run: (method, address) => extensions.maintainForPeer(method, address),
+      },
       onFailure: (path, error) => member.fail(new HandlerError(path, error)),
     });
     const v2 = config.enableV2

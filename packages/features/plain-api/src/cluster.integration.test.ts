@@ -192,4 +192,19 @@ test("a client certificate identifies the caller, and members reach each other o
   );
   const { json } = await send("POST", path, basic("root", "pw"));
   assert.equal(json.header?.member_id, BigInt(`0x${id}`).toString(), JSON.stringify(json));
+  // The peer port has no TLS, so the right IDs are not enough.
+  const headers = {
+    "x-etcd-cluster-id": BigInt(json.header.cluster_id).toString(16),
+    "x-raft-to": id,
+  };
+  for (const method of ["Status", "Defragment"]) {
+    const response = await fetch(`${peerUrls[1]}/kvorum/maintenance/${method}`, {
+      method: "POST",
+      headers,
+    });
+    assert.deepEqual(
+      [response.status, await response.text()],
+      [403, "the peer connection has no verified certificate\n"],
+    );
+  }
 });

@@ -9,7 +9,7 @@ import {
   type IncomingMessage,
   type OutgoingHttpHeaders,
 } from "node:http";
-import { connect, type LookupFunction, type Socket } from "node:net";
+import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import type { Writable } from "node:stream";
 import type { TimerHandle } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
@@ -19,6 +19,8 @@ export interface HttpClientOptions {
   /** Called for each new TLS connection, so that renewed certificates are used. May throw. */
   readonly tls?: (() => TlsSettings) | null;
   readonly lookup?: LookupFunction | undefined;
+  /** The source IP address of TCP connections. By default, the kernel chooses it. */
+  readonly localAddress?: string | null;
   /** Opens connections, in place of `tls`. Calls `onReady` once the socket is writable. May throw. */
   readonly dial?: (target: TlsTarget, isSecure: boolean, onReady: () => void) => Socket;
   /** Keeps connections open between requests. By default, each request opens a new connection. */
@@ -222,12 +224,18 @@ export class HttpClient {
 
   /** TLS sessions are not resumed, because a session would outlive a renewed certificate. */
   #createAgent(isSecure: boolean, options: AgentOptions, tunnel?: Socket): Agent {
-    const { tls, lookup, dial } = this.#options;
+    const { tls, lookup, dial, localAddress = null } = this.#options;
+    const source = localAddress === null ? {} : { localAddress, family: isIP(localAddress) };
     const agent = new Agent(options);
     agent.createConnection = ({ host, port, socketPath, timeout }, onCreated) => {
       const address =
         socketPath === undefined
-          ? { host: host!, port: Number(port), ...(lookup === undefined ? {} : { lookup }) }
+          ? {
+              host: host!,
+              port: Number(port),
+              ...source,
+              ...(lookup === undefined ? {} : { lookup }),
+            }
           : { path: socketPath };
       const onReady = (): void => {
         this.#connecting.delete(socket);

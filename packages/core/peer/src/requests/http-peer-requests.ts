@@ -10,8 +10,10 @@ import { bytesToUtf8, EMPTY_BYTES, type Timers, utf8ToBytes } from "@kvorum/base
 import type { CachingResolver, HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {
+  type MaintenanceResult,
   type PeerHash,
   type PeerLease,
+  type PeerMaintenance,
   type PeerMembership,
   PeerRequestError,
   type PeerRequests,
@@ -46,6 +48,8 @@ export interface HttpPeerRequestsOptions {
   readonly tls: TlsForConnection | null;
   /** Resolves host names. Defaults to the Node.js lookup. */
   readonly names?: CachingResolver;
+  /** The source IP address of connections, which peers compare with the certificate. */
+  readonly localAddress?: string | null;
   /** Maps the stored peer URLs of a member to the URLs to dial. */
   readonly route?: (stored: readonly string[]) => readonly string[];
 }
@@ -62,7 +66,11 @@ export class HttpPeerRequests implements PeerRequests {
 
   constructor(options: HttpPeerRequestsOptions) {
     this.#options = options;
-    this.#connections = new PeerConnections(options.tls, options.names ?? null);
+    this.#connections = new PeerConnections(
+      options.tls,
+      options.names ?? null,
+      options.localAddress,
+    );
   }
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
@@ -175,6 +183,23 @@ export class HttpPeerRequests implements PeerRequests {
       maxBodyBytes: MAX_STATUS_BYTES,
     };
     return this.#request(urls, request, limits, NO_VERDICTS, ({ body }) => readObject(body));
+  }
+
+  maintain(
+    urls: readonly string[],
+    { id, method }: { readonly id: bigint; readonly method: PeerMaintenance },
+    limits: RequestLimits,
+  ): Promise<MaintenanceResult> {
+    const request: PeerRequest = {
+      ...post(`/kvorum/maintenance/${method}`, EMPTY_BYTES),
+      headers: { ...this.#clusterHeader(), "X-Raft-To": id.toString(16) },
+      isIdempotent: method === "Status",
+    };
+    return this.#request(urls, request, limits, NO_VERDICTS, ({ headers, body }) => {
+      const status = Number(headers["grpc-status"]);
+      if (!Number.isInteger(status)) return null;
+      return status === 0 ? { response: body } : { status, message: bytesToUtf8(body) };
+    });
   }
 
   close(): void {

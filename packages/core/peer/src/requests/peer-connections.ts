@@ -34,12 +34,16 @@ export class PeerConnections {
   readonly #client: HttpClient;
 
   /** @param names - the host name resolver, or null to use Node's resolver */
-  constructor(tls: TlsForConnection | null, names: CachingResolver | null) {
+  constructor(
+    tls: TlsForConnection | null,
+    names: CachingResolver | null,
+    localAddress: string | null = null,
+  ) {
     const pool = {
       maxSockets: MAX_CONNECTIONS_PER_ADDRESS,
       maxFreeSockets: MAX_IDLE_CONNECTIONS_PER_ADDRESS,
     };
-    this.#client = new HttpClient({ tls, lookup: names?.lookup, pool });
+    this.#client = new HttpClient({ tls, lookup: names?.lookup, localAddress, pool });
   }
 
   /**

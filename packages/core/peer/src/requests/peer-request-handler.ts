@@ -8,14 +8,16 @@
  *   POST /leases, /leases/internal
  *   POST /kvorum/leases         a batch of renewals, which etcd does not serve
  *   GET  /kvorum/status         the status for extensions, which etcd does not serve
+ *   POST /kvorum/maintenance/{Status,Defragment}  for the console, which etcd does not serve
  *
  * Statuses and error messages match etcd's. Raft paths and all other paths are handled elsewhere.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { TLSSocket } from "node:tls";
 import { bytesToUtf8, jsonString } from "@kvorum/base";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
-import type { PeerServices } from "../requests-port.ts";
+import type { MaintenanceResult, PeerMaintenance, PeerServices } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { parseUint64 } from "./exact-json.ts";
 import { CLAIMS_LOCK_KEYS, KVORUM_HEADER } from "./kvorum-header.ts";
@@ -38,6 +40,11 @@ export interface PeerRequestHandlerOptions {
   readonly clusterId: bigint;
   /** Returns the JSON value for `/kvorum/status`. If absent, the path is not served. */
   readonly status?: () => object;
+  /** Runs the methods of `/kvorum/maintenance/`. If absent, the paths are not served. */
+  readonly maintenance?: {
+    readonly memberId: bigint;
+    run(method: PeerMaintenance, address: string): Promise<MaintenanceResult>;
+  };
   /**
    * Called if a service fails with anything other than a RequestError, which is a bug. The peer
    * gets a 500.
@@ -93,6 +100,10 @@ export class PeerRequestHandler {
         if (this.#options.status === undefined) return false;
         if (allows(exchange, "GET")) this.#status(exchange, this.#options.status);
         return true;
+      case "/kvorum/maintenance/Status":
+        return this.#maintain(exchange, "Status");
+      case "/kvorum/maintenance/Defragment":
+        return this.#maintain(exchange, "Defragment");
       default:
         if (!path.startsWith(PROMOTE_PREFIX)) return false;
         if (allows(exchange, "POST")) this.#promote(exchange, path.slice(PROMOTE_PREFIX.length));
@@ -124,6 +135,33 @@ export class PeerRequestHandler {
     } else {
       reject(response, 412, "cluster ID mismatch");
     }
+  }
+
+  /** The peer has checked that its caller is an administrator, so the peer must be authenticated. */
+  #maintain(exchange: Exchange, method: PeerMaintenance): boolean {
+    const { maintenance } = this.#options;
+    if (maintenance === undefined) return false;
+    if (!allows(exchange, "POST")) return true;
+    const { request, response } = exchange;
+    const { headers, socket } = request;
+    if ((socket as Partial<TLSSocket>).authorized !== true) {
+      reject(response, 403, "the peer connection has no verified certificate");
+    } else if (headers["x-etcd-cluster-id"] !== this.#clusterIdText) {
+      reject(response, 412, "cluster ID mismatch");
+    } else if (headers["x-raft-to"] !== maintenance.memberId.toString(16)) {
+      reject(response, 412, "member ID mismatch");
+    } else {
+      this.#settle(exchange, maintenance.run(method, socket.remoteAddress ?? ""), {
+        respond: (result) => {
+          const [status, body] =
+            "response" in result ? [0, result.response] : [result.status, result.message];
+          response.setHeader("Grpc-Status", status);
+          respond(response, 200, "application/octet-stream", body);
+        },
+        reject: (error) => reject(response, 500, error.message),
+      });
+    }
+    return true;
   }
 
   #downgrade(exchange: Exchange): void {

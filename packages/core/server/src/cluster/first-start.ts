@@ -30,6 +30,7 @@ import {
   isDiscoveryRequested,
   isEmptyLog,
 } from "./discovery.ts";
+import { peerSourceAddress } from "./peer-addresses.ts";
 import { retryingResolver } from "./retrying-resolver.ts";
 
 interface FirstStartDependencies extends EventLoop {
@@ -73,6 +74,7 @@ export async function bootstrapOf(
     timers: ports.timers,
     clusterId: () => null,
     tls: tls.dialPeer,
+    localAddress: peerSourceAddress(config),
     names,
   });
   const pause = (durationMs: number): Promise<void> =>

@@ -1,11 +1,21 @@
 /** Supports members whose addresses differ from the peer URLs in the stored member list. */
 
+import { isIP } from "node:net";
 import { type Member, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { parseInitialCluster } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 
 const DEFAULT_PEER_URL = "http://localhost:2380";
+
+/** Returns the source address of all peer connections, or null if the kernel chooses it. */
+export function peerSourceAddress({
+  featureGates,
+  initialAdvertisePeerUrls,
+}: ServerConfig): string | null {
+  if (!featureGates.SetMemberLocalAddr) return null;
+  return initialAdvertisePeerUrls.find(({ hostname }) => isIP(hostname) !== 0)?.hostname ?? null;
+}
 
 /** Returns a function that maps a member's stored peer URLs to those of `--peer-dial-urls`. */
 export function peerRouter(

@@ -6,10 +6,11 @@
 
 import { setMaxListeners } from "node:events";
 import type { LookupFunction } from "node:net";
-import { assert, type Clock, messageOf, type Timers } from "@kvorum/base";
+import { assert, type Clock, EMPTY_BYTES, messageOf, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
-import type { PeerRequests } from "@kvorum/peer";
+import type { MaintenanceResult, PeerMaintenance, PeerRequests } from "@kvorum/peer";
+import { GrpcStatus } from "@kvorum/proto";
 import type { SizeObserver } from "@kvorum/store";
 import type { Counter, Gauge, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { Principal } from "../auth/identity.ts";
@@ -155,6 +156,21 @@ export class ExtensionRuntime {
     return interceptHandler(this.#chain, api, handler, principalOf);
   }
 
+  /** Runs a maintenance method as the member itself, for the `maintainMember` of a peer. */
+  async maintainForPeer(method: PeerMaintenance, address: string): Promise<MaintenanceResult> {
+    if (this.#attached === null || !this.status.isServing) {
+      return { status: GrpcStatus.Unavailable, message: "the member is not serving clients" };
+    }
+    const path = `/etcdserverpb.Maintenance/${method}`;
+    try {
+      const call = this.#openCall("peer", this.#attached, path, { identity: "system", address });
+      return { response: await call.unary(EMPTY_BYTES) };
+    } catch (error) {
+      if (!(error instanceof LocalCallError)) throw error;
+      return { status: error.status, message: error.message };
+    }
+  }
+
   setReady(): void {
     this.status.isServing = true;
     this.#setReady();
@@ -253,6 +269,8 @@ export class ExtensionRuntime {
       publishStatus: (read) =>
         this.status.publish(name, read, (error) => supervisor.report("status", error)),
       clusterStatus: () => this.status.cluster(attached().member, attached().peerRequests),
+      maintainMember: ({ ID: id, peerURLs }, method, timeoutMs) =>
+        attached().peerRequests.maintain(peerURLs, { id, method }, { timeoutMs }),
       get replica() {
         return attached().replica;
       },

@@ -7,6 +7,8 @@
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
+import type { MaintenanceResult, PeerMaintenance } from "@kvorum/peer";
+import type { etcdserverpb } from "@kvorum/proto";
 import type { LogRetention } from "@kvorum/storage";
 import type { SizeObserver } from "@kvorum/store";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
@@ -174,6 +176,16 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   publishStatus(read: () => object): void;
   /** Fetches the status of every member, including this one, within 2 s. Available once `ready` has resolved. */
   clusterStatus(): Promise<MemberReport[]>;
+  /**
+   * Runs a maintenance method on another member, over an authenticated peer connection. That member
+   * checks no user, so first check that the caller has the root role.
+   * @throws PeerRequestError if the member is unreachable, or does not accept the request
+   */
+  maintainMember(
+    member: etcdserverpb.Member,
+    method: PeerMaintenance,
+    timeoutMs: number,
+  ): Promise<MaintenanceResult>;
   /**
    * A view of the local member's state. It is available once `ready` has resolved, and therefore in
    * every route, interceptor and task.

@@ -83,7 +83,14 @@ async function connect(calls: Calls, member: pb.Member) {
       return { channel, metadata, status: await verifiedStatus(calls, remote, metadata) };
     } catch (error) {
       const isDenied = error instanceof CallFailure && error.status === GrpcStatus.PermissionDenied;
-      failures.push(`${url}: ${isDenied ? "permission denied" : (error as Error).message}`);
+      const needsLogin =
+        metadata.length === 0 && error instanceof CallFailure && LOGIN_REQUIRED.has(error.status);
+      const advice = needsLogin
+        ? " (a certificate cannot be forwarded; use a password or etcdctl)"
+        : "";
+      failures.push(
+        `${url}: ${isDenied ? "permission denied" : (error as Error).message}${advice}`,
+      );
     }
     channel?.close();
   }

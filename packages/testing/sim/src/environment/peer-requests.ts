@@ -57,6 +57,10 @@ export class SimulatedPeerRequests implements PeerRequests {
     return Promise.reject(new PeerRequestError("GET /kvorum/status: status 404", 404));
   }
 
+  maintain(): Promise<never> {
+    return Promise.reject(new PeerRequestError("POST /kvorum/maintenance: status 404", 404));
+  }
+
   promote(
     urls: readonly string[],
     id: bigint,
