@@ -257,3 +257,17 @@ test("a caller is named only if it has most of a heavy load", () => {
   assert.deepEqual(summaries(caller("a", 900), caller("b", 600)), []);
   assert.deepEqual(summaries(caller("a", 90)), []);
 });
+
+test("an expired certificate comes before the members that do not respond", () => {
+  const certificates = [{ ...certificate, role: "server" as const, notAfterMs: 1 }];
+  const members = [{ ...unreachedMember("m1", "https://a:1"), certificates }];
+  assert.deepEqual(
+    diagnosis({ cluster: { members, memberList: null } }).findings.map(({ summary }) => summary),
+    ["The server certificate of m1 has expired", "m1 does not respond"],
+  );
+});
+
+test("advice about a flag names the key of the configuration file", () => {
+  const [finding] = diagnosis({ after: { quotaBytes: 8 * GIB } }).findings;
+  assert.match(finding!.advice, /set the key quota-backend-bytes in that file/);
+});

@@ -5,6 +5,7 @@ import { availability, certificates } from "./rules/availability.ts";
 import { backups } from "./rules/backups.ts";
 import { dominantCaller } from "./rules/callers.ts";
 import { features } from "./rules/features.ts";
+import { withFileKeys } from "./rules/file-keys.ts";
 import { cpu, network, slowDisk } from "./rules/latency.ts";
 import { memory, storms, watchers } from "./rules/load.ts";
 import { consistency, identity, membership, settings } from "./rules/membership.ts";
@@ -64,7 +65,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     const skipped: string[] = [];
     let isExamined = false;
     run(evidence, {
-      find: (finding) => found.push({ check: id, ...finding }),
+      find: (finding) => found.push(withFileKeys({ check: id, ...finding })),
       skip: (reason) => skipped.push(reason),
       examined: () => {
         isExamined = true;
@@ -73,7 +74,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     findings.push(...found);
     return { id, title, status: worst(found) ?? (isExamined ? "ok" : "not checked"), skipped };
   });
-  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  findings.sort((a, b) => rank(a) - rank(b));
   const isUnreachable = evidence.members.length > 0 && reached(evidence).length === 0;
   return {
     status: isUnreachable ? "unreachable" : (worst(findings) ?? "ok"),
@@ -81,6 +82,12 @@ export function diagnose(evidence: Evidence): Diagnosis {
     checks,
     ...(plan && { plan }),
   };
+}
+
+/** An unusable certificate comes first, because it also makes members appear to be down. */
+function rank({ severity, check }: Finding): number {
+  if (severity !== "critical") return 2;
+  return check === certificates.id ? 0 : 1;
 }
 
 function worst(findings: readonly Finding[]): Finding["severity"] | undefined {

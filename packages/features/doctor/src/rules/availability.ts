@@ -165,6 +165,8 @@ export const availability: Rule = {
 };
 
 const CHECK_FILES = "kvorum cert check CONFIG_FILE";
+const FROM_INIT =
+  "If kvorum init wrote it, name the file in its directory, and omit --ca-cert and --ca-key.";
 const CA_FLAGS = "--ca-cert CA_FILE --ca-key CA_KEY_FILE";
 
 function checkCertificate(
@@ -186,7 +188,7 @@ function checkCertificate(
         ? "has expired"
         : `expires in ${timeText(remainingMs / 1000)}`;
     report.find({
-      advice: `${isEarly ? "Correct the clocks, or renew" : "Renew"} the certificate. Members read the file again without a restart.`,
+      advice: `${isEarly ? "Correct the clocks, or renew" : "Renew"} the certificate. ${FROM_INIT} Members read the file again without a restart.`,
       commands: [`kvorum cert renew CERTIFICATE_FILE ${CA_FLAGS}`],
       severity: isEarly || remainingMs < 0 ? "critical" : "warning",
       summary: `${what} ${state}`,
@@ -199,9 +201,11 @@ function checkCertificate(
   if (!isCutOff || role !== "peer" || (uncoveredHost === null && missingUsages.length === 0))
     return;
   report.find({
-    advice:
-      "Issue a new certificate and replace the files. Members read them again without a restart.",
-    commands: [`kvorum cert issue peer --san PEER_HOST ${CA_FLAGS}`, CHECK_FILES],
+    advice: `${missingUsages.length === 0 ? `Add the name to the certificate. ${FROM_INIT}` : "Issue a new certificate and replace the files."} Members read the files again without a restart.`,
+    commands: [
+      `kvorum cert ${missingUsages.length === 0 ? "renew CERTIFICATE_FILE" : "issue peer"} --san PEER_HOST ${CA_FLAGS}`,
+      CHECK_FILES,
+    ],
     severity: "critical",
     summary: `${what} ${uncoveredHost === null ? `lacks the key usage ${missingUsages.join(" and ")}` : `does not cover ${uncoveredHost}`}`,
     evidence: `${subject} has the names ${certificate.alternativeNames || "(none)"}, and ${owner} has no connection to some of its peers.`,

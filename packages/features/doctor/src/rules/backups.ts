@@ -17,7 +17,7 @@ export const backups: Rule = {
       ({ after }) => after["backupLagSeconds"] !== undefined,
     );
     if (members.length === 0) {
-      report.skip("no member has --backup-url");
+      report.skip("no member has --backup-url, or backup-url in its configuration file");
       return;
     }
     report.examined();

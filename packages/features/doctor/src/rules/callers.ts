@@ -24,7 +24,9 @@ export const dominantCaller: Rule = {
     const members = reached(evidence);
     checkLimits(members, report);
     if (members.every(({ callers }) => callers === undefined)) {
-      report.skip("it needs --usage-tracking and the root role");
+      report.skip(
+        "it needs --usage-tracking (usage-tracking in a configuration file) and the root role",
+      );
       return;
     }
     for (const { name, endpoint, callers } of members) {

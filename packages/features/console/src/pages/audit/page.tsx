@@ -7,6 +7,7 @@ import { me } from "../../api/session.ts";
 import { href, navigate, route, setParams } from "../../navigation/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Checkbox, SelectField, TextField } from "../../ui/fields.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
 import { EmptyState, Loaded } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
@@ -34,6 +35,7 @@ export function Page() {
       <PageHeader title="Audit log" />
       <EmptyState icon={ScrollText} title="This member has no audit log file">
         Start it with <code>--audit-log-path=FILE</code> to record who does what.
+        <FileKeys lines={["audit-log-path: FILE"]} />
       </EmptyState>
     </>
   );

@@ -7,6 +7,7 @@ import { canAdminister, me } from "../../api/session.ts";
 import { formatBytes, formatDuration, formatNumber } from "../../text/format.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader, Stat } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
@@ -44,6 +45,7 @@ export function Page() {
         <EmptyState icon={DatabaseBackup} title="Continuous backup is off on this member">
           Start each member with <code>--backup-url=file:///DIRECTORY</code> or{" "}
           <code>--backup-url=s3://BUCKET/PREFIX</code>.
+          <FileKeys lines={["backup-url: URL"]} />
         </EmptyState>
       </Card>
     </>

@@ -6,6 +6,7 @@ import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { formatBytes } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, Meter, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
@@ -28,6 +29,7 @@ export function Page() {
         <Card>
           <EmptyState icon={Activity} title="Usage tracking is off on this member">
             Start each member with <code>--usage-tracking</code>.
+            <FileKeys lines={["usage-tracking: true"]} />
           </EmptyState>
         </Card>
       )}

@@ -7,6 +7,7 @@ import { me } from "../../api/session.ts";
 import { formatCount } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
@@ -36,6 +37,7 @@ export function Page() {
       <PageHeader title="Doctor" />
       <EmptyState icon={Stethoscope} title="Doctor is off on this member">
         Start it with <code>--enable-diagnosis</code>, or run <code>kvorum doctor</code>.
+        <FileKeys lines={["enable-diagnosis: true"]} />
       </EmptyState>
     </>
   );

@@ -5,6 +5,7 @@ import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { formatBytes } from "../../text/format.ts";
 import { Badge, type Tone } from "../../ui/badge.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, Meter, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
@@ -61,6 +62,7 @@ export function Page() {
         <Card>
           <EmptyState icon={Wrench} title="Automatic maintenance is off on this member">
             Start each member with <code>--auto-defrag --auto-space-recovery</code>.
+            <FileKeys lines={["auto-defrag: true", "auto-space-recovery: true"]} />
           </EmptyState>
         </Card>
       )}

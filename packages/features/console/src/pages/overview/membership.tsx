@@ -127,7 +127,7 @@ function StartDialog({ flags, isLearner }: { flags: string; isLearner: boolean }
     <Dialog title="Start the new member" isWide footer={footer} onClose={close}>
       <p>
         Start <code>etcd</code> with an empty data directory, its listener and TLS flags, and these
-        flags.
+        flags. If it has a configuration file, set them as keys in that file, without the dashes.
         {isLearner && " Promote the learner once it has caught up."}
       </p>
       <pre>

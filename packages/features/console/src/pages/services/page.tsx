@@ -8,6 +8,7 @@ import { usePolled } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
 import { route, setParams } from "../../navigation/router.ts";
 import { SearchField, SelectField } from "../../ui/fields.tsx";
+import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
@@ -31,6 +32,7 @@ export function Page() {
         <EmptyState icon={Network} title="The service catalog is off">
           Start this member with <code>--enable-catalog</code> to run health checks and see services
           here.
+          <FileKeys lines={["enable-catalog: true"]} />
         </EmptyState>
       </Card>
     </>
