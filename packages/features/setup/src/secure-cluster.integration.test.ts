@@ -12,14 +12,15 @@ import { Workspace } from "./testing/workspace.ts";
 import { DAY_MS } from "./x509/validity.ts";
 
 const INITIAL = [0, 1, 2];
-const skip = NamespaceNetwork.skip() || skipWithout("curl", "openssl", "rsync");
+const skip = NamespaceNetwork.skip() || skipWithout("curl", "openssl");
 const curl = (stem: string) => `curl -sS --cacert ca/ca.crt --cert ${stem}.crt --key ${stem}.key`;
 
 test("a cluster from kvorum init", { skip }, async (t) => {
   using space = new Workspace(Date.now());
   await using hosts = new Hosts(space);
+  for (const host of [...INITIAL, 3]) await hosts.preferAnotherAddress(host);
   const steps = await space.init(...INITIAL.map((host) => hosts.argument(host)));
-  for (const host of INITIAL) await hosts.start(host);
+  const members = await Promise.all(INITIAL.map((host) => hosts.start(host)));
   await hosts.follow(steps, /^Connect/);
   await hosts.follow(steps, /^Retire/);
   await hosts.shell("etcdctl put app/greeting hello");
@@ -32,7 +33,7 @@ test("a cluster from kvorum init", { skip }, async (t) => {
     );
     const asPeer = (stem: string) =>
       hosts.shell(
-        `${hosts.network.launcher(1).join(" ")} ${curl(stem)} -k ${hosts.url(0, 2380)}/members`,
+        `${hosts.network.launcher(1).join(" ")} ${curl(stem)} -k --interface ${hosts.network.address(1)} ${hosts.url(0, 2380)}/members`,
       );
     assert.match(await asPeer("m1/peer"), /"name":"m2"/);
     for (const stem of ["admin/root", "m1/server"]) await assert.rejects(asPeer(stem), /curl: /);
@@ -44,6 +45,26 @@ test("a cluster from kvorum init", { skip }, async (t) => {
     assert.equal(await status(""), "401");
     assert.equal(await status("-u root:$(cat m1/initial-root-password)"), "401");
     assert.equal(await status("-u root:$(cat admin/root-password)"), "200");
+  });
+
+  await t.test("forwards only status and defragmentation for root's certificate", async () => {
+    const id = (await hosts.shell("etcdctl member list | grep m1 | cut -d, -f1")).trim();
+    const call = (stem: string, method: string) =>
+      hosts.shell(
+        `${curl(stem)} -w ' %{http_code}' --json '{}' '${hosts.url(0)}/api/v1/rpc/maintenance/${method}?member=${id}'`,
+      );
+    const defragmentations = () => members[1]!.output.split('"finished defragment"').length - 1;
+    await hosts.follow(await space.cert("issue", "reader"), /create its user/);
+    assert.match(await call("clients/reader/reader", "defragment"), / 403$/);
+    assert.match(await call("m0/server", "defragment"), / 401$/);
+    assert.equal(defragmentations(), 0);
+    assert.match(await call("admin/root", "defragment"), / 200$/);
+    await until(() => defragmentations() === 1);
+    assert.match(
+      await call("admin/root", "status"),
+      RegExp(`"member_id":"${BigInt(`0x${id}`)}".* 200$`),
+    );
+    assert.match(await call("admin/root", "hash"), /certificate cannot be forwarded.* 502$/);
   });
 
   await t.test("has no wrong setting, according to doctor", async () => {
@@ -131,7 +152,9 @@ print(base64.b64decode(response["kvs"][0]["value"]).decode())`;
       } while (isRenewing);
     };
     const renew = async () => {
-      await hosts.follow(await space.cert("renew"), /^Copy/);
+      const leafSteps = await space.cert("renew");
+      await hosts.follow(leafSteps, /^Copy/);
+      await hosts.follow(leafSteps, /^Install/);
       const caSteps = await space.cert(
         "renew",
         space.path("ca/ca.crt"),
@@ -139,6 +162,7 @@ print(base64.b64decode(response["kvs"][0]["value"]).decode())`;
       );
       await hosts.follow(caSteps, /^The CA/);
       await hosts.follow(caSteps, /^Copy/);
+      await hosts.follow(caSteps, /^Install/);
     };
     const renewal = renew().finally(() => {
       isRenewing = false;
@@ -158,6 +182,12 @@ print(base64.b64decode(response["kvs"][0]["value"]).decode())`;
     await hosts.follow(steps, /^Connect/);
     assert.match(await hosts.shell("etcdctl member list"), /started, m3, .*, false$/m);
   });
+
+  await t.test("removes a member", async () => {
+    await hosts.follow(await space.init("--remove", "m3"), /^Remove each/);
+    assert.doesNotMatch(await hosts.shell("etcdctl member list"), /m3/);
+    await hosts.follow(steps, /^Connect/);
+  });
 });
 
 test("members whose certificates and CAs have all expired recover without a restart", {
@@ -172,6 +202,7 @@ test("members whose certificates and CAs have all expired recover without a rest
   const renewal = await space.cert("renew");
   await hosts.follow(renewal, /^The CA/);
   await hosts.follow(renewal, /^Copy/);
+  await hosts.follow(renewal, /^Install/);
   await hosts.follow(steps, /^Connect/);
   assert.equal(await hosts.shell("etcdctl put greeting hello"), "OK\n");
 });

@@ -3,8 +3,8 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
-import { quoteText, ValueError } from "@kvorum/base";
-import { badArguments, invalidInput } from "@kvorum/command-kit";
+import { decodeTextFile, quoteText, ValueError } from "@kvorum/base";
+import { badArguments, invalidInput, parseOrFail } from "@kvorum/command-kit";
 import {
   applyEnvironment,
   ConfigFileError,
@@ -17,7 +17,10 @@ import {
 } from "@kvorum/server-core/settings";
 import { parse, YAMLError } from "yaml";
 import { CONFIG_FILE, INSTALL_DIR, INVENTORY_FILE } from "../cluster/layout.ts";
-import { readText } from "../files/pem-files.ts";
+import { readBytes, readText } from "../files/pem-files.ts";
+
+const POD = /^kind: Pod\b/m;
+const VARIABLES = /^\s*(export )?ETCD_\w+=/m;
 
 type Note = (line: string) => void;
 
@@ -33,7 +36,8 @@ export function readMemberConfig(args: readonly string[], note: Note): ServerCon
     }
     const isFolder = statSync(path).isDirectory();
     const file = isFolder ? join(path, CONFIG_FILE) : path;
-    const config = toConfig(fromText(readText(file), note));
+    if (isFolder && !existsSync(file)) throw unexpected(path, `has no ${CONFIG_FILE}`);
+    const config = toConfig(fromText(settingsText(file), note));
     const folder = dirname(file);
     if (!isFolder && !existsSync(resolve(folder, "..", INVENTORY_FILE))) return config;
     const clientTls = beforeInstallation(config.clientTls, folder);
@@ -45,6 +49,35 @@ export function readMemberConfig(args: readonly string[], note: Note): ServerCon
   }
 }
 
+function unexpected(path: string, problem: string): Error {
+  const folder = dirname(path);
+  const example = existsSync(join(folder, CONFIG_FILE)) ? `, such as ${folder}` : "";
+  return invalidInput(
+    `${path} ${problem}; expected etcd's configuration file, a file of ETCD_* variables, a static pod manifest, etcd's flags after --, or a member's folder${example}`,
+  );
+}
+
+/** Reads the file if it has any setting of a member, so that no parser reports on another kind. */
+function settingsText(path: string): string {
+  const bytes = readBytes(path);
+  if (bytes.includes("-----BEGIN ") || /\.(p12|pfx|der|cer|crt|key)$/.test(path)) {
+    throw unexpected(
+      path,
+      "is a certificate or key, which is checked with the settings that use it",
+    );
+  }
+  const text = parseOrFail(
+    () => decodeTextFile(bytes),
+    (reason) => unexpected(path, `is unreadable: ${reason}`),
+  );
+  // Keys such as `name` are common in other files, where they are usually nested.
+  const keys = text.match(/^[a-z]+(?=\s*:)|(?<![\w-])[a-z]+(-[a-z]+)+(?=["']?\s*:)/gm) ?? [];
+  const isSetting = (key: string) =>
+    key.endsWith("-transport-security") || SettingsDraft.kindOf(key) !== null;
+  if (POD.test(text) || VARIABLES.test(text) || keys.some(isSetting)) return text;
+  throw unexpected(path, "has no settings of a member");
+}
+
 function toConfig(draft: SettingsDraft): ServerConfig {
   const file = draft.settings["config-file"];
   const effective = file === "" ? draft : parseConfigFile(readText(file));
@@ -53,12 +86,12 @@ function toConfig(draft: SettingsDraft): ServerConfig {
 }
 
 function fromText(text: string, note: Note): SettingsDraft {
-  if (/^kind: Pod\b/m.test(text)) {
+  if (POD.test(text)) {
     const container = parse(text)?.spec?.containers?.[0];
     const words = [container?.command ?? [], container?.args ?? []].flat().map(String);
     return fromFlags(words[0]?.startsWith("-") ? words : words.slice(1), note);
   }
-  if (!/^\s*(export )?ETCD_\w+=/m.test(text)) return parseConfigFile(text);
+  if (!VARIABLES.test(text)) return parseConfigFile(text);
   const draft = new SettingsDraft();
   const { error } = applyEnvironment(draft, { ...parseEnv(text) });
   if (error !== null) throw new ValueError(error);

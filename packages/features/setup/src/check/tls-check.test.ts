@@ -15,8 +15,13 @@ test("check names each mistake in a configuration file", async () => {
     ["a/ca.crt", "a/peer-ca.crt", 1, /A client that trusts .* unknown authority/],
     ["a/ca.crt", "a/missing.crt", 2, /--trusted-ca-file is unusable: .*no such file/],
     [/a\/server\./g, "admin/root.", 2, /root.crt is not valid for serverAuth/],
-    [/(advertise-peer.*)127.0.0.1/, "$1db9", 2, /name db9.*\n.*cert issue NAME --peer --san db9/],
-    [/(advertise-client.*)127.0.0.1/, "$1db9", 2, /--san '?db9,localhost,127.0.0.1,::1/],
+    [
+      /(advertise-peer.*)127.0.0.1/,
+      "$1db9",
+      2,
+      /name db9.*\n.*cert renew .*a\/peer.crt. --san db9/,
+    ],
+    [/(advertise-client.*)127.0.0.1/, "$1db9", 2, /cert renew .*a\/server.crt. --san db9/],
     ["name:", "peer-cert-allowed-cn: etcd\nname:", 1, /these allowed names reject/],
     ["name:", "client-crl-file: /missing\nname:", 2, /makes client connections fail/],
     [/ {2}(cert|key)-file.*\n/g, "", 2, /does not start: cannot listen on TLS/],
@@ -66,4 +71,19 @@ test("check reads flags, variables and pod manifests alike, and writes nothing",
   }
   assert.ok(!existsSync(data));
   await space.rejects(["cert", "check", data], /no such file/);
+});
+
+test("check says what it expects instead of parsing another kind of file", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  const files =
+    "a/server.crt a/peer.key a/etcd.service a/initial-root-password admin admin/env admin/root.p12 cluster.json";
+  for (const file of files.split(" ")) {
+    await space.rejects(
+      ["cert", "check", space.path(file)],
+      /; expected etcd's configuration file/,
+    );
+  }
+  writeFileSync(space.outside("broken.yml"), "data-dir: [\n");
+  await space.rejects(["cert", "check", space.outside("broken.yml")], /invalid configuration/);
 });

@@ -10,6 +10,7 @@ import {
   type Chain,
   checkHost,
   isIssuer,
+  matchesHost,
   TrustStore,
   verifyChain,
   watchTlsFiles,
@@ -28,6 +29,7 @@ import {
 import { Logger } from "@kvorum/telemetry";
 import { parseChain, readCertificates } from "../files/pem-files.ts";
 import { DAY_MS, expiryDate } from "../x509/validity.ts";
+import { renewalAdvice } from "./renewal-advice.ts";
 import { namesOf, Report } from "./report.ts";
 
 /** The same notice as `kvorum doctor` gives. */
@@ -58,7 +60,7 @@ export async function checkTls(config: ServerConfig, nowMs: number): Promise<Rep
       advertisedUrls: config.initialAdvertisePeerUrls,
     },
   ];
-  for (const side of sides) await new SideCheck(side, report, nowMs).run();
+  for (const side of sides) await new SideCheck(config.name, side, report, nowMs).run();
   await checkStartup(config, report);
   return report;
 }
@@ -80,12 +82,14 @@ async function checkStartup(config: ServerConfig, report: Report): Promise<void>
 }
 
 class SideCheck {
+  readonly #member: string;
   readonly #side: Side;
   readonly #report: Report;
   readonly #nowMs: number;
   readonly #hosts: readonly string[];
 
-  constructor(side: Side, report: Report, nowMs: number) {
+  constructor(member: string, side: Side, report: Report, nowMs: number) {
+    this.#member = member;
     this.#side = side;
     this.#report = report;
     this.#nowMs = nowMs;
@@ -161,7 +165,7 @@ class SideCheck {
   #checkValidity(file: string, certificate: Certificate): void {
     const { notBeforeMs, notAfterMs } = certificate;
     const date = expiryDate(certificate);
-    const advice = `On the host with the CA's key, run: kvorum cert renew ${shellWord(file)}`;
+    const advice = renewalAdvice({ member: this.#member, file, certificate });
     if (this.#nowMs < notBeforeMs) {
       const problem = `${file} is not valid before ${new Date(notBeforeMs).toISOString()}`;
       this.#report.add("error", problem, "Correct the clock of this host or of the issuer.");
@@ -173,11 +177,13 @@ class SideCheck {
   }
 
   async #checkHosts(leaf: Certificate): Promise<void> {
-    for (const host of this.#hosts) {
+    const file = this.#side.files.certFile;
+    const newNames = this.#hosts.filter((host) => !matchesHost(leaf, host));
+    for (const host of newNames) {
       await this.#report.attempt(() => checkHost(leaf, host), {
         severity: "error",
-        problem: `${this.#side.files.certFile} lacks the advertised name ${host}`,
-        advice: this.#reissue(namesOf(leaf)),
+        problem: `${file} lacks the advertised name ${host}`,
+        advice: renewalAdvice({ member: this.#member, file, certificate: leaf, newNames }),
       });
     }
   }

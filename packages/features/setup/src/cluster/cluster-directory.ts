@@ -2,10 +2,11 @@
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { invalidInput } from "@kvorum/command-kit";
+import { quoteText } from "@kvorum/base";
+import { badArguments, invalidInput } from "@kvorum/command-kit";
 import { loadCa, type StoredCa } from "../files/ca-files.ts";
 import { readText } from "../files/pem-files.ts";
-import type { Inventory } from "./inventory.ts";
+import type { Inventory, Member } from "./inventory.ts";
 import { ADMIN_FOLDER, CA_FOLDER, CLIENTS_FOLDER, INVENTORY_FILE } from "./layout.ts";
 import { parseHost, parseName } from "./names.ts";
 
@@ -15,7 +16,9 @@ export class ClusterDirectory {
 
   constructor(path: string) {
     if (!ClusterDirectory.exists(path)) {
-      throw invalidInput(`${path} was not written by kvorum init: it has no ${INVENTORY_FILE}`);
+      throw invalidInput(
+        `${path} has no ${INVENTORY_FILE}; expected the directory that kvorum init wrote`,
+      );
     }
     this.path = path;
     this.inventory = readInventory(join(path, INVENTORY_FILE));
@@ -23,6 +26,14 @@ export class ClusterDirectory {
 
   static exists(path: string): boolean {
     return existsSync(join(path, INVENTORY_FILE));
+  }
+
+  /** Returns the cluster's directory that is or contains the path, or null. */
+  static around(path: string | undefined): string | null {
+    if (path === undefined) return null;
+    // The deepest files are in clients/NAME.
+    const candidates = [".", "..", "../..", "../../.."].map((up) => join(path, up));
+    return candidates.find((candidate) => ClusterDirectory.exists(candidate)) ?? null;
   }
 
   ca(side: "client" | "peer"): StoredCa {
@@ -34,10 +45,21 @@ export class ClusterDirectory {
   certificateFiles(): string[] {
     const names = [...this.inventory.members.map(({ name }) => name), ADMIN_FOLDER];
     const folders = names.map((name) => join(this.path, name));
-    return [...folders, ...entriesOf(join(this.path, CLIENTS_FOLDER))]
-      .flatMap(entriesOf)
-      .filter((path) => path.endsWith(".crt"));
+    return [...folders, ...entriesOf(join(this.path, CLIENTS_FOLDER))].flatMap(certificateFilesIn);
   }
+
+  /** @param flag - the flag that has the name */
+  member(name: string, flag: string): Member {
+    const { members } = this.inventory;
+    const member = members.find((one) => one.name === name);
+    if (member !== undefined) return member;
+    const names = members.map((one) => one.name).join(", ");
+    throw badArguments(`--${flag}: no member is named ${quoteText(name)}; there are ${names}`);
+  }
+}
+
+export function certificateFilesIn(folder: string): string[] {
+  return entriesOf(folder).filter((path) => path.endsWith(".crt"));
 }
 
 export function inventoryText(inventory: Inventory): string {
@@ -50,7 +72,7 @@ function entriesOf(folder: string): string[] {
   return names.filter((name) => !name.startsWith(".")).map((name) => join(folder, name));
 }
 
-/** Validates the file, because operators edit it when they remove a member. */
+/** Validates the file, because operators may edit it. */
 function readInventory(path: string): Inventory {
   const text = readText(path);
   try {

@@ -10,7 +10,7 @@ import type { Validity } from "../x509/validity.ts";
 import { endpointsOf, type Member } from "./inventory.ts";
 import { CONFIG_FILE } from "./layout.ts";
 import { type MemberPlan, memberConfig } from "./member-config.ts";
-import { isLoopback } from "./names.ts";
+import { isLoopback, isUnspecified } from "./names.ts";
 
 export interface ClusterCas {
   readonly client: Ca;
@@ -25,8 +25,10 @@ export async function memberFolder(
   validity: Validity,
 ): Promise<Folder> {
   const { name, host } = plan.member;
+  // Peers behind the same NAT see the listening address as the source of a connection.
+  const hosts = plan.listen === null || isUnspecified(plan.listen) ? [host] : [host, plan.listen];
   const issue = (ca: Ca, otherHosts: readonly string[]) =>
-    ca.issue({ label: name, commonName: null, hosts: [host, ...otherHosts] }, validity);
+    ca.issue({ label: name, commonName: null, hosts: [...hosts, ...otherHosts] }, validity);
   const server = await issue(cas.client, [...plan.inventory.alternativeNames, ...LOOPBACK_NAMES]);
   // A peer's certificate must name its source address, which is 127.0.0.1 for all of 127.0.0.0/8.
   const peer = await issue(cas.peer, isLoopback(host) ? LOOPBACK_NAMES : []);

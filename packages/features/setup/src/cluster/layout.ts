@@ -4,7 +4,7 @@ export const INVENTORY_FILE = "cluster.json";
 export const CA_FOLDER = "ca";
 export const ADMIN_FOLDER = "admin";
 export const CLIENTS_FOLDER = "clients";
-/** Holds the folders of members that were replaced. */
+/** Holds the folders of members that were replaced or removed. */
 export const REPLACED_FOLDER = "replaced";
 
 export const RESERVED_NAMES: readonly string[] = [
@@ -16,6 +16,11 @@ export const RESERVED_NAMES: readonly string[] = [
 ];
 
 export const CONFIG_FILE = "etcd.conf.yml";
+export const UNIT_FILE = "etcd.service";
+/** Installs a member's folder on its host. */
+export const INSTALL_SCRIPT = "install.sh";
+/** Installs renewed certificates on a member's host. */
+export const RENEWAL_SCRIPT = "install-certificates.sh";
 export const INITIAL_PASSWORD_FILE = "initial-root-password";
 export const JOIN_PASSWORD_FILE = "join-password";
 /** The password that replaces the initial one. It is stored only in the administrator's folder. */
@@ -24,6 +29,8 @@ export const ROOT_PASSWORD_FILE = "root-password";
 /** The user and the client folder of the Kubernetes API server. */
 export const API_SERVER = "kube-apiserver";
 
+/** The directory in the SSH user's home that receives a member's files until they are installed. */
+export const UPLOAD_DIR = "kvorum-upload";
 /** The location of a member's folder on its host. */
 export const INSTALL_DIR = "/etc/etcd";
 /** The only directory that the release's systemd unit makes writable. */

@@ -12,7 +12,7 @@ import {
   peerUrl,
 } from "./inventory.ts";
 import { DATA_DIR, INITIAL_PASSWORD_FILE, INSTALL_DIR, JOIN_PASSWORD_FILE } from "./layout.ts";
-import { isLoopback } from "./names.ts";
+import { isLoopback, isUnspecified } from "./names.ts";
 
 export interface MemberPlan {
   /** The absolute path of the cluster's directory. */
@@ -20,6 +20,8 @@ export interface MemberPlan {
   /** Includes the new members. */
   readonly inventory: Inventory;
   readonly member: Member;
+  /** The IP address to listen on, or null to derive it from the member's address. */
+  readonly listen: string | null;
   /** Null for an initial member. */
   readonly joining: Joining | null;
 }
@@ -37,7 +39,7 @@ export const joinUser = ({ name }: Member): string => `join-${name}`;
 export function memberConfig(plan: MemberPlan): string {
   const { directory, inventory, member } = plan;
   const home = inventory.isLocal ? join(directory, member.name) : INSTALL_DIR;
-  const listeners = listenAddresses(member);
+  const listeners = listenAddresses(plan);
   const tls = (name: string, ca: string) => ({
     "cert-file": join(home, `${name}.crt`),
     "key-file": join(home, `${name}.key`),
@@ -53,6 +55,16 @@ export function memberConfig(plan: MemberPlan): string {
       "listen-peer-urls": peerUrl(listeners[0]),
       "initial-advertise-peer-urls": peerUrl(member),
     }),
+    ...(listeners[0].host === member.host && isIP(member.host) !== 0 && !isLoopback(member.host)
+      ? [
+          section(
+            "Connects to peers from the address in the certificate, if the host has several.",
+            {
+              "feature-gates": "SetMemberLocalAddr=true",
+            },
+          ),
+        ]
+      : []),
     section("Serves /metrics and /health without a certificate, and no keys.", {
       "listen-metrics-urls": metricsUrl(member),
     }),
@@ -104,11 +116,15 @@ function firstStartSections({ inventory, member, joining }: MemberPlan, home: st
 }
 
 /** Returns the addresses of the client listeners. Peers use only the first. */
-function listenAddresses(member: Member): [Member, ...Member[]] {
-  if (isLoopback(member.host)) return [member];
+function listenAddresses({ member, listen }: MemberPlan): [Member, ...Member[]] {
   // A listener needs an IP address.
-  if (isIP(member.host) === 0) return [{ ...member, host: "0.0.0.0" }];
-  return [member, { ...member, host: "127.0.0.1" }];
+  const host =
+    listen ?? (isLoopback(member.host) || isIP(member.host) !== 0 ? member.host : "0.0.0.0");
+  if (isLoopback(host) || isUnspecified(host)) return [{ ...member, host }];
+  return [
+    { ...member, host },
+    { ...member, host: "127.0.0.1" },
+  ];
 }
 
 /** Quotes every string, because YAML parsers disagree about names such as `no` and `1e3`. */

@@ -30,7 +30,7 @@ export function parseHost(text: string): string {
   if (isIP(address) !== 0) {
     if (address.includes("%")) throw invalid("a certificate cannot contain an IPv6 zone");
     const ip = canonicalIp(address)!;
-    if (ip === "0.0.0.0" || ip === "::") throw invalid("other hosts cannot connect to it");
+    if (isUnspecified(ip)) throw invalid("other hosts cannot connect to it");
     return ip;
   }
   if (/[:/]/.test(text)) throw invalid("use an IP address or a DNS name, without a scheme or port");
@@ -43,6 +43,17 @@ export function parseHost(text: string): string {
   if (!isDnsName) throw invalid("it is neither an IP address nor an ASCII DNS name");
   return name;
 }
+
+/** Returns an IP address to bind, which may be `0.0.0.0` or `::`. */
+export function parseListenAddress(text: string): string {
+  const address = text.replace(/^\[(.*)]$/, "$1");
+  if (isIP(address) === 0 || address.includes("%")) {
+    throw badArguments(`--listen: ${quoteText(text)} is not an IP address, such as 0.0.0.0`);
+  }
+  return canonicalIp(address)!;
+}
+
+export const isUnspecified = (ip: string): boolean => ip === "0.0.0.0" || ip === "::";
 
 /** Like `parseHost`, but also accepts a wildcard such as `*.example.com`. */
 export function parseAlternativeName(text: string): string {

@@ -6,14 +6,21 @@ import type { Session } from "@kvorum/feature-kit/command";
 import { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import { loadCa, type StoredCa } from "../files/ca-files.ts";
 import { expiryDate, type Validity } from "../x509/validity.ts";
-import { pathFlag } from "./offline-run.ts";
+import { pathFlag, safePath } from "./offline-run.ts";
 
-/** Returns the directory of `--dir`, or the CA of `--ca-cert` and `--ca-key`. */
-export function caSource(flags: FlagSet): ClusterDirectory | StoredCa {
+/**
+ * Returns the directory of `--dir`, or the CA of `--ca-cert` and `--ca-key`.
+ * @param paths - without these flags, a cluster's directory that contains the first path is used
+ */
+export function caSource(
+  flags: FlagSet,
+  paths: readonly string[] = [],
+): ClusterDirectory | StoredCa {
   if (flags.isChanged("cacert")) throw badArguments("use --ca-cert and --ca-key, not --cacert");
   const [certFile, keyFile] = [pathFlag(flags, "ca-cert"), flags.string("ca-key")];
   if (certFile === "" && keyFile === "") {
-    const path = pathFlag(flags, "dir");
+    const enclosing = flags.isChanged("dir") ? null : ClusterDirectory.around(paths[0]);
+    const path = enclosing === null ? pathFlag(flags, "dir") : safePath(enclosing);
     if (flags.isChanged("dir") || ClusterDirectory.exists(path)) return new ClusterDirectory(path);
     throw badArguments("set --dir to the directory of kvorum init, or set --ca-cert and --ca-key");
   }

@@ -61,7 +61,7 @@ test("an expired CA is signed into a new file, which later commands use", async 
   const after = space.snapshot();
   assert.deepEqual(
     [...after.keys()].filter((path) => before.get(path) !== after.get(path)).sort(),
-    "a/peer.crt a/server.crt admin/root.crt admin/root.p12 ca/ca.renewed-1.crt ca/peer-ca.renewed-1.crt"
+    "a/install-certificates.sh a/peer.crt a/server.crt admin/root.crt admin/root.p12 ca/ca.renewed-1.crt ca/peer-ca.renewed-1.crt"
       .split(" ")
       .map((name) => space.path(name)),
   );
@@ -136,3 +136,73 @@ for (const [kind, createCa] of [
     assert.match(shell("openssl x509 -in old.pem -noout -text"), /URI:spiffe:\/\/a\/b/);
   });
 }
+
+test("renew takes folders, and says what it expects instead of another file", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  for (const [folder, count] of [
+    ["a", 2],
+    ["admin", 2],
+    [".", 4],
+  ] as const) {
+    const { stdout } = await space.run(["cert", "renew", space.path(folder), "-w", "json"]);
+    assert.equal(JSON.parse(stdout).renewed.length, count, folder);
+  }
+  for (const file of ["a/server.key", "a/etcd.conf.yml", "admin/root.p12"]) {
+    await space.rejects(["cert", "renew", space.path(file)], /; expected a PEM certificate/);
+  }
+  const ca = space.path("ca/ca.crt");
+  await space.rejects(
+    ["cert", "issue", "x", "--ca-cert", ca, "--ca-key", ca],
+    /expected the CA's private key/,
+  );
+});
+
+/** Writes root.pem with these extensions, its intermediate CA in lower.pem, and both in bundle.pem. */
+function intermediateCa(space: Workspace, rootExtensions: string): (file: string) => string[] {
+  const script = `request() { openssl req -newkey ed25519 -nodes -subj /CN=$1 -keyout $1.key; }
+    printf '${rootExtensions}' > root.ext
+    echo basicConstraints=CA:true > lower.ext
+    request root | openssl x509 -req -signkey root.key -extfile root.ext > root.pem
+    request lower | openssl x509 -req -CA root.pem -CAkey root.key -set_serial 7 -extfile lower.ext > lower.pem
+    cat lower.pem root.pem > bundle.pem`;
+  execFileSync("sh", ["-ec", script], { cwd: space.outside("."), stdio: "pipe" });
+  space.nowMs = Date.now();
+  return (file) => [`--ca-cert=${space.outside(file)}`, `--ca-key=${space.outside("lower.key")}`];
+}
+
+for (const [extensions, message] of [
+  ["basicConstraints=CA:true,pathlen:0", /too many intermediates/],
+  [
+    "basicConstraints=CA:true\\nnameConstraints=permitted;DNS:example.org",
+    /not authorized to sign/,
+  ],
+] as const) {
+  test(`issue and renew write nothing that the root forbids: ${message.source}`, {
+    skip: skipWithout("openssl"),
+  }, async () => {
+    using space = new Workspace();
+    const ca = intermediateCa(space, extensions);
+    const issue = ["cert", "issue", "db", "--san=db.example.com", `--out=${space.outside("db")}`];
+    await space.rejects([...issue, ...ca("bundle.pem")], message);
+    await space.steps(...issue, ...ca("lower.pem"));
+    const renew = ["cert", "renew", space.outside("db/db.crt")];
+    await space.rejects([...renew, ...ca("bundle.pem")], message);
+    await space.steps(...renew, ...ca("lower.pem"));
+  });
+}
+
+test("a leaf is renewed after its root and intermediate CA have expired", {
+  skip: skipWithout("openssl"),
+}, async () => {
+  using space = new Workspace();
+  const ca = intermediateCa(space, "basicConstraints=CA:true")("bundle.pem");
+  await space.steps("cert", "issue", "app", `--out=${space.outside("app")}`, ...ca);
+  space.nowMs += 1000 * DAY_MS;
+  const root = [`--ca-cert=${space.outside("root.pem")}`, `--ca-key=${space.outside("root.key")}`];
+  await space.steps("cert", "renew", space.outside("bundle.pem"), ...root);
+  await space.steps("cert", "renew", space.outside("app/app.crt"), ...ca);
+  const verify = `verify -attime ${Math.floor(space.nowMs / 1000)} -CAfile root.renewed-1.pem -untrusted app/app.crt app/app.crt`;
+  const output = execFileSync("openssl", verify.split(" "), { cwd: space.outside(".") });
+  assert.equal(output.toString(), "app/app.crt: OK\n");
+});

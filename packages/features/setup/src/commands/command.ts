@@ -13,9 +13,14 @@ export const initCommand: Command = {
     text("out", "the directory to write", "cluster"),
     bool("local", "run all members in place on this host; the arguments are only names"),
     list("san", "more names or addresses that clients use, such as a load balancer's"),
+    list(
+      "listen",
+      "the IP address to listen on if it is not the member's, as behind NAT: IP for all, or NAME=IP",
+    ),
     text("backup-url", "back up continuously to file:///DIRECTORY or s3://BUCKET/PREFIX"),
     bool("kubernetes", "leave compaction to kube-apiserver, and issue its certificate"),
     text("replace", "the name of a dead member that the new member replaces"),
+    list("remove", "the names of members to remove from --out; takes no arguments"),
     uint(
       "port",
       "the client port, which the peer and metrics ports follow; 0 means 2379, or 12379 with --local",
@@ -55,12 +60,17 @@ export const certCommand: Command = {
     },
     {
       name: "renew",
-      positionals: "[certificate file]...",
-      summary: "Renews certificates in place, with the same keys, names and usages",
+      positionals: "[certificate file | folder]...",
+      summary: "Renews certificates in place, with the same keys, and adds names to them",
       notes:
         "Without files, it renews the members and clients in --dir. A CA that has expired, or is among the files, is signed again into a new file.",
       flags: [
         ...caFlags,
+        list(
+          "san",
+          "names or addresses to add; without files, to every member's server certificate",
+        ),
+        text("adopt", "a member whose folder receives the files, which were installed on its host"),
         uint("days", "how long they are valid; 0 means as long as before, and at least a year"),
       ],
       load: async () => (await import("./renew.ts")).run,

@@ -2,9 +2,10 @@
 
 import { randomBytes } from "node:crypto";
 import { fileURLToPath } from "node:url";
+import { quoteText } from "@kvorum/base";
 import { badArguments, type FlagSet } from "@kvorum/command-kit";
-import type { Inventory } from "../cluster/inventory.ts";
-import { parseAlternativeName } from "../cluster/names.ts";
+import type { Inventory, Member } from "../cluster/inventory.ts";
+import { parseAlternativeName, parseListenAddress } from "../cluster/names.ts";
 import { textFlag } from "./offline-run.ts";
 
 const DEFAULT_PORT = 2379;
@@ -42,6 +43,27 @@ export function withOptions(flags: FlagSet, inventory: Inventory): Inventory {
   const names = [...inventory.alternativeNames, ...flags.list("san")].map(parseAlternativeName);
   const port = flags.counter("port") || inventory.port;
   return { ...inventory, backupUrl, alternativeNames: [...new Set(names)], port };
+}
+
+/** Returns the address that `--listen` sets for each new member, by name. */
+export function listenAddresses(
+  flags: FlagSet,
+  isLocal: boolean,
+  added: readonly Member[],
+): Map<string, string> {
+  const addresses = new Map<string, string>();
+  for (const item of flags.list("listen")) {
+    if (isLocal) throw badArguments("--listen does not apply to a --local cluster");
+    const separator = item.indexOf("=");
+    const address = parseListenAddress(item.slice(separator + 1));
+    const members = added.filter(({ name }) => separator < 0 || name === item.slice(0, separator));
+    if (members.length === 0)
+      throw badArguments(`--listen: ${quoteText(item)} names no new member`);
+    for (const { name } of members) {
+      if (separator >= 0 || !addresses.has(name)) addresses.set(name, address);
+    }
+  }
+  return addresses;
 }
 
 function isBackupUrl(url: string): boolean {

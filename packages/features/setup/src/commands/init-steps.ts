@@ -1,12 +1,10 @@
 /** The steps that follow `kvorum init`. */
 
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { clientUrl, endpointsOf, type Inventory, type Member } from "../cluster/inventory.ts";
 import * as layout from "../cluster/layout.ts";
 import { type Joining, joinUser } from "../cluster/member-config.ts";
-import { bracketed } from "../cluster/names.ts";
-import { type Step, sh } from "./steps.ts";
+import { runUploaded, type Step, sh, upload } from "./steps.ts";
 
 const adminFile = (out: string, name: string) => join(out, layout.ADMIN_FOLDER, name);
 
@@ -30,6 +28,7 @@ export function newClusterSteps(out: string, inventory: Inventory): Step[] {
           commands: [sh`kvorum cert issue app --dir ${out}`],
         },
     consoleStep(out, inventory),
+    checklistStep(out, inventory),
   ];
 }
 
@@ -86,43 +85,43 @@ function startSteps(out: string, inventory: Inventory, members: readonly Member[
     );
     return [...credentials, { text: "Start each member:", commands }];
   }
-  const config = join(layout.INSTALL_DIR, layout.CONFIG_FILE);
+  const { port } = members[0]!;
+  const lines = [
+    "On each new host, install Kvorum's commands in /usr/local/bin, and open these TCP ports:",
+    `${port + 1} for the other members, and ${port} for the members, the applications and this host.`,
+  ];
   return [
+    { text: lines.join("\n"), commands: [] },
     ...credentials,
     {
-      text: `Copy the contents of each member's folder to ${layout.INSTALL_DIR} on its host, for example:`,
-      commands: members.map(
-        ({ name, host }) =>
-          sh`rsync -crp ${`${join(out, name)}/`} ${`root@${bracketed(host)}:${layout.INSTALL_DIR}/`}`,
-      ),
+      text: "Copy each member's folder to its host. SSH must log you in as a user with sudo; see User in ssh_config(5):",
+      commands: members.map((member) => upload(out, member, ["."])),
     },
     {
-      text: "On each of those hosts, install Kvorum in /usr/local/bin and its etcd.service in /etc/systemd/system.\nThen run as root:",
+      text: `Install the folders in ${layout.INSTALL_DIR}, and start the members. They log to journalctl -u etcd:`,
+      // A member is not ready until it has a quorum.
       commands: [
-        sh`id etcd || useradd --system --home-dir ${layout.STATE_DIR} --shell /usr/sbin/nologin etcd`,
-        sh`chown -R etcd: ${layout.INSTALL_DIR}`,
-        sh`echo ETCD_CONFIG_FILE=${config} >> /etc/default/etcd`,
-        ...backupDirectoryCommands(inventory.backupUrl),
-        sh`kvorum cert check ${config}`,
-        "systemctl enable --now etcd",
+        runUploaded(members, layout.INSTALL_SCRIPT, "sudo systemctl enable --now --no-block etcd"),
       ],
     },
   ];
 }
 
-/** Returns the commands that make a backup directory writable for the systemd unit. */
-function backupDirectoryCommands(url: string): string[] {
-  if (!url.startsWith("file:")) return [];
-  const path = resolve(fileURLToPath(url));
-  if (path.startsWith(`${layout.STATE_DIR}/`)) return [];
-  const overrides = "/etc/systemd/system/etcd.service.d";
-  const setting = `ReadWritePaths=${JSON.stringify(path.replaceAll("%", "%%"))}`;
-  return [
-    sh`test -d ${path} || install -d -o etcd -m 700 ${path}`,
-    sh`runuser -u etcd -- test -w ${path} || echo 'Give the user etcd write access to the backup directory.'`,
-    sh`mkdir -p ${overrides}`,
-    sh`printf '%s\n' '[Service]' ${setting} > ${overrides}/backup.conf`,
+/** Lists the items of docs/start/production-checklist.md that the other steps do not cover. */
+function checklistStep(out: string, { backupUrl }: Inventory): Step {
+  const items = [
+    "Run three or five members in separate zones, each with two cores and a local SSD.",
+    `Keep ${join(out, layout.CA_FOLDER)} off the members' hosts, and schedule the renewal of the certificates.`,
+    ...(backupUrl === ""
+      ? [`Turn on backups: add backup-url to each member's ${layout.CONFIG_FILE}, and restart it.`]
+      : []),
+    "Encrypt the backups, keep them at another site, and rehearse a restore.",
+    "Give each application all endpoints and deadlines, and consider quotas.",
+    "Scrape the metrics, load the alert rules, and stop a member to test an alert.",
+    "Run kvorum doctor under realistic load.",
   ];
+  const title = "Before production, finish the checklist (docs/start/production-checklist.md):";
+  return { text: [title, ...items.map((item) => `- ${item}`)].join("\n"), commands: [] };
 }
 
 function apiServerStep(out: string, { members }: Inventory): Step {

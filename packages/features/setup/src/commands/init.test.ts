@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { createSecureContext } from "node:tls";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { leafCertificate, matchesHost } from "@kvorum/net";
+import { repositoryRoot } from "@kvorum/testkit";
 import { parse } from "yaml";
 import { Workspace } from "../testing/workspace.ts";
 
@@ -74,6 +75,11 @@ test("init rejects bad input and writes nothing", async () => {
     ["a=db1 --days 0", /--days must be/],
     ["a=db1 --backup-url s3://id:secret@bucket", /^Error: --backup-url must be (?!.*secret)/],
     ["a=db1 --backup-url file:///a%0Ab", /--backup-url must be/],
+    ["a=db1 --listen db1", /not an IP address/],
+    ["a=db1 --listen b=10.0.0.1", /names no new member/],
+    ["--local a --listen 0.0.0.0", /does not apply/],
+    ["--remove a", /has no cluster.json/],
+    ["--days 5", /missing argument/],
     ["a=db1 --replace a", /--replace needs the cluster's directory/],
   ] as const) {
     await space.rejects(["init", "--out", space.out, ...words.split(" ")], message);
@@ -120,5 +126,55 @@ test("a later member joins with the cluster's options, and a replaced one keeps 
   assert.equal(space.read("replaced/c-1/peer.key"), oldKey);
   assert.match(space.read("admin/env"), /db2:2379,https:\/\/db4:2379\n/);
   const { stderr } = await space.run(["init", "--out", space.out, "d=db5"]);
-  assert.match(stderr, /^Warning: 4 members tolerate no more failures than 3/);
+  assert.match(
+    stderr,
+    /^.* already has a cluster \(a, b, c\).*\nWarning: 4 members tolerate no more/,
+  );
+});
+
+test("a member dials from its address only if it listens there", async () => {
+  using space = new Workspace();
+  await space.init("a=10.0.1.10", "b=203.0.113.2", "c=db3", "--listen", "b=10.0.1.11");
+  await space.init("d=203.0.113.4", "--listen", "0.0.0.0");
+  const configs = ["a", "b", "c", "d"].map((name) => parse(space.read(`${name}/etcd.conf.yml`)));
+  assert.deepEqual(
+    configs.map((config) => [config["listen-peer-urls"], config["feature-gates"]]),
+    [
+      ["https://10.0.1.10:2380", "SetMemberLocalAddr=true"],
+      ["https://10.0.1.11:2380", undefined],
+      ["https://0.0.0.0:2380", undefined],
+      ["https://0.0.0.0:2380", undefined],
+    ],
+  );
+  assert.equal(configs[1]["initial-advertise-peer-urls"], "https://203.0.113.2:2380");
+  const peer = leafCertificate(space.read("b/peer.crt"));
+  assert.ok(matchesHost(peer, "203.0.113.2") && matchesHost(peer, "10.0.1.11"));
+});
+
+test("the steps name the ports, do not block, and bring the release's unit", async () => {
+  using space = new Workspace();
+  const steps = await space.init(...MEMBERS, "--port", "4000");
+  assert.match(steps[0]!.text, /4001 for the other members, and 4000/);
+  assert.match(
+    steps.flatMap(({ commands }) => commands).join(),
+    /sudo systemctl enable --now --no-block/,
+  );
+  assert.match(steps.at(-1)!.text, /checklist.*add backup-url/s);
+  const unit = readFileSync(`${repositoryRoot}/deploy/archive/etcd.service`, "utf8");
+  assert.equal(space.read("no/etcd.service"), unit);
+});
+
+test("--remove undoes a second init", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  const state = () => ["cluster.json", "admin/env"].map((name) => space.read(name));
+  const before = state();
+  await space.init("b=db2", "c=db3");
+  const remove = (...words: string[]) => ["init", "--out", space.out, "--remove", ...words];
+  await space.rejects(remove("b,x"), /no member is named "x"/);
+  await space.rejects(remove("a,b,c"), /at least one member/);
+  await space.rejects(remove("b", "c"), /separated by commas/);
+  await space.steps(...remove("b,c"));
+  assert.deepEqual(state(), before);
+  await space.init("b=db2");
 });

@@ -1,18 +1,10 @@
-/** `kvorum init`: writes a new cluster, or members that join the cluster in `--out`. */
+/** `kvorum init`: writes a new cluster, or changes the members of the cluster in `--out`. */
 
-import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { quoteText } from "@kvorum/base";
 import { badArguments, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
-import {
-  clientFolder,
-  identityFiles,
-  memberFolder,
-  pkcs12Files,
-  withEndpoints,
-} from "../cluster/folders.ts";
+import { clientFolder, identityFiles, memberFolder, pkcs12Files } from "../cluster/folders.ts";
 import {
   clientUrl,
   type Inventory,
@@ -22,12 +14,14 @@ import {
 } from "../cluster/inventory.ts";
 import * as layout from "../cluster/layout.ts";
 import type { Joining } from "../cluster/member-config.ts";
-import { FileBatch, type Folder, firstUnused, requireUnused } from "../files/file-batch.ts";
-import { generatePassword, readText } from "../files/pem-files.ts";
+import { FileBatch, type Folder, requireUnused } from "../files/file-batch.ts";
+import { generatePassword } from "../files/pem-files.ts";
+import { withInstaller } from "../host/scripts.ts";
 import { Ca } from "../x509/ca.ts";
 import { CA_DAYS, expiryDate, lifetimeDays, type Validity, validFor } from "../x509/validity.ts";
 import { checkCaValidity } from "./ca-source.ts";
-import { newInventory, withOptions } from "./init-options.ts";
+import { listenAddresses, newInventory, withOptions } from "./init-options.ts";
+import { removeMembers, retireFolder, saveMembers } from "./init-remove.ts";
 import { joinSteps, newClusterSteps } from "./init-steps.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
 import { type Step, sh, stepLines } from "./steps.ts";
@@ -45,8 +39,12 @@ interface Result {
   readonly steps: readonly Step[];
 }
 
-export const run: Run = defineOfflineRun([1, Infinity], async (session) => {
+export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
   const out = pathFlag(session.flags, "out");
+  if (session.flags.isChanged("remove")) return removeMembers(session, out);
+  if (session.args.length === 0) {
+    throw badArguments("missing argument\nUsage: kvorum init <name>=<address>... [flags]");
+  }
   const validity = validFor(daysFlag(session.flags), session.terminal.wallMs());
   using batch = new FileBatch();
   const job = { session, out, validity, batch };
@@ -63,6 +61,7 @@ async function createCluster(job: Job): Promise<Result> {
   }
   const options = newInventory(session.flags);
   const inventory = { ...options, members: parseMembers(session.args, options) };
+  const listen = listenAddresses(session.flags, inventory.isLocal, inventory.members);
   requireUnused(out, "choose another --out");
   const caValidity = validFor(Math.max(CA_DAYS, lifetimeDays(validity)), session.terminal.wallMs());
   const cas = {
@@ -72,8 +71,17 @@ async function createCluster(job: Job): Promise<Result> {
   const password = { [layout.INITIAL_PASSWORD_FILE]: `${generatePassword()}\n` };
   const members: { [name: string]: Folder } = {};
   for (const member of inventory.members) {
-    const plan = { directory: resolve(out), inventory, member, joining: null };
-    members[member.name] = { ...(await memberFolder(plan, cas, validity)), ...password };
+    const plan = {
+      directory: resolve(out),
+      inventory,
+      member,
+      listen: listen.get(member.name) ?? null,
+      joining: null,
+    };
+    members[member.name] = withInstaller(inventory, {
+      ...(await memberFolder(plan, cas, validity)),
+      ...password,
+    });
   }
   batch.createFolder(out, {
     ".gitignore": "# This directory contains private keys.\n*\n",
@@ -111,39 +119,45 @@ async function firstClients({ out, validity }: Job, inventory: Inventory, ca: Ca
 
 async function addMembers({ session, out, validity, batch }: Job): Promise<Result> {
   const cluster = new ClusterDirectory(out);
-  const joining = planJoin(session, cluster.inventory);
+  const names = cluster.inventory.members.map(({ name }) => name).join(", ");
+  session.note(
+    `${out} already has a cluster (${names}), so the new members join it. For a new cluster, set another --out.`,
+  );
+  const joining = planJoin(session, cluster);
   const { via, replaces } = joining;
   const options = { ...withOptions(session.flags, cluster.inventory), members: via };
   const added = parseMembers(session.args, options);
   const inventory = { ...options, members: [...via, ...added] };
+  const listen = listenAddresses(session.flags, inventory.isLocal, added);
   const [client, peer] = [cluster.ca("client"), cluster.ca("peer")];
   for (const ca of [client, peer]) checkCaValidity(session, ca, validity);
-  if (replaces !== "" && existsSync(join(out, replaces))) {
-    const pathOf = (number: number) => join(out, layout.REPLACED_FOLDER, `${replaces}-${number}`);
-    batch.moveFolder(join(out, replaces), firstUnused(pathOf));
-  }
+  if (replaces !== "") retireFolder(batch, out, replaces);
   for (const member of added) {
     const path = join(out, member.name);
     if (member.name !== replaces) requireUnused(path, "move it aside, or choose another name");
-    const plan = { directory: resolve(out), inventory, member, joining };
-    batch.createFolder(path, {
-      ...(await memberFolder(plan, { client: client.ca, peer: peer.ca }, validity)),
-      [layout.JOIN_PASSWORD_FILE]: `${generatePassword()}\n`,
-    });
+    const plan = {
+      directory: resolve(out),
+      inventory,
+      member,
+      listen: listen.get(member.name) ?? null,
+      joining,
+    };
+    batch.createFolder(
+      path,
+      withInstaller(inventory, {
+        ...(await memberFolder(plan, { client: client.ca, peer: peer.ca }, validity)),
+        [layout.JOIN_PASSWORD_FILE]: `${generatePassword()}\n`,
+      }),
+    );
   }
-  batch.replaceFile(join(out, layout.INVENTORY_FILE), inventoryText(inventory));
-  const env = join(out, layout.ADMIN_FOLDER, "env");
-  if (existsSync(env)) batch.replaceFile(env, withEndpoints(readText(env), inventory.members));
+  saveMembers(batch, out, inventory);
   return { inventory, added, steps: joinSteps(out, inventory, added, joining) };
 }
 
-function planJoin({ args, flags }: Session, { members }: Inventory): Joining {
+function planJoin({ args, flags }: Session, cluster: ClusterDirectory): Joining {
   const replaces = textFlag(flags, "replace");
-  const via = members.filter(({ name }) => name !== replaces);
-  if (replaces !== "" && via.length === members.length) {
-    const names = members.map(({ name }) => name).join(", ");
-    throw badArguments(`--replace: no member is named ${quoteText(replaces)}; there are ${names}`);
-  }
+  const replaced = replaces === "" ? null : cluster.member(replaces, "replace");
+  const via = cluster.inventory.members.filter((member) => member !== replaced);
   if (replaces !== "" && args.length > 1) throw badArguments("--replace takes one new member");
   if (via.length === 0) {
     throw badArguments("no other member is left to join; restore a backup, or run kvorum repair");

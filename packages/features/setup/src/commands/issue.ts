@@ -1,16 +1,14 @@
 /** `kvorum cert issue`: writes a folder with a new key and its certificate. */
 
 import { join } from "node:path";
-import { badArguments, type FlagSet, invalidInput, type Run } from "@kvorum/command-kit";
-import { CertificateError, TrustStore, verifyChain } from "@kvorum/net";
+import { badArguments, type FlagSet, type Run } from "@kvorum/command-kit";
 import { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import { clientFolder, identityFiles, pkcs12Files } from "../cluster/folders.ts";
 import { CLIENTS_FOLDER } from "../cluster/layout.ts";
 import { parseAlternativeName, parseName } from "../cluster/names.ts";
-import type { StoredCa } from "../files/ca-files.ts";
 import { FileBatch, requireUnused } from "../files/file-batch.ts";
 import { generatePassword } from "../files/pem-files.ts";
-import { type CertificateRequest, type Identity, isSelfSigned } from "../x509/ca.ts";
+import { type CertificateRequest, isSelfSigned } from "../x509/ca.ts";
 import { expiryDate, validFor } from "../x509/validity.ts";
 import { caSource, checkCaValidity } from "./ca-source.ts";
 import { daysFlag, defineOfflineRun, pathFlag, textFlag } from "./offline-run.ts";
@@ -28,11 +26,9 @@ export const run: Run = defineOfflineRun([1, 1], async (session) => {
   const steps = isServer ? [] : userSteps(request, path, textFlag(flags, "prefix") || `${name}/`);
   requireUnused(path, "renew its certificate with kvorum cert renew, or choose another --out");
 
-  const nowMs = session.terminal.wallMs();
-  const validity = validFor(daysFlag(flags), nowMs);
+  const validity = validFor(daysFlag(flags), session.terminal.wallMs());
   checkCaValidity(session, issuer, validity);
   const identity = await issuer.ca.issue(request, validity);
-  checkConstraints(identity, issuer, isServer ? "server" : "client", nowMs);
   const needsPassword = !isServer && request.commonName === null && name !== "root";
   const folder = {
     ...(isServer
@@ -51,6 +47,11 @@ export const run: Run = defineOfflineRun([1, 1], async (session) => {
     `Wrote ${files.join(", ")} to ${path}. The certificate expires on ${expires}.`,
     ...stepLines(steps),
   ]);
+  if (isServer && members.length > 0) {
+    session.note(
+      "This certificate has a new key. To add a name to a member, use kvorum cert renew --san instead.",
+    );
+  }
   if (request.commonName === "root") session.note("Warning: this certificate has full access.");
   if (!isServer && !issuer.ca.chain.some(isSelfSigned)) {
     session.note(
@@ -82,21 +83,6 @@ function destinationOf(flags: FlagSet) {
     parent: join(source.path, CLIENTS_FOLDER),
     members: source.inventory.members,
   };
-}
-
-/** An existing CA can restrict the names and usages that it may sign. */
-function checkConstraints(
-  { certificate }: Identity,
-  { ca, path }: StoredCa,
-  role: "client" | "server",
-  nowMs: number,
-): void {
-  try {
-    verifyChain([certificate], { trusted: new TrustStore([ca.certificate.raw]), role, nowMs });
-  } catch (error) {
-    if (!(error instanceof CertificateError)) throw error;
-    throw invalidInput(`the CA ${path} cannot issue this certificate: ${error.message}`);
-  }
 }
 
 function userSteps(

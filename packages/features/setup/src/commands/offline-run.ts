@@ -50,6 +50,9 @@ export function textFlag(flags: FlagSet, name: string): string {
 
 /** Like `textFlag`, but makes a path absolute if a command could read it as a flag or a host. */
 export function pathFlag(flags: FlagSet, name: string): string {
-  const path = textFlag(flags, name);
+  return safePath(textFlag(flags, name));
+}
+
+export function safePath(path: string): string {
   return /^(\.\/)*-|:/.test(path) ? resolve(path) : path;
 }

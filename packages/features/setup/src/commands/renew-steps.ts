@@ -1,18 +1,22 @@
 /** The steps that follow `kvorum cert renew`. */
 
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Certificate } from "@kvorum/net";
-import type { ClusterDirectory } from "../cluster/cluster-directory.ts";
-import { INSTALL_DIR } from "../cluster/layout.ts";
-import { bracketed } from "../cluster/names.ts";
+import { type ClusterDirectory, certificateFilesIn } from "../cluster/cluster-directory.ts";
+import type { Member } from "../cluster/inventory.ts";
+import { RENEWAL_SCRIPT } from "../cluster/layout.ts";
+import type { FileBatch } from "../files/file-batch.ts";
 import { readCertificates } from "../files/pem-files.ts";
+import { renewalScript } from "../host/scripts.ts";
 import { isCa } from "../x509/ca.ts";
-import { type Step, sh } from "./steps.ts";
+import { runUploaded, type Step, sh, upload } from "./steps.ts";
 
 export interface CertificateFile {
   readonly path: string;
   /** The first certificate in the file. */
   readonly certificate: Certificate;
+  /** For an adopted certificate, the file that it was read from. It replaces the one in `path`. */
+  readonly source?: string;
 }
 
 /** @param inCluster - the certificate files of the cluster's members and clients */
@@ -28,6 +32,20 @@ export function renewalSteps(
   const text =
     "Replace any other copies, such as those of applications and browsers. Members need no restart.";
   return [...steps, { text, commands: [] }];
+}
+
+/** Adds the script that installs certificates to the folder of each member that has a host. */
+export function writeRenewalScripts(batch: FileBatch, cluster: ClusterDirectory): void {
+  for (const member of cluster.inventory.isLocal ? [] : cluster.inventory.members) {
+    const files = certificateNames(cluster, member);
+    if (files.length === 0) continue;
+    const script = renewalScript(cluster.path, member, files);
+    batch.putFile(join(cluster.path, member.name, RENEWAL_SCRIPT), script);
+  }
+}
+
+function certificateNames(cluster: ClusterDirectory, { name }: Member): string[] {
+  return certificateFilesIn(join(cluster.path, name)).map((path) => basename(path));
 }
 
 function trustStep({ path }: CertificateFile): Step {
@@ -57,11 +75,14 @@ function clusterSteps(
       ),
     },
     {
-      text: "Copy the certificates to the hosts, with a tool that replaces files atomically:",
-      commands: hosts.map(
-        ({ name, host }) =>
-          sh`rsync -cp ${join(cluster.path, name)}/*.crt ${`root@${bracketed(host)}:${INSTALL_DIR}/`}`,
+      text: "Copy the certificates to the hosts. SSH must log you in as a user with sudo:",
+      commands: hosts.map((member) =>
+        upload(cluster.path, member, [RENEWAL_SCRIPT, ...certificateNames(cluster, member)]),
       ),
+    },
+    {
+      text: "Install them. A host whose key does not match installs nothing, and explains what to do:",
+      commands: hosts.length === 0 ? [] : [runUploaded(hosts, RENEWAL_SCRIPT)],
     },
   ];
   return steps.filter(({ commands }) => commands.length > 0);

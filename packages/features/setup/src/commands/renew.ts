@@ -1,10 +1,13 @@
 /** `kvorum cert renew`: signs certificates again. If one of them fails, no file changes. */
 
 import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { badArguments, invalidInput, type Run } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Certificate } from "@kvorum/net";
-import { ClusterDirectory } from "../cluster/cluster-directory.ts";
+import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
+import { INVENTORY_FILE } from "../cluster/layout.ts";
+import { parseAlternativeName } from "../cluster/names.ts";
 import { renewalPath, type StoredCa } from "../files/ca-files.ts";
 import { FileBatch } from "../files/file-batch.ts";
 import {
@@ -12,35 +15,58 @@ import {
   readCertificates,
   readKey,
   readPassword,
-  withCertificate,
+  withCertificates,
 } from "../files/pem-files.ts";
-import { Ca, isCa } from "../x509/ca.ts";
+import { Ca, isCa, isSelfSigned } from "../x509/ca.ts";
 import { encodePkcs12 } from "../x509/pkcs12.ts";
 import { CA_DAYS, expiryDate, LEAF_DAYS, lifetimeDays, validFor } from "../x509/validity.ts";
 import { caSource, checkCaValidity } from "./ca-source.ts";
-import { daysFlag, defineOfflineRun, MAX_DAYS } from "./offline-run.ts";
-import { type CertificateFile, renewalSteps } from "./renew-steps.ts";
+import { daysFlag, defineOfflineRun, MAX_DAYS, textFlag } from "./offline-run.ts";
+import { type CertificateFile, renewalSteps, writeRenewalScripts } from "./renew-steps.ts";
+import {
+  adoptedKeySteps,
+  adoptedTargets,
+  namedTargets,
+  readFirst,
+  withCopies,
+  withoutDuplicates,
+} from "./renew-targets.ts";
 import { stepLines } from "./steps.ts";
 
 export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
-  const source = caSource(session.flags);
+  const source = caSource(session.flags, session.args);
   const cluster = source instanceof ClusterDirectory ? source : null;
   const issuers =
     source instanceof ClusterDirectory ? [source.ca("client"), source.ca("peer")] : [source];
   const inCluster = cluster?.certificateFiles().map(readFirst) ?? [];
-  const targets =
-    session.args.length > 0
-      ? [...new Set(session.args)].map(readFirst)
-      : inCluster.filter(({ certificate }) => !isCa(certificate));
-  if (targets.length === 0) throw badArguments("name the certificate files to renew");
+  const newNames = session.flags.list("san").map(parseAlternativeName);
+  const paths = session.args.length > 0 || cluster === null ? session.args : [cluster.path];
+  const adopter = textFlag(session.flags, "adopt");
+  if (adopter !== "" && cluster === null) throw badArguments("--adopt needs --dir, not --ca-cert");
+  const named =
+    adopter === ""
+      ? namedTargets(paths, newNames.length > 0)
+      : adoptedTargets(session.args, cluster!, adopter);
+  if (named.length === 0) throw badArguments("name the certificate files to renew");
+  const targets = withoutDuplicates(newNames.length > 0 ? withCopies(named, inCluster) : named);
 
   using batch = new FileBatch();
-  const renewal = new Renewal(session, batch);
+  const renewal = new Renewal(session, batch, newNames);
   for (const [issuer, files] of groupByIssuer(targets, issuers)) await renewal.renew(issuer, files);
+  if (cluster !== null) {
+    writeRenewalScripts(batch, cluster);
+    // Members that are added later get the names of the whole cluster too.
+    if (newNames.length > 0 && paths.some((path) => resolve(path) === resolve(cluster.path))) {
+      const alternativeNames = [...new Set([...cluster.inventory.alternativeNames, ...newNames])];
+      const inventory = inventoryText({ ...cluster.inventory, alternativeNames });
+      batch.replaceFile(join(cluster.path, INVENTORY_FILE), inventory);
+    }
+  }
+  const keySteps = adopter === "" ? [] : adoptedKeySteps(named, inCluster);
   session.signal.throwIfAborted();
   batch.commit();
 
-  const steps = renewalSteps(renewal.written, cluster, inCluster);
+  const steps = [...keySteps, ...renewalSteps(renewal.written, cluster, inCluster)];
   const renewed = renewal.written.map(({ path, certificate }) => ({
     file: path,
     expires: expiryDate(certificate),
@@ -51,10 +77,6 @@ export const run: Run = defineOfflineRun([0, Infinity], async (session) => {
   ]);
 });
 
-function readFirst(path: string): CertificateFile {
-  return { path, certificate: readCertificates(path)[0] };
-}
-
 /** Verifies each signature. Otherwise, a renewal would certify whatever names a file claims. */
 function groupByIssuer(files: readonly CertificateFile[], issuers: readonly StoredCa[]) {
   const groups = new Map<StoredCa, CertificateFile[]>();
@@ -62,7 +84,9 @@ function groupByIssuer(files: readonly CertificateFile[], issuers: readonly Stor
     const issuer = issuers.find(({ ca }) => ca.hasIssued(file.certificate));
     if (issuer === undefined) {
       const names = issuers.map(({ path }) => path).join(" or ");
-      throw invalidInput(`${file.path} has no valid signature of ${names}; nothing was renewed`);
+      throw invalidInput(
+        `${file.source ?? file.path} has no valid signature of ${names}; nothing was renewed`,
+      );
     }
     if (!groups.has(issuer)) groups.set(issuer, []);
     groups.get(issuer)!.push(file);
@@ -77,8 +101,10 @@ class Renewal {
   readonly #nowMs: number;
   /** Null if each certificate keeps its lifetime. */
   readonly #days: number | null;
+  readonly #newNames: readonly string[];
 
-  constructor(session: Session, batch: FileBatch) {
+  constructor(session: Session, batch: FileBatch, newNames: readonly string[]) {
+    this.#newNames = newNames;
     this.#session = session;
     this.#batch = batch;
     this.#nowMs = session.terminal.wallMs();
@@ -95,15 +121,15 @@ class Renewal {
     // If other certificates are renewed too, --days applies to them and not to their CA.
     const caDays = issued.length === 0 ? this.#days : null;
     const issuer = stored.ca.isRoot && isDue ? await this.#renewRoot(stored, caDays) : stored;
-    let longestDays = 0;
-    for (const file of issued) {
-      const days = this.#days ?? defaultDays(file.certificate);
-      longestDays = Math.max(longestDays, days);
-      const certificate = await issuer.ca.renew(file.certificate, validFor(days, this.#nowMs));
-      if (isCa(certificate)) this.#writeCa(file.path, certificate);
-      else this.#writeLeaf(file, certificate);
-    }
+    const daysOf = (file: CertificateFile) => this.#days ?? defaultDays(file.certificate);
+    const longestDays = Math.max(0, ...issued.map(daysOf));
     checkCaValidity(this.#session, issuer, validFor(longestDays, this.#nowMs));
+    for (const file of issued) {
+      const validity = validFor(daysOf(file), this.#nowMs);
+      const certificate = await issuer.ca.renew(file.certificate, validity, this.#newNames);
+      if (isCa(certificate)) this.#writeCa(file.path, certificate);
+      else this.#writeLeaf(file, certificate, issuer.ca);
+    }
   }
 
   async #renewRoot({ ca, path }: StoredCa, days: number | null): Promise<StoredCa> {
@@ -119,8 +145,15 @@ class Renewal {
     return path;
   }
 
-  #writeLeaf({ path, certificate: previous }: CertificateFile, certificate: Certificate): void {
-    this.#batch.replaceFile(path, withCertificate(path, previous, certificate));
+  #writeLeaf({ path }: CertificateFile, certificate: Certificate, issuer: Ca): void {
+    const [previous] = readCertificates(path);
+    // An intermediate CA that follows the leaf may have been renewed too.
+    const intermediates = issuer.chain.filter((ca) => !isSelfSigned(ca));
+    const update = (old: Certificate) =>
+      old.raw.equals(previous.raw)
+        ? certificate
+        : (intermediates.find((ca) => isRenewalOf(old, ca)) ?? old);
+    this.#batch.replaceFile(path, withCertificates(path, update));
     this.written.push({ path, certificate });
     const stem = path.replace(/\.crt$/, "");
     const [bundle, passwordFile, keyFile] = [`${stem}.p12`, `${stem}.p12.password`, `${stem}.key`];
@@ -129,6 +162,11 @@ class Renewal {
     this.#batch.replaceFile(bundle, encodePkcs12(identity, readPassword(passwordFile)));
     this.written.push({ path: bundle, certificate });
   }
+}
+
+function isRenewalOf(old: Certificate, next: Certificate): boolean {
+  const isSameCa = next.subject === old.subject && next.publicKey.raw.equals(old.publicKey.raw);
+  return isSameCa && next.issuer === old.issuer && next.notAfterMs > old.notAfterMs;
 }
 
 function defaultDays(certificate: Certificate): number {

@@ -8,8 +8,9 @@ import { readdirSync } from "node:fs";
 import { dirname, extname, join, normalize } from "node:path";
 import { invalidInput } from "@kvorum/command-kit";
 import { Ca, isCa } from "../x509/ca.ts";
+import { issuedAtMs } from "../x509/validity.ts";
 import { firstUnused } from "./file-batch.ts";
-import { readCertificates, readKey } from "./pem-files.ts";
+import { expecting, readCertificates, readKey } from "./pem-files.ts";
 
 export interface StoredCa {
   readonly ca: Ca;
@@ -21,12 +22,23 @@ const RENEWAL_SUFFIX = /\.renewed-\d+(?=(\.[^./]*)?$)/;
 
 /** Loads the CA to which the key belongs. `certFile` may be a bundle. */
 export function loadCa(certFile: string, keyFile: string, passwordFile = ""): StoredCa {
-  const key = readKey(keyFile, passwordFile);
-  const bundle = readCertificates(certFile);
-  const matchesIn = (path: string): StoredCa[] =>
-    readCertificates(path)
+  const bundle = expecting("the CA's certificate as a PEM file, such as ca.crt", () =>
+    readCertificates(certFile),
+  );
+  const key = expecting("the CA's private key as a PEM file, such as ca.key", () =>
+    readKey(keyFile, passwordFile),
+  );
+  const matchesIn = (path: string): StoredCa[] => {
+    const inFile = readCertificates(path);
+    return inFile
       .filter(({ raw }) => new X509Certificate(raw).checkPrivateKey(key))
-      .map((certificate) => ({ ca: new Ca({ certificate, key }, bundle), path }));
+      .map((certificate) => {
+        // An issuer that expired before a renewal was itself renewed, into a file that is not known.
+        const issuers = bundle.filter(({ notAfterMs }) => notAfterMs > issuedAtMs(certificate));
+        const chain = path === certFile ? bundle : [...inFile, ...issuers];
+        return { ca: new Ca({ certificate, key }, chain), path };
+      });
+  };
   const matches = matchesIn(certFile);
   if (matches.length === 0) throw invalidInput(`${keyFile} is not the key of ${certFile}`);
   const latest = [...matches, ...renewalsOf(certFile).flatMap(matchesIn)].reduce((a, b) =>

@@ -58,6 +58,13 @@ export class FileBatch implements Disposable {
     this.#steps.push({ path: target, publish: () => fs.renameSync(temporary, target) });
   }
 
+  /** Creates or replaces a private file. */
+  putFile(path: string, contents: Contents): void {
+    const temporary = this.#temporaryFor(path);
+    writeFile(temporary, contents, PRIVATE_FILE_MODE);
+    this.#steps.push({ path, publish: () => fs.renameSync(temporary, path) });
+  }
+
   /** Publishes the changes in order. It is synchronous, so no signal handler runs between them. */
   commit(): void {
     for (const { publish } of this.#steps) publish();

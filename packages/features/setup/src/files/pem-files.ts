@@ -11,10 +11,11 @@ import {
   parseCertificate,
   pemCertificates,
   privateKeyOf,
+  TlsInputError,
   watchFile,
 } from "@kvorum/net";
 
-const readBytes = (path: string): Buffer => watchFile(path)();
+export const readBytes = (path: string): Buffer => watchFile(path)();
 
 /** Reads UTF-8 or UTF-16 text, with any line endings. */
 export function readText(path: string): string {
@@ -22,6 +23,20 @@ export function readText(path: string): string {
     () => decodeTextFile(readBytes(path)),
     (reason) => invalidInput(`${path}: ${reason}`),
   );
+}
+
+/** Adds the kind of file that is expected to the error about an unusable one. */
+export function expecting<T>(kind: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof TlsInputError)) throw error;
+    const problem = error.message.replace(
+      "tls: failed to find any PEM data in key input",
+      "no key",
+    );
+    throw invalidInput(`${problem}; expected ${kind}`);
+  }
 }
 
 export function readPassword(path: string): string {
@@ -64,12 +79,18 @@ export function keyPem(key: KeyObject): string {
   return key.export({ type: "pkcs8", format: "pem" }).toString();
 }
 
-/** Returns the file's contents with one certificate replaced. A chain or a key in it is kept. */
-export function withCertificate(path: string, previous: Certificate, next: Certificate): Buffer {
+/** Returns the file's contents with each certificate passed through `update`. A key in it is kept. */
+export function withCertificates(
+  path: string,
+  update: (previous: Certificate) => Certificate,
+): Buffer {
   const text = readBytes(path)
     .toString("latin1")
-    .replace(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g, (block) =>
-      pemCertificates(block)[0]?.equals(previous.raw) ? certificatePem(next).trimEnd() : block,
-    );
+    .replace(/-----BEGIN [^-]+-----[^-]+-----END [^-]+-----/g, (block) => {
+      const [der] = pemCertificates(block);
+      if (der === undefined) return block;
+      const next = update(parseCertificate(der));
+      return next.raw.equals(der) ? block : certificatePem(next).trimEnd();
+    });
   return Buffer.from(text, "latin1");
 }

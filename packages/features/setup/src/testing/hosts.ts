@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { HANG_LIMIT_MS, NamespaceNetwork, repositoryRoot, ServerChild } from "@kvorum/testkit";
 import { CONFIG_FILE, INSTALL_DIR, STATE_DIR } from "../cluster/layout.ts";
-import { type Step, sh } from "../commands/steps.ts";
+import type { Step } from "../commands/steps.ts";
+import { fakeSsh } from "./ssh.ts";
 import type { Workspace } from "./workspace.ts";
 
 const COMMANDS = join(repositoryRoot, "bin");
@@ -33,7 +34,18 @@ export class Hosts implements AsyncDisposable {
 
   /** The directory that stands in for the host's /etc/etcd and /var/lib/etcd. */
   home(host: number): string {
-    return this.#space.outside(`host-${host}`);
+    return this.#space.outside(`hosts/${this.network.address(host)}`);
+  }
+
+  /** Gives the host another address, which the kernel then chooses as the source of connections. */
+  async preferAnotherAddress(host: number): Promise<void> {
+    const address = this.network.address(host);
+    const other = address.replace(/\d+$/, String(100 + host));
+    const script = `set -- $(ip route show scope link)
+      ip addr add ${other}/32 dev $3
+      ip route replace $1 dev $3 src ${other}`;
+    const [program, ...args] = this.network.launcher(host);
+    await promisify(execFile)(program!, [...args, "sh", "-ec", script]);
   }
 
   /** Installs the member's folder, and starts or restarts the member. */
@@ -53,7 +65,7 @@ export class Hosts implements AsyncDisposable {
   /** Runs a script as the administrator, in the cluster's directory, and returns its output. */
   async shell(script: string): Promise<string> {
     const env = {
-      PATH: `${COMMANDS}:${process.env["PATH"]}`,
+      PATH: `${fakeSsh(this.#space.outside("hosts"))}:${COMMANDS}:${process.env["PATH"]}`,
       HOME: this.#space.outside("."),
       ETCDCTL_DIAL_TIMEOUT: "20s",
       ETCDCTL_COMMAND_TIMEOUT: "20s",
@@ -66,10 +78,7 @@ export class Hosts implements AsyncDisposable {
   follow(steps: readonly Step[], text: RegExp): Promise<string> {
     const step = steps.find((one) => text.test(one.text));
     assert.ok(step, `no step matches ${text}`);
-    const script = step.commands.join("\n");
-    return this.shell(
-      script.replace(/root@\S+\.(\d):\S+/g, (_, last) => sh`${this.home(last - 1)}/`),
-    );
+    return this.shell(step.commands.join("\n"));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

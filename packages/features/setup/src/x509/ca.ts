@@ -1,4 +1,4 @@
-/** A CA that issues and renews certificates. */
+/** A CA that issues and renews certificates, and verifies each one as a member would. */
 
 import "reflect-metadata";
 import {
@@ -9,10 +9,22 @@ import {
   webcrypto,
 } from "node:crypto";
 import { isIP } from "node:net";
+import { quoteText } from "@kvorum/base";
 import { invalidInput } from "@kvorum/command-kit";
-import { type Certificate, isIssuer, parseCertificate } from "@kvorum/net";
+import {
+  type Certificate,
+  CertificateError,
+  DerValue,
+  encodeDer,
+  isIssuer,
+  matchesHost,
+  parseCertificate,
+  Tag,
+  TrustStore,
+  verifyChain,
+} from "@kvorum/net";
 import * as x509 from "@peculiar/x509";
-import type { Validity } from "./validity.ts";
+import { issuedAtMs, type Validity } from "./validity.ts";
 
 export interface CertificateRequest {
   /** Stored as the organizational unit, which never authenticates a user. */
@@ -27,6 +39,8 @@ export interface Identity {
   readonly certificate: Certificate;
   readonly key: KeyObject;
 }
+
+type Role = "client" | "server";
 
 export class Ca implements Identity {
   readonly certificate: Certificate;
@@ -86,18 +100,20 @@ export class Ca implements Identity {
       ),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
     ];
-    if (hosts.length > 0) {
-      const names = [...new Set(hosts)].map(
-        (value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const,
-      );
-      extensions.push(new x509.SubjectAlternativeNameExtension(names));
-    }
+    if (hosts.length > 0)
+      extensions.push(new x509.SubjectAlternativeNameExtension(generalNames(hosts)));
     const subject = distinguishedName(commonName === null ? { OU: label } : { CN: commonName });
-    return { key, certificate: await this.#sign({ subject, publicKey, extensions }, validity) };
+    const certificate = await this.#sign({ subject, publicKey, extensions }, validity);
+    this.#verify(certificate, [hosts.length > 0 ? "server" : "client"], validity);
+    return { key, certificate };
   }
 
-  /** Signs a certificate again, with the same key, subject and extensions. */
-  renew(certificate: Certificate, validity: Validity): Promise<Certificate> {
+  /** Signs a certificate again, with the same key, subject and extensions, and any `newHosts`. */
+  async renew(
+    certificate: Certificate,
+    validity: Validity,
+    newHosts: readonly string[] = [],
+  ): Promise<Certificate> {
     const { subjectName: subject, publicKey, extensions: previous } = decode(certificate);
     // The previous identifier can include the CA's serial number, which a renewal of the CA changes.
     const extensions = previous.filter(
@@ -106,7 +122,43 @@ export class Ca implements Identity {
     if (isCa(certificate) && certificate.extensions.basicConstraints === null) {
       extensions.push(new x509.BasicConstraintsExtension(true, undefined, true));
     }
-    return this.#sign({ subject, publicKey, extensions }, validity);
+    const missing = newHosts.filter((host) => !matchesHost(certificate, host));
+    const renewed = await this.#sign(
+      { subject, publicKey, extensions: withHosts(extensions, missing) },
+      validity,
+    );
+    this.#verify(renewed, ["server", "client"], validity);
+    return renewed;
+  }
+
+  /**
+   * Fails unless a member that trusts only the top of `chain` accepts the certificate in one of the
+   * roles. Each CA in the chain can be expired, or restrict names, usages and the path length.
+   */
+  #verify(certificate: Certificate, roles: readonly Role[], validity: Validity): void {
+    const { chain } = this;
+    const tops = chain.filter(
+      (ca) => isSelfSigned(ca) || !chain.some((other) => isIssuer(other, ca)),
+    );
+    // CAs that sign each other have no top.
+    const anchors = isSelfSigned(certificate) ? [certificate] : tops.length > 0 ? tops : chain;
+    const trusted = new TrustStore(anchors.map(({ raw }) => raw));
+    const problems = new Set<string>();
+    for (const role of roles) {
+      try {
+        verifyChain([certificate, ...chain], { trusted, role, nowMs: issuedAtMs(validity) });
+        return;
+      } catch (error) {
+        if (!(error instanceof CertificateError)) throw error;
+        problems.add(error.message);
+      }
+    }
+    const [issuer, anchor] = [this.certificate, anchors[0]!].map((ca) =>
+      quoteText(decode(ca).subject),
+    );
+    throw invalidInput(
+      `the CA ${issuer} cannot issue this certificate, because a member that trusts ${anchor} would reject it: ${[...problems].join("; ")}`,
+    );
   }
 
   #sign(contents: Contents, validity: Validity): Promise<Certificate> {
@@ -124,8 +176,29 @@ export function isCa(certificate: Certificate): boolean {
   return extensions.basicConstraints?.isCa ?? (version < 3 && isSelfSigned(certificate));
 }
 
+export function isForServers(certificate: Certificate): boolean {
+  const usages = decode(certificate).getExtension(x509.ExtendedKeyUsageExtension)?.usages;
+  return usages?.includes(x509.ExtendedKeyUsage.serverAuth) ?? true;
+}
+
 export function isSelfSigned(certificate: Certificate): boolean {
   return isIssuer(certificate, certificate);
+}
+
+function generalNames(hosts: readonly string[]): x509.JsonGeneralName[] {
+  return [...new Set(hosts)].map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }));
+}
+
+/** Appends to the encoded alternative names, so that names of every type are kept as they are. */
+function withHosts(extensions: x509.Extension[], hosts: readonly string[]): x509.Extension[] {
+  if (hosts.length === 0) return extensions;
+  const added = new x509.SubjectAlternativeNameExtension(generalNames(hosts));
+  const previous = extensions.find(({ type }) => type === added.type);
+  if (previous === undefined) return [...extensions, added];
+  const lists = [previous, added].map(({ value }) => new DerValue(Buffer.from(value)).content);
+  const value = new Uint8Array(encodeDer(Tag.Sequence, ...lists));
+  const merged = new x509.Extension(added.type, previous.critical, value);
+  return extensions.map((extension) => (extension === previous ? merged : extension));
 }
 
 interface Contents {

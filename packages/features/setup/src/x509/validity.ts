@@ -18,6 +18,11 @@ export function validFor(days: number, nowMs: number): Validity {
   return { notBeforeMs: startMs - BACKDATE_MS, notAfterMs: startMs + days * DAY_MS };
 }
 
+/** Returns the time at which `validFor` was called. */
+export function issuedAtMs({ notBeforeMs }: Validity): number {
+  return notBeforeMs + BACKDATE_MS;
+}
+
 export function lifetimeDays({ notBeforeMs, notAfterMs }: Validity): number {
   return Math.round((notAfterMs - notBeforeMs) / DAY_MS);
 }

@@ -1,4 +1,4 @@
-/** A Debian guest under QEMU's software emulation. It has no network, and runs scripts over a serial port. */
+/** A Debian guest under QEMU's software emulation. It can reach only one other guest, and runs scripts over a serial port. */
 
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -19,22 +19,28 @@ export class Guest {
   /**
    * @param work - receives the guest's disk and console log
    * @param payload - a file that the guest sees as /dev/vda
+   * @param index - guest 1 has a network link to guest 0, which must be running when it boots
    */
-  constructor(image: GuestImage, work: string, payload: string) {
-    const disk = join(work, "disk");
+  constructor(image: GuestImage, work: string, payload: string, index: 0 | 1) {
+    const disk = join(work, `disk-${index}`);
     execFileSync("cp", ["--sparse=always", image.disk, disk]);
-    this.#consoleLog = join(work, "console.log");
+    this.#consoleLog = join(work, `console-${index}.log`);
     this.#argv = [
       ..."qemu-system-x86_64 -accel tcg -cpu Nehalem -smp 1 -m 3072".split(" "),
-      ..."-nodefaults -nic none -display none -no-reboot -device virtio-rng-pci".split(" "),
+      ..."-nodefaults -display none -no-reboot -device virtio-rng-pci".split(" "),
       ...["-kernel", image.kernel],
       ...[
         "-append",
-        "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 mitigations=off no_timer_check systemd.service_watchdogs=0",
+        "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 mitigations=off no_timer_check net.ifnames=0 systemd.service_watchdogs=0",
       ],
       ...["-drive", `file=${disk},format=raw,if=none,id=root,cache=unsafe`],
       ...["-device", "nvme,drive=root,serial=root"],
       ...["-drive", `file=${payload},format=raw,if=virtio,readonly=on`],
+      ...[
+        "-netdev",
+        `stream,id=link,server=${index === 0 ? "on" : "off"},addr.type=unix,addr.path=${join(work, "link")}`,
+      ],
+      ...["-device", `virtio-net-pci,netdev=link,romfile=,mac=52:54:00:00:00:1${index}`],
       ...["-serial", `file:${this.#consoleLog}`, "-serial", "stdio"],
     ];
   }

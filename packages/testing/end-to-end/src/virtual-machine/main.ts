@@ -11,6 +11,7 @@ import { after, before, test } from "node:test";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import { Guest } from "./guest.ts";
 import { guestImage } from "./guest-image.ts";
+import { ADDRESSES, prepareHosts, UserShell } from "./user-shell.ts";
 
 const read = (path: string) => readFileSync(join(repositoryRoot, path), "utf8");
 const { version } = JSON.parse(read("package.json"));
@@ -33,6 +34,7 @@ function manual(text: string): string {
 }
 
 const work = TemporaryDirectory.create({ name: "virtual-machine" });
+const payload = join(work.path, "payload.tar");
 let guest: Guest;
 const run = (script: string) => guest.run(`${PRELUDE}\n${script}`);
 
@@ -42,11 +44,10 @@ const override = (text: string) =>
     systemctl daemon-reload`);
 
 before(async () => {
-  const payload = join(work.path, "payload.tar");
   const release = ["-C", process.argv[2]!, `${NAME}.tar.gz`, `${NAME}.oci.tar`, "compose.yaml"];
   const scripts = ["-C", join(repositoryRoot, "packages/testing/end-to-end/testdata"), "guest"];
   execFileSync("tar", ["-cf", payload, ...release, ...scripts]);
-  guest = new Guest(guestImage(), work.path, payload);
+  guest = new Guest(guestImage(), work.path, payload, 0);
   await guest.boot();
   await run("udevadm settle --timeout=900; tar xf /dev/vda");
 });
@@ -105,17 +106,43 @@ test("the features work in the unit with the manual's overrides", async () => {
   await run("bash -e -o pipefail guest/features.sh");
 });
 
-test("the unit starts from the steps that kvorum init prints", async () => {
-  await run(`systemctl disable --now etcd; systemctl revert etcd
-    rm -rf /etc/etcd /etc/default/etcd /var/lib/etcd`);
-  const steps = await run("kvorum init m=127.0.0.1 --backup-url file:///srv/backups");
-  const onHost = /id etcd .*systemctl enable --now etcd/s.exec(steps);
-  assert.ok(onHost, steps);
-  await run(`cp -a cluster/m /etc/etcd\n${onHost[0]}`);
-  assert.match(
-    await run(". cluster/admin/env; etcdctl put a b; kvorum backup now"),
-    /^OK\n.*Archived/s,
+test("a user with sudo runs the steps that kvorum prints unchanged, on two hosts", async (t) => {
+  const second = new Guest(guestImage(), work.path, payload, 1);
+  t.after(() => second.cutPower());
+  await second.boot();
+  await second.run(
+    `udevadm settle --timeout=900; tar xf /dev/vda; tar xf ${NAME}.tar.gz\n${manual("mv kvorum-v")}`,
   );
+  await run(`systemctl disable --now etcd; systemctl revert etcd; userdel etcd
+    rm -rf /etc/etcd /etc/default/etcd /var/{lib,cache}/etcd /etc/systemd/system/etcd.service`);
+  await prepareHosts([guest, second]);
+  const user = new UserShell(guest);
+
+  const init = await user.run(
+    `kvorum init a=${ADDRESSES[0]} b=${ADDRESSES[1]} --backup-url file:///srv/backups`,
+  );
+  const issued = await user.follow(init);
+  // The steps of kvorum cert issue follow the output of the earlier commands.
+  await user.follow(issued.slice(issued.indexOf("Wrote app.crt")), ". cluster/admin/env");
+  assert.equal(await user.run(". cluster/clients/app/env; etcdctl put app/a b"), "OK");
+  assert.match(await user.run(". cluster/admin/env; kvorum backup now"), /Archived/);
+  assert.doesNotMatch(
+    await second.run("journalctl -u etcd -o cat"),
+    /"ignored"|certificate is valid for/,
+  );
+  await assert.rejects(user.follow(init), /already has a member's data/);
+
+  await user.follow(await user.run("kvorum cert renew --san db.example.com"));
+  for (const address of ADDRESSES) {
+    const curl = `curl -fsS --connect-to ::${address}: --cacert ca.crt --cert app.crt --key app.key`;
+    assert.equal(
+      await user.run(
+        `cd cluster/clients/app; ${curl} https://db.example.com:2379/api/v1/keys/app/a`,
+      ),
+      "b",
+    );
+  }
+  assert.equal(await second.run("ls /home/deploy"), "");
 });
 
 test("the image runs in Docker as the manual describes, and uses its code cache", async (t) => {

@@ -1,0 +1,103 @@
+/** Converts the arguments, `--san` and `--adopt` of `kvorum cert renew` to the files to write. */
+
+import { X509Certificate } from "node:crypto";
+import { existsSync, realpathSync, statSync } from "node:fs";
+import { basename, join } from "node:path";
+import { badArguments, invalidInput } from "@kvorum/command-kit";
+import { matchesHost } from "@kvorum/net";
+import { ClusterDirectory, certificateFilesIn } from "../cluster/cluster-directory.ts";
+import { expecting, readCertificates, readKey } from "../files/pem-files.ts";
+import { isCa, isForServers } from "../x509/ca.ts";
+import type { CertificateFile } from "./renew-steps.ts";
+import { type Step, sh } from "./steps.ts";
+
+const EXPECTED = "a PEM certificate such as server.crt, or the folder of a member or client";
+
+export function readFirst(path: string): CertificateFile {
+  return { path, certificate: expecting(EXPECTED, () => readCertificates(path))[0] };
+}
+
+const isLeaf = ({ certificate }: CertificateFile) => !isCa(certificate);
+
+/**
+ * Reads the named files, and the certificates in the named folders other than CAs.
+ * @param addsNames - whether to select only the server certificates of a folder
+ */
+export function namedTargets(paths: readonly string[], addsNames: boolean): CertificateFile[] {
+  return paths.flatMap((path) => {
+    if (!existsSync(path) || !statSync(path).isDirectory()) return [readFirst(path)];
+    const cluster = ClusterDirectory.exists(path) ? new ClusterDirectory(path) : null;
+    const all = cluster?.certificateFiles() ?? certificateFilesIn(path);
+    const paths = addsNames ? all.filter((file) => basename(file) === "server.crt") : all;
+    const files = paths.map(readFirst).filter(isLeaf);
+    if (files.length > 0) return files;
+    const kind = addsNames ? "server.crt" : "*.crt file of a member or client";
+    throw invalidInput(`${path} has no ${kind}; name the certificate file`);
+  });
+}
+
+/**
+ * Returns the files that get new names. It adds their copies in the cluster's directory, which the
+ * next renewal distributes.
+ */
+export function withCopies(
+  files: readonly CertificateFile[],
+  inCluster: readonly CertificateFile[],
+): CertificateFile[] {
+  for (const file of files) {
+    if (isLeaf(file) && isForServers(file.certificate)) continue;
+    throw invalidInput(`--san: ${file.path} is not the certificate of a server or peer`);
+  }
+  const isCopy = ({ certificate: { publicKey } }: CertificateFile) =>
+    files.some(({ certificate }) => certificate.publicKey.raw.equals(publicKey.raw));
+  return [...files, ...inCluster.filter(isCopy)];
+}
+
+export function withoutDuplicates(files: readonly CertificateFile[]): CertificateFile[] {
+  return [...new Map(files.map((file) => [realpathSync(file.path), file])).values()];
+}
+
+/** Pairs each of a host's certificates with the file in the member's folder that it replaces. */
+export function adoptedTargets(
+  paths: readonly string[],
+  cluster: ClusterDirectory,
+  name: string,
+): CertificateFile[] {
+  const { host } = cluster.member(name, "adopt");
+  if (paths.length === 0) throw badArguments("--adopt needs the certificate files from the host");
+  const peerCa = cluster.ca("peer").ca;
+  return paths.map(readFirst).map(({ path, certificate }) => {
+    if (!matchesHost(certificate, host)) {
+      throw invalidInput(`--adopt: ${path} is not valid for ${host}, the address of ${name}`);
+    }
+    const file = peerCa.hasIssued(certificate) ? "peer.crt" : "server.crt";
+    return { path: join(cluster.path, name, file), certificate, source: path };
+  });
+}
+
+/** Returns the step that completes a member's folder with the key of an adopted certificate. */
+export function adoptedKeySteps(
+  adopted: readonly CertificateFile[],
+  inCluster: readonly CertificateFile[],
+): Step[] {
+  return adopted.flatMap(({ path, certificate }) => {
+    const keyOf = (file: string) => file.replace(/\.crt$/, ".key");
+    const hasKey = (file: string) =>
+      existsSync(keyOf(file)) &&
+      new X509Certificate(certificate.raw).checkPrivateKey(readKey(keyOf(file)));
+    if (hasKey(path)) return [];
+    const original = inCluster.find(
+      (file) =>
+        file.certificate.publicKey.raw.equals(certificate.publicKey.raw) && hasKey(file.path),
+    );
+    const text = `${keyOf(path)} is not the host's key. Renewals do not need it, but kvorum cert check does.`;
+    return original === undefined
+      ? [{ text: `${text}\nReplace it with the key from the host.`, commands: [] }]
+      : [
+          {
+            text: `${text} Replace it:`,
+            commands: [sh`cp ${keyOf(original.path)} ${keyOf(path)}`],
+          },
+        ];
+  });
+}

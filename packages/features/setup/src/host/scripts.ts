@@ -1,0 +1,112 @@
+/**
+ * The scripts that run as root on a member's host. The one for renewals needs only OpenSSL, because
+ * the host may have an earlier release or Go etcd.
+ */
+
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { shellWord } from "@kvorum/base";
+import type { Inventory, Member } from "../cluster/inventory.ts";
+import * as layout from "../cluster/layout.ts";
+import { bracketed } from "../cluster/names.ts";
+import type { Folder } from "../files/file-batch.ts";
+import { SYSTEMD_UNIT } from "./systemd-unit.ts";
+
+const { CONFIG_FILE, DATA_DIR, INSTALL_DIR, STATE_DIR, UNIT_FILE } = layout;
+const UNITS = "/etc/systemd/system";
+
+/** Adds the systemd unit, and the script that installs it and the folder's files. */
+export function withInstaller({ isLocal, backupUrl }: Inventory, folder: Folder): Folder {
+  if (isLocal) return folder;
+  const script = `#!/bin/sh
+# Installs this folder in ${INSTALL_DIR}, and its systemd unit. Run it as root on the member's host.
+set -eu
+cd "$(dirname "$0")"
+PATH=/usr/local/bin:$PATH:/usr/sbin
+fail() { echo "Error: $1" >&2; exit 1; }
+
+kvorum=$(command -v kvorum) || fail "install Kvorum's commands in /usr/local/bin first"
+etcd=$(dirname "$kvorum")/etcd
+[ -x "$etcd" ] || fail "install Kvorum's server as $etcd first"
+# A member with data ignores the settings that make it part of this cluster.
+[ ! -e ${DATA_DIR}/member ] ||
+  fail "${DATA_DIR} already has a member's data, so nothing was installed. To discard that member, stop it and move the directory aside"
+# The exit code is 1 for warnings.
+report=$("$kvorum" cert check . 2>&1) || [ $? = 1 ] || fail "nothing was installed:
+$report"
+
+id etcd > /dev/null 2>&1 || useradd --system --home-dir ${STATE_DIR} --shell /usr/sbin/nologin etcd
+install -d -o etcd -m 700 ${INSTALL_DIR}
+install -o etcd -m 600 ${Object.keys(folder).join(" ")} ${INSTALL_DIR}
+${backupDirectoryCommands(backupUrl)}setting=ETCD_CONFIG_FILE=${join(INSTALL_DIR, CONFIG_FILE)}
+grep -qsx $setting /etc/default/etcd || printf '\\n%s\\n' $setting >> /etc/default/etcd
+# Another unit of this name is kept as ${UNIT_FILE}~.
+unit=$(mktemp)
+sed "s|^ExecStart=.*|ExecStart=$etcd|" ${UNIT_FILE} > "$unit"
+install --compare --backup -m 644 "$unit" ${UNITS}/${UNIT_FILE}
+rm "$unit"
+systemctl daemon-reload
+echo "$report"
+`;
+  return { ...folder, [UNIT_FILE]: SYSTEMD_UNIT, [layout.INSTALL_SCRIPT]: script };
+}
+
+/** Returns the lines that make a backup directory writable for the systemd unit. */
+function backupDirectoryCommands(url: string): string {
+  if (!url.startsWith("file:")) return "";
+  const path = resolve(fileURLToPath(url));
+  if (path.startsWith(`${STATE_DIR}/`)) return "";
+  const setting = `ReadWritePaths=${JSON.stringify(path.replaceAll("%", "%%"))}`;
+  return `backups=${shellWord(path)}
+[ -d "$backups" ] || install -d -o etcd -m 700 "$backups"
+runuser -u etcd -- test -w "$backups" || echo "Warning: give the user etcd write access to $backups" >&2
+mkdir -p ${UNITS}/${UNIT_FILE}.d
+printf '%s\\n' '[Service]' ${shellWord(setting)} > ${UNITS}/${UNIT_FILE}.d/backup.conf
+`;
+}
+
+/**
+ * Returns the script that installs a member's certificates, if they all match the host's keys.
+ * @param directory - the cluster's directory, as the operator named it
+ * @param files - the names of the certificate files
+ */
+export function renewalScript(
+  directory: string,
+  { name, host }: Member,
+  files: readonly string[],
+): string {
+  const download = `scp ${shellWord(`${bracketed(host)}:${layout.UPLOAD_DIR}/`)}`;
+  const adopt = `kvorum cert renew --dir ${shellWord(directory)} --adopt ${name}`;
+  return `#!/bin/sh
+# Installs the renewed certificates of ${name} in ${INSTALL_DIR}, or in the directory given as the argument.
+# Run it as root on the member's host. It never copies a key.
+set -eu
+from=$(dirname "$0") to=\${1:-${INSTALL_DIR}}
+
+replaced=
+for name in server peer; do
+  installed=$(openssl pkey -pubout -in "$to/$name.key")
+  renewed=$(openssl x509 -pubkey -noout -in "$from/$name.crt")
+  [ "$installed" = "$renewed" ] && continue
+  echo "Error: $to/$name.key is not the key of the renewed $name.crt of ${name}." >&2
+  install -m 644 "$to/$name.crt" "$from/${name}-$name.pem"
+  replaced="$replaced ${name}-$name.pem"
+done
+if [ -n "$replaced" ]; then
+  {
+    echo "Nothing was installed. If this host is ${name}, its certificate was replaced."
+    echo "To adopt that certificate, run this where you ran kvorum cert renew, and follow the new steps:"
+    for file in $replaced; do printf '  %s\\n' ${shellWord(download)}"$file ."; done
+    printf '  %s\\n' ${shellWord(adopt)}"$replaced"
+  } >&2
+  exit 1
+fi
+
+# The member may read a file at any time, so each one is replaced atomically, and only if all are complete.
+set -- ${files.map(shellWord).join(" ")}
+for file; do install -m 644 "$from/$file" "$to/.$file.new"; done
+sync "$to"/.*.new
+for file; do mv "$to/.$file.new" "$to/$file"; done
+echo "Installed the certificates of ${name}."
+`;
+}
