@@ -5,7 +5,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
@@ -31,9 +31,11 @@ const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
 const STOP_MEMBER = "kill $! && wait $! || true";
 
-function blocksOf(page: string): string[] {
+function blocksOf(page: string, language = "sh"): string[] {
   const text = readFileSync(join(repositoryRoot, page), "utf8");
-  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]!);
+  return [...text.matchAll(RegExp(`^\`{3}${language}\\n(.*?)^\`{3}$`, "gms"))].map(
+    (match) => match[1]!,
+  );
 }
 
 /** Runs the shell blocks of a page and returns their output. */
@@ -147,11 +149,26 @@ for (const [page, expected] of [
   });
 }
 
-test("each step of the tutorial has the result that it describes", { skip }, () => {
+test("the README, the installation page and the tutorial work in order in one shell", {
+  skip,
+}, () => {
   // Without the wrapper of etcdctl, whose retries a reader does not have.
-  const printed = runScript(
-    `ip link set lo up\nset -x\n${blocksOf("docs/start/tutorial.md").join("")}wait`,
-  );
+  const printed = runScript(`
+    ip link set lo up
+    ln -s ${commands} bin
+    etcd 2> etcd.log & npmStart=$!
+    set -x
+    ${blocksOf("README.md").join("")}
+    kill $npmStart; wait $npmStart || true
+    ${blocksOf("docs/start/installation.md").join("")}
+    ${blocksOf("docs/start/tutorial.md").join("")}
+    wait`);
+  assert.match(printed, /^OK\ngreeting\nhello\n/);
+  assert.match(printed, /"kvs":\[\{"key":"Z3JlZXRpbmc="/);
+  // One for the README's cluster, and one for the tutorial's.
+  const leaders = printed.match(/^│ https:\S+:123[789]9 .*% │[^│]*│ +true │/gm) ?? [];
+  assert.equal(leaders.length, 2, printed);
+  assert.match(printed, /cluster\/infra2 .*Git SHA/s);
   assert.match(printed, /PUT\n.*blue\n.*PUT\n.*green\n.*alive\n.*DELETE\napp\/worker\n/s);
   assert.deepEqual(printed.match(/^(started|finished)$/gm), [
     "started",
@@ -253,13 +270,41 @@ grep -E 'has no effect|deprecated' etcd.log || echo "no ignored settings"
   assert.match(printed, /^OK\n.*CompactHashCheck.* 1\nArchived .*\nno ignored settings\n$/);
 });
 
-test("the README's commands work, including its cluster alongside a running member", {
-  skip,
+test("the examples in docs/start/connect.md reach a cluster from kvorum init", {
+  skip: skip || skipWithout("go", "python3", "prometheus"),
 }, () => {
-  const before = `ip link set lo up\nln -s ${commands} bin\netcd 2> etcd.log &`;
-  const printed = runPage({ page: "README.md", before });
-  assert.match(printed, /^OK\ngreeting\nhello\n/);
-  assert.match(printed, /"kvs":\[\{"key":"Z3JlZXRpbmc="/);
-  const leaders = printed.match(/^│ https:\S+:123[789]9 .*% │[^│]*│ +true │/gm) ?? [];
-  assert.equal(leaders.length, 1, printed);
+  const page = "docs/start/connect.md";
+  using files = TemporaryDirectory.create({ name: "connect" });
+  const save = (language: string, name: string) => {
+    const code = blocksOf(page, language)
+      .join("")
+      .replaceAll("/etc/prometheus/etcd", "cluster/clients/prometheus");
+    writeFileSync(join(files.path, name), code);
+    return join(files.path, name);
+  };
+  // Outside the network namespace, because Go may have to download modules.
+  const goModule = join(repositoryRoot, "packages/testing/testkit/peers/go-client");
+  execFileSync("go", [
+    "build",
+    "-C",
+    goModule,
+    "-o",
+    join(files.path, "go-example"),
+    save("go", "main.go"),
+  ]);
+  const before = `ip link set lo up; ip addr add 10.0.1.10/32 dev lo
+    kvorum init infra0=10.0.1.10 > steps
+    sed -i "s#/etc/etcd#cluster/infra0#; s#/var/lib/etcd#.#" cluster/infra0/etcd.conf.yml
+    etcd --config-file cluster/infra0/etcd.conf.yml 2> etcd.log &`;
+  const after = `cp ${save("js", "main.mjs")} ${save("yaml", "prometheus.yml")} .
+    echo 'global: {scrape_interval: 1s}' >> prometheus.yml
+    prometheus 2> prometheus.log &
+    mkdir node_modules; ln -s ${repositoryRoot} node_modules/kvorum
+    ${process.execPath} main.mjs; ${files.path}/go-example; python3 ${save("python", "main.py")}
+    timeout 120 sh -c 'until curl -s localhost:9090/api/v1/query?query=etcd_server_has_leader | grep -o 10.0.1.10:2379; do sleep 0.2; done'`;
+  const printed = runPage({ page, before, after });
+  assert.match(
+    printed,
+    /\nOK\nhelloWrote prometheus.crt.*\nhello\nhello\nhello\n10.0.1.10:2379\n$/s,
+  );
 });
