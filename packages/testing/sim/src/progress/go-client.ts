@@ -19,13 +19,27 @@ interface StreamUser {
   readonly backoffMs: number;
   opened(stream: ClientStream): void;
   message(bytes: Uint8Array): void;
+  closed(error: string): void;
+}
+
+export interface WatchHistory {
+  /** The revision of the last event. */
+  revision: number;
+  createdCount: number;
+  /** The error and the time with which each stream was closed. */
+  readonly errors: string[];
+  readonly closedMs: number[];
 }
 
 export class GoClient {
+  /** The endpoints that the client can reach. */
+  connections: readonly ClientConnection[];
+  metadata: Record<string, string> = { "client-api-version": "3.7", "user-agent": "grpc-go/1" };
+  /** The time between two attempts. A larger value also models the round trip of a distant client. */
+  backoffMs = BACKOFF_MS;
+  closedKeepAlivesCount = 0;
   readonly #scheduler: Scheduler;
-  readonly #connections: readonly ClientConnection[];
   readonly #hasPassword: boolean;
-  #metadata: Record<string, string> = { "client-api-version": "3.7", "user-agent": "grpc-go/1" };
   #picksCount = 0;
 
   constructor(
@@ -34,7 +48,7 @@ export class GoClient {
     hasPassword: boolean,
   ) {
     this.#scheduler = scheduler;
-    this.#connections = connections;
+    this.connections = connections;
     this.#hasPassword = hasPassword;
   }
 
@@ -49,15 +63,20 @@ export class GoClient {
     for (let attempt = 1; ; attempt++) {
       const result = await this.#attempt(path, request, deadlineMs - this.#scheduler.nowMs);
       if (result !== errorTable.Redirected.text || attempt === MAX_ATTEMPTS) return result;
-      await this.sleep(BACKOFF_MS);
+      await this.sleep(this.backoffMs);
     }
   }
 
   async logIn(): Promise<void> {
     while (this.#hasPassword) {
+      // Release 3.4 sends no token with a login.
+      if (this.metadata["client-api-version"] === "3.4") {
+        const { token: _, ...metadata } = this.metadata;
+        this.metadata = metadata;
+      }
       const result = await this.call("Auth/Authenticate", pb.encodeAuthenticateRequest(ROOT));
       if (typeof result !== "string") {
-        this.#metadata = { ...this.#metadata, token: pb.decodeAuthenticateResponse(result).token };
+        this.metadata = { ...this.metadata, token: pb.decodeAuthenticateResponse(result).token };
         return;
       }
       await this.sleep(BACKOFF_MS);
@@ -81,6 +100,7 @@ export class GoClient {
         state.dueMs =
           this.#scheduler.nowMs + (1000 * pb.decodeLeaseKeepAliveResponse(bytes).TTL) / 3;
       },
+      closed: () => void this.closedKeepAlivesCount++,
     });
     for (;;) {
       await this.sleep(RENEWAL_RETRY_MS);
@@ -88,17 +108,30 @@ export class GoClient {
     }
   }
 
-  /** Watches a key for the rest of the run. The result holds the revision of the last event. */
-  watch(key: Uint8Array): { readonly revision: number } {
-    const seen = { revision: 0 };
+  /** Watches keys on one stream for the rest of the run. The result is updated as responses arrive. */
+  watch(...keys: Uint8Array[]): WatchHistory {
+    const seen: WatchHistory = { revision: 0, createdCount: 0, errors: [], closedMs: [] };
+    let isCreated = false;
     void this.#keepOpen(WATCH_PATH, {
       backoffMs: BACKOFF_MS,
-      opened: (stream) =>
-        stream.send(
-          pb.encodeWatchRequest({ createRequest: { key, startRevision: seen.revision + 1 } }),
-        ),
+      opened(stream) {
+        // Go's client resumes the watchers that were created in the random order of a map.
+        if (isCreated) keys.push(keys.shift()!);
+        isCreated = false;
+        for (const key of keys) {
+          const createRequest = { key, startRevision: seen.revision + 1 };
+          stream.send(pb.encodeWatchRequest({ createRequest }));
+        }
+      },
       message(bytes) {
-        for (const { kv } of pb.decodeWatchResponse(bytes).events) seen.revision = kv!.modRevision;
+        const { created, events } = pb.decodeWatchResponse(bytes);
+        isCreated ||= created;
+        if (created) seen.createdCount++;
+        for (const { kv } of events) seen.revision = kv!.modRevision;
+      },
+      closed: (error) => {
+        seen.errors.push(error);
+        seen.closedMs.push(this.#scheduler.nowMs);
       },
     });
     return seen;
@@ -108,20 +141,20 @@ export class GoClient {
     return new Promise((resolve) => void this.#scheduler.after(durationMs, resolve));
   }
 
-  async #keepOpen(path: string, { backoffMs, opened, message }: StreamUser): Promise<void> {
+  async #keepOpen(path: string, { backoffMs, opened, message, closed }: StreamUser): Promise<void> {
     const run = () =>
       new Promise<string>((resolve) => {
         opened(
           this.#pick().stream(
             path,
             { message, ended: (end) => resolve(end.message) },
-            this.#metadata,
+            this.metadata,
           ),
         );
       });
     for (;;) {
       await this.logIn();
-      await run();
+      closed(await run());
       await this.sleep(backoffMs);
     }
   }
@@ -133,17 +166,21 @@ export class GoClient {
       this.#pick().unary(
         path,
         request,
-        { timeoutMs, metadata: this.#metadata },
+        // A varying network delay shifts the deadline that the member computes.
+        {
+          timeoutMs: timeoutMs && timeoutMs + (this.#picksCount % 1000) / 100,
+          metadata: this.metadata,
+        },
         { responded: resolve, failed: ({ message }) => resolve(message), lost: resolve },
       );
     });
   }
 
   #pick(): ClientConnection {
-    const open = this.#connections.filter(
+    const open = this.connections.filter(
       ({ life, suspendedUntilMs }) => life.isServing && suspendedUntilMs <= this.#scheduler.nowMs,
     );
-    const candidates = open.length > 0 ? open : this.#connections;
+    const candidates = open.length > 0 ? open : this.connections;
     return candidates[this.#picksCount++ % candidates.length]!;
   }
 }
