@@ -31,7 +31,7 @@ export function createParts(dependencies: MemberDependencies) {
       ...context,
       reads: requests.reads,
       hasPeer: () => peers.links.longestActiveVoter !== null,
-      redirect: () => peers.leadership.isolation.markBusy(),
+      redirect: () => peers.leadership.isolation.markBehind(),
       resign: () => peers.leadership.resign(),
     },
   });

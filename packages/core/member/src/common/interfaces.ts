@@ -27,12 +27,13 @@ export interface RequestOrigin {
 export type RedirectFilter = (origin: RequestOrigin) => boolean;
 
 /**
- * - `busy`: the member is installing a snapshot, is far behind the leader's log, has a stalled disk,
- *   or falls behind because it is defragmenting.
- * - `isolated`: it has been out of contact with a leader for longer than a normal election.
- * - `lost`: it has been isolated for three election timeouts.
+ * A member is *isolated* in every state except `connected`.
+ * - `behind`: it reaches the leader, but is installing a snapshot, is far behind the leader's log,
+ *   has a stalled disk, or falls behind because it is defragmenting.
+ * - `cut off`: it has been out of contact with a leader for longer than a normal election.
+ * - `lost`: it has been cut off for three election timeouts.
  */
-export type IsolationState = "connected" | "busy" | "isolated" | "lost";
+export type IsolationState = "connected" | "behind" | "cut off" | "lost";
 
 export interface IsolationView {
   readonly state: IsolationState;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Isolation } from "./isolation.ts";
 
-test("a follower is busy from a lag of over two election timeouts until that lag has halved", () => {
+test("a follower is behind from a lag of over two election timeouts until that lag has halved", () => {
   const isolation = new Isolation(10, { info() {}, warn() {} });
   const changes: string[] = [];
   let index = 0;
@@ -19,5 +19,5 @@ test("a follower is busy from a lag of over two election timeouts until that lag
       });
     }
   }
-  assert.deepEqual(changes, ["busy at 100", "connected at 300"]);
+  assert.deepEqual(changes, ["behind at 100", "connected at 300"]);
 });

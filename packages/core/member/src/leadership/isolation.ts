@@ -9,9 +9,9 @@
 import type { Logger } from "@kvorum/telemetry";
 import type { IsolationState, IsolationView } from "../common/interfaces.ts";
 
-/** Election timeouts without contact until the member is isolated. A normal election is shorter. */
+/** Election timeouts without contact until the member is cut off. A normal election is shorter. */
 export const ISOLATED_ELECTIONS = 2;
-/** Election timeouts of isolation until the leader is considered lost. */
+/** Election timeouts of being cut off until the leader is considered lost. */
 const LOST_ELECTIONS = 3;
 /** Bounds the work of one tick. */
 const MAX_ENDED_WAITS_PER_TICK = 500;
@@ -56,8 +56,8 @@ export class Isolation implements IsolationView {
     return () => void this.#waits.delete(callback);
   }
 
-  /** Reports a defragmenting member as busy until the returned function is called. */
-  markBusy(): () => void {
+  /** Reports a defragmenting member as behind until the returned function is called. */
+  markBehind(): () => void {
     this.#defragmentations++;
     return () => void this.#defragmentations--;
   }
@@ -70,7 +70,7 @@ export class Isolation implements IsolationView {
   /** Call when a leader becomes known, so that requests are accepted before the next tick. */
   leaderFound(): void {
     this.#silentTicks = 0;
-    if (this.state !== "busy") this.#enter("connected", "");
+    if (this.state !== "behind") this.#enter("connected", "");
   }
 
   tick(sample: ContactSample): void {
@@ -83,15 +83,15 @@ export class Isolation implements IsolationView {
     this.#silentTicks = isInContact ? 0 : this.#silentTicks + 1;
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
-      if (isRestoring) this.#enter("busy", "installing a snapshot");
-      else if (isDiskStalled) this.#enter("busy", "waiting for the local disk");
-      else if (this.#isLagging) this.#enter("busy", "catching up with the leader's log");
-      else this.#enter(this.#defragmentations > 0 ? "busy" : "connected", "defragmenting");
+      if (isRestoring) this.#enter("behind", "installing a snapshot");
+      else if (isDiskStalled) this.#enter("behind", "waiting for the local disk");
+      else if (this.#isLagging) this.#enter("behind", "catching up with the leader's log");
+      else this.#enter(this.#defragmentations > 0 ? "behind" : "connected", "defragmenting");
       return;
     }
     const isLost = elections >= ISOLATED_ELECTIONS + LOST_ELECTIONS;
     const reason = isInContact ? "no response to read index requests" : "no contact with a leader";
-    this.#enter(isLost ? "lost" : "isolated", reason);
+    this.#enter(isLost ? "lost" : "cut off", reason);
     if (isLost) this.#endWaits();
   }
 

@@ -275,7 +275,7 @@ export class Leadership implements Leading {
 
   #holdProposalsIfCutOff(): void {
     const { state } = this.isolation;
-    const isCutOff = state === "isolated" || state === "lost";
+    const isCutOff = state === "cut off" || state === "lost";
     if (isCutOff && this.hasLeader && !this.#isLeader) this.#options.loop.confirmLeader();
   }
 

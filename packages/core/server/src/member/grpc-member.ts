@@ -157,7 +157,7 @@ export class GrpcMember implements ServedMember {
   // Writes and reads -------------------------------------------------------------------------
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
-    if (this.redirects.takesWrite(call, request)) return;
+    if (this.redirects.takes(call, "write", request)) return;
     const canonical = canonicalRequest(field, request);
     const nowMs = this.#clock.monotonicMs();
     const callWaiter = new CallWaiter(this, call, field, nowMs);
@@ -191,7 +191,7 @@ export class GrpcMember implements ServedMember {
     call?: UnaryCall,
     request?: Uint8Array,
   ): void {
-    if (call !== undefined && this.redirects.takes(call, request)) return;
+    if (call !== undefined && this.redirects.takes(call, "read", request)) return;
     this.replica.reads.afterReadIndex(callback, call);
   }
 

@@ -169,9 +169,9 @@ export function registerAuth(
     // The stored password must reflect all changes made before the call.
     const checkWhenCurrent = (): void => member.afterReadIndex(orFail(member, call, check), call);
     if (member.canReadNow) check();
-    else if (!member.redirects.isBehind) checkWhenCurrent();
+    else if (!isLocal(member, call)) checkWhenCurrent();
     // A member that is behind waits only once. Applying the login's entry also reveals such changes.
-    else if (!member.redirects.takesWrite(call))
+    else if (!member.redirects.takes(call, "login"))
       authenticate(member, request, call, options, checkWhenCurrent);
   });
 }
@@ -244,15 +244,15 @@ function authenticate(
     });
     // Go's client closes a watch if the login for its new stream fails. Repeating a login is safe,
     // because the token of a lost attempt is never handed out.
-    if (member.redirects.takesWrite(call)) return;
-    member.redirects.track(call);
+    if (member.redirects.takes(call, "login")) return;
+    member.redirects.track(call, { kind: "login" });
     member.propose(
       AuthField.AUTHENTICATE,
       entry,
       (error, response) => {
         member.redirects.untrack(call);
         try {
-          const isLate = member.redirects.isBehind && error?.code.startsWith("Timeout");
+          const isLate = error?.code.startsWith("Timeout") && isLocal(member, call);
           if ((isLate || error?.code === "TimeoutDueToLeaderFail") && call.isOpen) {
             authenticate(member, request, call, options, recheck);
             return;
@@ -277,14 +277,18 @@ function authenticate(
   });
 }
 
+function isLocal(member: ServedMember, login: UnaryCall): boolean {
+  return member.redirects.actionFor(login, "login").isLocal === true;
+}
+
 /**
  * Go's client logs in again before each stream, and a member that is behind would need seconds to
  * apply a new token. It responds with the caller's valid token instead, which grants nothing new.
  */
 function returnsCurrentToken(member: ServedMember, call: UnaryCall): boolean {
-  const { store, callers, headers, redirects } = member;
+  const { store, callers, headers } = member;
   const token = call.metadata("token") ?? "";
-  if (!redirects.isBehind || !isGoClient(call) || !isRenewedToken(token)) return false;
+  if (!isLocal(member, call) || !isGoClient(call) || !isRenewedToken(token)) return false;
   if (callers.of(call)?.authRevision !== store.auth.revision) return false;
   call.respondJoined(
     headers.field(store.revision, member.appliedTerm),

@@ -27,7 +27,7 @@ function make() {
   const waiter = new CallWaiter(
     {
       headers: new ResponseHeaders({ clusterId: 1n, memberId: 1n }),
-      redirects: { hold: () => assert.fail("nothing is redirected") },
+      redirects: { redirect: () => assert.fail("nothing is redirected") },
       appliedTerm: 1,
       nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,

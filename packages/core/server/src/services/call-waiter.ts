@@ -11,7 +11,7 @@ import type { ResponseHeaders } from "./response-header.ts";
 /** The parts of a member that are needed to build a response. */
 export interface RespondingMember {
   readonly headers: ResponseHeaders;
-  readonly redirects: Pick<Redirects, "hold">;
+  readonly redirects: Pick<Redirects, "redirect">;
   readonly appliedTerm: number;
   readonly timing: RequestTiming;
   /** The current monotonic time. */
@@ -64,7 +64,7 @@ export class CallWaiter implements Waiter {
   }
 
   failed(error: RequestError): void {
-    if (error.code === "Redirected") this.#member.redirects.hold(this.#call);
+    if (error.code === "Redirected") this.#member.redirects.redirect(this.#call);
     else this.#call.fail(error.status, error.message);
     this.#observe(false);
   }

@@ -36,7 +36,7 @@ export class ComposedCalls {
     new GatedRoutes(this.#routes, this.#member).unary(path, parse, (request, call, bytes) => {
       const { redirects } = this.#member;
       // Inner calls are never redirected, because an earlier one may have had an effect.
-      if (redirects.takes(call, bytes)) return;
+      if (redirects.takes(call, "read", bytes)) return;
       const calls = this.callsOf(call, { waitsForLeader });
       const code = waitsForLeader ? errorWhenLost(call) : null;
       const work = handle(request, calls).then((response) => call.respond(response));
@@ -44,10 +44,10 @@ export class ComposedCalls {
     });
   }
 
-  /** Fails a waiting call if this member stays isolated. Returns a function that cancels this. */
+  /** Fails a waiting call once the leader is lost. Returns a function that cancels this. */
   failWhenLost(call: UnaryCall | StreamCall, calls: LocalCalls, code: ErrorCode): () => void {
     return this.#member.redirects.whenLost(() => {
-      if (code === "Redirected") this.#member.redirects.fail(call);
+      if (code === "Redirected") this.#member.redirects.redirectNow(call);
       else failCall(this.#member, call, new RequestError(code));
       calls.end("canceled");
     });
@@ -75,7 +75,7 @@ export class ComposedCalls {
   }
 }
 
-/** The error that ends a Lock or Campaign on an isolated member. Null if it waits, as in etcd. */
+/** The error that ends a Lock or Campaign once the leader is lost. Null if it waits, as in etcd. */
 function errorWhenLost(call: CallContext): ErrorCode | null {
   if (requiresLeader(call)) return "TimeoutDueToConnectionLost";
   // The retry is safe, because it claims the waiter's key.

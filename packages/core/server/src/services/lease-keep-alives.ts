@@ -23,13 +23,6 @@ const MAX_MEMBER_RENEWALS = 4 * MAX_STREAM_RENEWALS;
 const MIN_STREAM_RENEWALS = 128;
 /** Maximum number of renewals in flight on one stream if each occupies a peer connection. */
 const MAX_UNBATCHED_RENEWALS = 4;
-/**
- * Reopening an authenticated stream needs a login, and so the log. Under packet loss, renewals often
- * reach the leader while the log is stalled. A cut-off member therefore waits this share of the TTL
- * for a response, which still leaves time to renew on another member.
- */
-const GRACE_TTL_SHARE = 0.2;
-const MAX_GRACE_MS = 2000;
 
 interface Renewal {
   readonly ID: bigint;
@@ -111,8 +104,7 @@ export class LeaseKeepAlives {
       return;
     }
     const ttlMs = this.#call.metadata("token") ? 1000 * (this.#minTtlSeconds ?? 0) : 0;
-    const notBeforeMs = this.#member.nowMs + Math.min(GRACE_TTL_SHARE * ttlMs, MAX_GRACE_MS);
-    redirects.track(this.#call, { isForwarded: true, notBeforeMs });
+    redirects.track(this.#call, { kind: "renewal", ttlMs });
   }
 
   #start(bytes: Uint8Array): void {
@@ -124,8 +116,8 @@ export class LeaseKeepAlives {
     this.#isAwaitingToken = true;
     const { redirects } = this.#member;
     // The stream is served as soon as one of its retries finds the token applied.
-    if (redirects.takes(this.#call, null)) return;
-    redirects.track(this.#call);
+    if (redirects.takes(this.#call, "early renewal")) return;
+    redirects.track(this.#call, { kind: "early renewal" });
     this.#member.afterReadIndex((error) => {
       redirects.untrack(this.#call);
       if (!this.#call.isOpen) return;

@@ -74,7 +74,7 @@ export function registerLease(
     "LeaseTimeToLive",
     etcdserverpb.decodeLeaseTimeToLiveRequest,
     (request, call, bytes) => {
-      if (member.redirects.isCutOff && member.redirects.takes(call, bytes)) return;
+      if (member.redirects.takes(call, "lease lookup", bytes)) return;
       const caller = member.callers.known(call);
       const { ID, keys } = request;
       // If the lease has many keys, skip this check. Those keys are checked only once, in a
@@ -92,7 +92,7 @@ export function registerLease(
         const message = { head: concatBytes([header, fields]), body: packedKeys };
         respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
       };
-      member.redirects.track(call, { isForwarded: true });
+      member.redirects.track(call, { kind: "lease lookup" });
       member.leases
         .timeToLive({ id: ID, keys }, () => call.isOpen)
         .finally(() => member.redirects.untrack(call))

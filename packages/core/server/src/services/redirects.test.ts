@@ -26,7 +26,7 @@ function setUp() {
     count() {},
   });
   const fallBehind = (): void => {
-    isolation.state = "busy";
+    isolation.state = "behind";
     for (const listener of listeners) listener();
   };
   return { redirects, counts, fallBehind };
@@ -47,7 +47,7 @@ for (const [othersCount, isKept] of [
 ] as const) {
   test(`the record of a redirected call is ${isKept ? "kept" : "evicted"} after ${othersCount} other calls`, () => {
     const { redirects, counts, fallBehind } = setUp();
-    const isRedirected = (address: string) => redirects.takes(callFrom(address));
+    const isRedirected = (address: string) => redirects.takes(callFrom(address), "read");
     fallBehind();
     assert.ok(isRedirected("returning"));
     for (let index = 0; index < othersCount; index++) isRedirected(`other ${index}`);
@@ -58,7 +58,8 @@ for (const [othersCount, isKept] of [
 
 test("a client that closes its calls leaves few of them tracked", () => {
   const { redirects, counts, fallBehind } = setUp();
-  for (let index = 0; index < 1000; index++) redirects.track(callFrom("client", false));
+  for (let index = 0; index < 1000; index++)
+    redirects.track(callFrom("client", false), { kind: "watch" });
   fallBehind();
   assert.ok(counts.timers < 100, `${counts.timers} calls`);
 });

@@ -131,7 +131,7 @@ export function failCall(
   error: unknown,
 ): void {
   if (error instanceof RequestError) {
-    if (error.code === "Redirected") member.redirects.hold(call);
+    if (error.code === "Redirected") member.redirects.redirect(call);
     else call.fail(error.status, error.message);
   } else if (error instanceof DecodeError) {
     call.fail(GrpcStatus.Internal, `grpc: error unmarshalling request: proto: ${error.message}`);

@@ -94,7 +94,7 @@ export function registerWatch(
       failStream(member, call, rejection);
       return;
     }
-    if (member.redirects.takesWatch(call)) return;
+    if (member.redirects.takes(call, "watch")) return;
     gauge.openStreams++;
     let isDone = false;
     const end = (): void => {
@@ -107,6 +107,7 @@ export function registerWatch(
     const stream = new WatchStream(member, call, options, end);
     call.onCancel(end);
     member.redirects.track(call, {
+      kind: "watch",
       isResumable: () => stream.isResumable,
       prepare: () => {
         stream.sendLastProgress();

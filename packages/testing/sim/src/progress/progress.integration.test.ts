@@ -36,7 +36,7 @@ test("a member that is behind serves a repeated login without waiting for the lo
   network.delayAppends(leader.name, victim.name, 4000);
   await run(500);
   await finish(client.call("KV/Range", RANGE));
-  assert.ok(victim.life!.member!.redirects.isBehind);
+  assert.equal(victim.life!.member!.replica.isolation.state, "behind");
   assert.equal(await logIn(ROOT.password, 1000), "accepted");
   assert.equal(await logIn("wrong", 20_000), errorTable.AuthFailed.text);
 });
@@ -51,7 +51,7 @@ test("a member that is behind accepts only the current password", async () => {
   network.delayAppends(leader.name, victim.name, 4000);
   await run(500);
   await finish(client.call("KV/Range", RANGE));
-  assert.ok(victim.life!.member!.redirects.isBehind);
+  assert.equal(victim.life!.member!.replica.isolation.state, "behind");
   await must(
     "Auth/UserChangePassword",
     pb.encodeAuthUserChangePasswordRequest({ name: "a", password: "new" }),
