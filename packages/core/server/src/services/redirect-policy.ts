@@ -12,23 +12,20 @@ const BEHIND_DELAY = 0.25;
 export const RETURNING_AGE = 5;
 /** A returning call is delayed by this share of its age, so that 100 attempts last three minutes. */
 const DELAY_AGE_SHARE = 0.1;
+/** Also limits the stay of a returning watch. */
 const MAX_DELAY = 30;
-const MAX_WATCH_STAY_MS = 8000;
 /** How long a cut-off member waits for the leader's response to a renewal. */
 const RENEWAL_WAIT = 3;
 /** The longer wait of a client that would have to log in to reopen its stream. */
 const GRACE_TTL_SHARE = 0.2;
 const MAX_GRACE_MS = 2000;
+/** Round-robin returns a few calls by chance, but not this many, and not this share of all calls. */
+const MIN_ADMITTED_CALLS = 2;
+const MIN_ADMITTED_SHARE = 0.25;
 
 /** An `early renewal` has a token that this member has not applied yet. */
-export type CallKind =
-  | "read"
-  | "write"
-  | "login"
-  | "watch"
-  | "lease lookup"
-  | "renewal"
-  | "early renewal";
+type LeaseCallKind = "lease lookup" | "renewal" | "early renewal";
+export type CallKind = "read" | "write" | "login" | "watch" | LeaseCallKind;
 
 export interface MemberFacts {
   readonly state: IsolationState;
@@ -43,7 +40,9 @@ export interface ClientFacts {
   readonly requiresLeader: boolean;
   /** Whether an earlier stage of this call was admitted. */
   readonly isAdmitted: boolean;
-  readonly hasOneEndpoint: boolean;
+  /** Only calls with a deadline are counted, because others cannot be distinguished from retries. */
+  readonly callsCount: number;
+  readonly admittedCount: number;
   /** Whether a login on this connection was admitted. */
   readonly hasLoggedIn: boolean;
   /** The time since the first attempt of this call. */
@@ -57,7 +56,6 @@ export interface Action {
   readonly verb: "serve" | "admit" | "redirect";
   /** If set, the call is redirected after this time, unless it has finished. */
   readonly afterMs?: number;
-  readonly graceMs?: number;
   /** Whether a login avoids waiting for the log if it can, and is retried if it times out. */
   readonly isLocal?: boolean;
 }
@@ -72,17 +70,18 @@ export function decide(member: MemberFacts, kind: CallKind, client: ClientFacts)
   if (isBehind && (kind === "renewal" || kind === "lease lookup")) return SERVE;
   if (kind === "renewal") {
     const graceMs = Math.min(GRACE_TTL_SHARE * client.ttlMs, MAX_GRACE_MS);
-    return { verb: "serve", afterMs: RENEWAL_WAIT * stepMs, graceMs };
+    return { verb: "serve", afterMs: Math.max(RENEWAL_WAIT * stepMs, graceMs) };
   }
   const isExempt = kind === "early renewal" || (!isBehind && client.requiresLeader);
   const ageMs = isExempt ? 0 : client.ageMs;
   const isReturning = ageMs >= RETURNING_AGE * stepMs;
   if (kind === "watch") {
     if (client.hasLoggedIn) return SERVE;
-    if (isReturning) return { verb: "admit", afterMs: Math.min(ageMs, MAX_WATCH_STAY_MS) };
+    if (isReturning) return { verb: "admit", afterMs: Math.min(ageMs, MAX_DELAY * stepMs) };
   } else if (isBehind && !(member.isOverloaded && (kind === "write" || kind === "login"))) {
     if (client.isAdmitted) return { verb: "serve", isLocal };
-    if (isReturning || client.hasOneEndpoint) return { verb: "admit", isLocal };
+    const minCount = Math.max(MIN_ADMITTED_CALLS, MIN_ADMITTED_SHARE * client.callsCount);
+    if (isReturning || client.admittedCount >= minCount) return { verb: "admit", isLocal };
   }
   return { verb: "redirect", afterMs: delayMs(member, ageMs), isLocal };
 }

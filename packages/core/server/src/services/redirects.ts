@@ -8,15 +8,13 @@ import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationState, IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
 import { errorTable, isGoClient, REDIRECT_METADATA } from "@kvorum/proto";
 import { type Action, type CallKind, decide, delayMs, RETURNING_AGE } from "./redirect-policy.ts";
-import { callId, ReturningCalls } from "./returning-calls.ts";
+import { type Connection, callId, ReturningCalls } from "./returning-calls.ts";
 
 const MIN_STEP_MS = 100;
 /** The steps in which a returning call is recognized, including its round trips. */
 const PROBE_STEPS = RETURNING_AGE + 3;
 /** How long a stream stays if it can only resume after a progress notification that it did not request. */
-const UNRESUMABLE_STAY_MS = 30_000;
-/** The minimum number of calls that are tracked between two sweeps for closed calls. */
-const MIN_SWEPT = 64;
+const COMPACTED_STAY_MS = 30_000;
 /** Covers the 500 ms after which Go's client reopens a keep-alive stream, and its login. */
 const SUSPENSION_MS = 1500;
 
@@ -61,7 +59,7 @@ export class Redirects {
   #returning = new ReturningCalls();
   /** Stays `connected` if redirects are disabled, and `cut off` while the leader is lost. */
   #state: IsolationState = "connected";
-  #sweepAt = MIN_SWEPT;
+  #sweepAt = 0;
 
   constructor(options: RedirectsOptions) {
     this.#options = options;
@@ -89,16 +87,18 @@ export class Redirects {
 
   /** Returns the action for a call, without carrying it out. */
   actionFor(call: RequestOrigin, kind: CallKind, { ageMs = 0, ttlMs = 0 } = {}): Action {
-    const { hasOneEndpoint, hasLoggedIn } = this.#returning.connectionOf(call);
-    return decide(this.#member, kind, {
-      followsRedirects: followsRedirects(call),
-      requiresLeader: requiresLeader(call),
-      isAdmitted: this.#admitted.has(call),
-      hasOneEndpoint,
-      hasLoggedIn,
+    const facts = {
       ageMs,
       ttlMs,
-    });
+      isAdmitted: this.#admitted.has(call),
+      requiresLeader: requiresLeader(call),
+    };
+    const client = {
+      ...this.#returning.of(call),
+      ...facts,
+      followsRedirects: followsRedirects(call),
+    };
+    return decide(this.#member, kind, client);
   }
 
   /**
@@ -113,8 +113,8 @@ export class Redirects {
     const ageMs = this.#returning.ageOf(id, nowMs);
     const { verb, afterMs } = this.actionFor(call, kind, { ageMs });
     if (verb === "serve") return false;
-    this.#returning.record(id, nowMs, afterMs ?? delayMs(this.#member, ageMs));
-    const connection = this.#returning.connectionOf(call);
+    this.#returning.record(id, nowMs, afterMs ?? this.#stepMs);
+    const connection = this.#returning.of(call);
     if (call.deadlineMs !== null && ageMs === 0) connection.callsCount++;
     if (verb === "redirect") this.redirect(call, afterMs);
     else if (afterMs !== undefined)
@@ -139,7 +139,7 @@ export class Redirects {
     const last = this.#streamTokens.get(call.peer) ?? token;
     this.#streamTokens.set(call.peer, token);
     if (this.#state === "connected" || token === last) return;
-    if (!this.#returning.connectionOf(call).hasLoggedIn) call.suspendClient?.(SUSPENSION_MS);
+    if (!this.#returning.of(call).hasLoggedIn) call.suspendClient?.(SUSPENSION_MS);
   }
 
   /** Fails a call that has had no effect with Redirected, after a delay. */
@@ -158,13 +158,12 @@ export class Redirects {
     if (!followsRedirects(call)) return;
     if (this.#movable.size >= this.#sweepAt) {
       for (const other of this.#movable.keys()) if (!other.isOpen) this.untrack(other);
-      this.#sweepAt = 2 * this.#movable.size + MIN_SWEPT;
+      this.#sweepAt = 2 * this.#movable.size;
     }
     this.#movable.set(call, { ...movable, sinceMs: this.#options.clock.monotonicMs() });
     if (this.#state === "connected") return;
-    const { verb, afterMs, graceMs = 0 } = this.actionFor(call, movable.kind, movable);
-    if (verb === "serve" && afterMs !== undefined)
-      this.#moveAfter(call, Math.max(afterMs, graceMs));
+    const { verb, afterMs } = this.actionFor(call, movable.kind, movable);
+    if (verb === "serve" && afterMs !== undefined) this.#moveAfter(call, afterMs);
   }
 
   untrack(call: Call): void {
@@ -196,55 +195,34 @@ export class Redirects {
     this.release();
     this.#state = state;
     if (state === "connected") return;
-    const isSelected: RedirectFilter = (call) => this.actionFor(call, "read").verb === "redirect";
-    if (state === "behind") this.#redirectPendingInSteps(isSelected);
-    else replica.redirect(isSelected);
+    // A pending read that returns has to wait from the start. So a member that is behind redirects
+    // one call of each connection first, and the others unless that call keeps returning.
+    this.#redirectPending((connection) => this.isCutOff || connection.probesCount++ === 0);
+    this.#after(PROBE_STEPS * this.#stepMs, () => this.#redirectPending((c) => !c.hasReturned));
     for (const [call, movable] of this.#movable) {
-      const { afterMs, graceMs = 0 } = this.actionFor(call, movable.kind, movable);
-      const leftMs = movable.sinceMs + graceMs - clock.monotonicMs();
-      if (afterMs !== undefined)
-        this.#moveAfter(call, Math.max(leftMs, this.#jitter(2 * this.#stepMs)));
+      const { afterMs } = this.actionFor(call, movable.kind, movable);
+      if (afterMs === undefined) continue;
+      const leftMs = movable.sinceMs + afterMs - clock.monotonicMs();
+      this.#moveAfter(call, Math.max(leftMs, this.#jitter(2 * this.#stepMs)));
     }
   }
 
-  /**
-   * A pending read that returns has to wait from the start. So only one call of each connection is
-   * redirected first, and the others follow unless that call keeps returning.
-   */
-  #redirectPendingInSteps(isSelected: RedirectFilter): void {
-    const { replica } = this.#options;
-    const probed = new Set<object | undefined>();
-    replica.redirect((call) => {
-      if (!isSelected(call) || probed.has(call.peer)) return false;
-      probed.add(call.peer);
-      return true;
-    });
-    this.#after(PROBE_STEPS * this.#stepMs, () =>
-      replica.redirect(
-        (call) => isSelected(call) && !this.#returning.connectionOf(call).hasReturned,
-      ),
-    );
+  #redirectPending(isDue: (connection: Connection) => boolean): void {
+    const isRedirected = (call: RequestOrigin) => this.actionFor(call, "read").verb === "redirect";
+    this.#options.replica.redirect((call) => isRedirected(call) && isDue(this.#returning.of(call)));
   }
 
-  #moveAfter(call: Call, afterMs: number): void {
+  #moveAfter(call: Call, afterMs: number, mayStay = true): void {
     const movable = this.#movable.get(call);
     this.#after(afterMs, () => {
       // A call that was tracked again has made progress.
-      if (this.#movable.get(call) !== movable) return;
-      if (movable?.isResumable?.() !== false) return this.#move(call);
-      const stayMs = requiresLeader(call)
-        ? this.#options.electionTimeoutMs / 2
-        : UNRESUMABLE_STAY_MS;
-      this.#after(stayMs, () => this.#move(call));
+      if (movable === undefined || this.#movable.get(call) !== movable) return;
+      const stayMs = requiresLeader(call) ? this.#options.electionTimeoutMs / 2 : COMPACTED_STAY_MS;
+      if (mayStay && movable.isResumable?.() === false) return this.#moveAfter(call, stayMs, false);
+      this.untrack(call);
+      movable.prepare?.();
+      this.redirectNow(call);
     });
-  }
-
-  #move(call: Call): void {
-    const movable = this.#movable.get(call);
-    if (movable === undefined) return;
-    this.untrack(call);
-    movable.prepare?.();
-    this.redirectNow(call);
   }
 
   #after(afterMs: number, action: () => void, onRelease: (() => void) | null = null): void {

@@ -12,34 +12,28 @@ import type { RequestOrigin } from "@kvorum/member";
 const MAX_CALLS = 20_000;
 /** The precision with which deadlines are compared. A new call has a later deadline than a retry. */
 const DEADLINE_PRECISION_MS = 100;
-const COMPARED_BYTES = 4096;
 /** The time allowed for a client's backoff and a round trip. */
 const TOLERANCE_MS = 400;
 /** Between two attempts here, each member of a five-member cluster may delay the call once. */
 const DELAYS_PER_CYCLE = 5;
-/** Round-robin returns a few calls by chance, but not this many, and not this share of all calls. */
-const MIN_ADMITTED_CALLS = 2;
-const MIN_ADMITTED_SHARE = 0.25;
 
-class Connection {
-  hasReturned = false;
-  hasLoggedIn = false;
-  /** Only calls with a deadline are counted, because others cannot be distinguished from retries. */
-  callsCount = 0;
-  admittedCount = 0;
-
-  get hasOneEndpoint(): boolean {
-    return this.admittedCount >= Math.max(MIN_ADMITTED_CALLS, MIN_ADMITTED_SHARE * this.callsCount);
-  }
-}
+/** See `ClientFacts`. A probe is a pending call that is redirected to test whether it returns. */
+const NEW_CONNECTION = {
+  probesCount: 0,
+  hasReturned: false,
+  hasLoggedIn: false,
+  callsCount: 0,
+  admittedCount: 0,
+};
+export type Connection = typeof NEW_CONNECTION;
 
 export class ReturningCalls {
   #recent = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>();
   #older = new Map(this.#recent);
   readonly #connections = new WeakMap<object, Connection>();
 
-  connectionOf(call: RequestOrigin): Connection {
-    const connection = this.#connections.get(call.peer ?? call) ?? new Connection();
+  of(call: RequestOrigin): Connection {
+    const connection = this.#connections.get(call.peer ?? call) ?? { ...NEW_CONNECTION };
     this.#connections.set(call.peer ?? call, connection);
     return connection;
   }
@@ -62,5 +56,5 @@ export class ReturningCalls {
 export function callId(call: CallContext, request: Uint8Array, nowMs: number): string {
   const deadline =
     call.deadlineMs === null ? "" : Math.round((nowMs + call.deadlineMs) / DEADLINE_PRECISION_MS);
-  return `${call.peer.address} ${call.path} ${crc32c(request.subarray(0, COMPARED_BYTES))} ${deadline}`;
+  return `${call.peer.address} ${call.path} ${crc32c(request)} ${deadline}`;
 }

@@ -81,14 +81,14 @@ for (const keysCount of [1, 20]) {
   });
 }
 
-test("a client that regains another endpoint in a long outage moves its watch within 12 s", async () => {
+test("a client that regains another endpoint in a long outage moves its watch within 4.5 s", async () => {
   const s = await startImpaired();
   const client = await s.connect([s.victim]);
   const watch = client.watch(KEY);
   await s.cutOff();
   await s.run(120_000);
   client.connections = s.healthy.connections;
-  assertAtMost(await eventDelay(s, watch), 12_100);
+  assertAtMost(await eventDelay(s, watch), 4600);
 });
 
 test("kube-apiserver's new watches, which require a leader, leave a cut-off member promptly", async () => {
