@@ -10,7 +10,7 @@ import { type ErrorCode, GrpcStatus, etcdserverpb as pb, RequestError } from "@k
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
 import { LocalCalls } from "./local-calls.ts";
-import { asksToMove, requiresLeader } from "./redirects.ts";
+import { callerOf } from "./redirects.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, GatedRoutes } from "./unary.ts";
 
@@ -77,9 +77,10 @@ export class ComposedCalls {
 
 /** The error that ends a Lock or Campaign once the leader is lost. Null if it waits, as in etcd. */
 function errorWhenLost(call: CallContext): ErrorCode | null {
-  if (requiresLeader(call)) return "TimeoutDueToConnectionLost";
+  const { requiresLeader, hasOptedIn } = callerOf(call);
+  if (requiresLeader) return "TimeoutDueToConnectionLost";
   // The retry is safe, because it claims the waiter's key.
-  return asksToMove(call) ? "Redirected" : null;
+  return hasOptedIn ? "Redirected" : null;
 }
 
 function statusOf({ status }: LocalCallError | RequestError): number {

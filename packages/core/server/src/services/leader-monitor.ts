@@ -39,6 +39,10 @@ export class LeaderMonitor {
     this.#arm();
   }
 
+  release(call: StreamCall): void {
+    this.#guarded.delete(call);
+  }
+
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;

@@ -14,6 +14,10 @@ export const RETURNING_AGE = 5;
 const DELAY_AGE_SHARE = 0.1;
 /** Also limits the stay of a returning watch. */
 const MAX_DELAY = 30;
+/** Between two attempts here, each member of a five-member cluster may delay the call once. */
+const DELAYS_PER_CYCLE = 5;
+/** The time allowed for a client's backoff and a round trip. */
+const TOLERANCE_MS = 400;
 /** How long a cut-off member waits for the leader's response to a renewal. */
 const RENEWAL_WAIT = 3;
 /** The longer wait of a client that would have to log in to reopen its stream. */
@@ -35,16 +39,21 @@ export interface MemberFacts {
   readonly stepMs: number;
 }
 
-export interface ClientFacts {
+/** What a connection's calls have shown since the member entered its state. */
+export class ConnectionFacts {
+  /** Only calls with a deadline are counted, because others cannot be distinguished from retries. */
+  callsCount = 0;
+  admittedCount = 0;
+  /** Whether any unary call was admitted, and whether a login was. */
+  hasReturned = false;
+  hasLoggedIn = false;
+}
+
+export interface ClientFacts extends ConnectionFacts {
   readonly followsRedirects: boolean;
   readonly requiresLeader: boolean;
   /** Whether an earlier stage of this call was admitted. */
   readonly isAdmitted: boolean;
-  /** Only calls with a deadline are counted, because others cannot be distinguished from retries. */
-  readonly callsCount: number;
-  readonly admittedCount: number;
-  /** Whether a login on this connection was admitted. */
-  readonly hasLoggedIn: boolean;
   /** The time since the first attempt of this call. */
   readonly ageMs: number;
   /** The shortest TTL that an authenticated keep-alive stream has renewed, or 0. */
@@ -60,14 +69,12 @@ export interface Action {
   readonly isLocal?: boolean;
 }
 
-const SERVE: Action = { verb: "serve" };
-
 export function decide(member: MemberFacts, kind: CallKind, client: ClientFacts): Action {
   const { state, stepMs } = member;
   const isBehind = state === "behind";
   const isLocal = isBehind && kind === "login";
   if (state === "connected" || !client.followsRedirects) return { verb: "serve", isLocal };
-  if (isBehind && (kind === "renewal" || kind === "lease lookup")) return SERVE;
+  if (isBehind && (kind === "renewal" || kind === "lease lookup")) return { verb: "serve" };
   if (kind === "renewal") {
     const graceMs = Math.min(GRACE_TTL_SHARE * client.ttlMs, MAX_GRACE_MS);
     return { verb: "serve", afterMs: Math.max(RENEWAL_WAIT * stepMs, graceMs) };
@@ -76,7 +83,7 @@ export function decide(member: MemberFacts, kind: CallKind, client: ClientFacts)
   const ageMs = isExempt ? 0 : client.ageMs;
   const isReturning = ageMs >= RETURNING_AGE * stepMs;
   if (kind === "watch") {
-    if (client.hasLoggedIn) return SERVE;
+    if (client.hasLoggedIn) return { verb: "serve" };
     if (isReturning) return { verb: "admit", afterMs: Math.min(ageMs, MAX_DELAY * stepMs) };
   } else if (isBehind && !(member.isOverloaded && (kind === "write" || kind === "login"))) {
     if (client.isAdmitted) return { verb: "serve", isLocal };
@@ -90,4 +97,13 @@ export function decide(member: MemberFacts, kind: CallKind, client: ClientFacts)
 export function delayMs({ state, stepMs }: MemberFacts, ageMs = 0): number {
   if (state === "behind" && ageMs < RETURNING_AGE * stepMs) return BEHIND_DELAY * stepMs;
   return Math.min(Math.max(stepMs, DELAY_AGE_SHARE * ageMs), MAX_DELAY * stepMs);
+}
+
+/**
+ * How soon an identical call must arrive to be taken for a retry. A client that has opted in claims
+ * to have another endpoint, so a member that is behind allows it only a round trip.
+ */
+export function retryWindowMs({ state, stepMs }: MemberFacts, keptMs: number, hasOptedIn: boolean) {
+  if (state === "behind" && hasOptedIn) return keptMs + stepMs;
+  return DELAYS_PER_CYCLE * keptMs + TOLERANCE_MS;
 }

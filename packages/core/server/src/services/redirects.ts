@@ -7,8 +7,9 @@ import { type Clock, EMPTY_BYTES, type Random, type TimerHandle, type Timers } f
 import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationState, IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
 import { errorTable, isGoClient, REDIRECT_METADATA } from "@kvorum/proto";
-import { type Action, type CallKind, decide, delayMs, RETURNING_AGE } from "./redirect-policy.ts";
-import { type Connection, callId, ReturningCalls } from "./returning-calls.ts";
+import type { Action, CallKind } from "./redirect-policy.ts";
+import { decide, delayMs, RETURNING_AGE, retryWindowMs } from "./redirect-policy.ts";
+import { type Attempts, callId, ReturningCalls } from "./returning-calls.ts";
 
 const MIN_STEP_MS = 100;
 /** The steps in which a returning call is recognized, including its round trips. */
@@ -53,7 +54,7 @@ export class Redirects {
   readonly #movable = new Map<Call, MovableCall & { readonly sinceMs: number }>();
   /** The pending timers, each with the action to take if the state changes first. */
   readonly #timers = new Map<TimerHandle, (() => void) | null>();
-  readonly #admitted = new WeakSet<RequestOrigin>();
+  readonly #admitted = new WeakMap<RequestOrigin, Attempts>();
   /** The token of each connection's last stream. */
   readonly #streamTokens = new WeakMap<Peer, string>();
   #returning = new ReturningCalls();
@@ -82,29 +83,19 @@ export class Redirects {
 
   /** Whether a call that requires a leader should be redirected instead of failing with NoLeader. */
   replacesNoLeader(call: CallContext): boolean {
-    return this.#options.isEnabled && !this.isLost && followsRedirects(call);
+    return this.#options.isEnabled && !this.isLost && callerOf(call).followsRedirects;
   }
 
   /** Returns the action for a call, without carrying it out. */
   actionFor(call: RequestOrigin, kind: CallKind, { ageMs = 0, ttlMs = 0 } = {}): Action {
-    const facts = {
-      ageMs,
-      ttlMs,
-      isAdmitted: this.#admitted.has(call),
-      requiresLeader: requiresLeader(call),
-    };
-    const client = {
-      ...this.#returning.of(call),
-      ...facts,
-      followsRedirects: followsRedirects(call),
-    };
-    return decide(this.#member, kind, client);
+    const facts = { ...this.#returning.of(call), ...callerOf(call), ageMs, ttlMs };
+    return decide(this.#member, kind, { ...facts, isAdmitted: this.#admitted.has(call) });
   }
 
   /**
    * Carries out the action for a new call. Call before the request has any effect, and drop the
    * request if this returns true, because it is being redirected.
-   * @param request - identifies the attempts of one call.
+   * @param request - identifies the attempts of one call. For a watch stream, its first key.
    */
   takes(call: Call, kind: CallKind, request: Uint8Array = EMPTY_BYTES): boolean {
     if (this.#state === "connected") return false;
@@ -113,19 +104,28 @@ export class Redirects {
     const ageMs = this.#returning.ageOf(id, nowMs);
     const { verb, afterMs } = this.actionFor(call, kind, { ageMs });
     if (verb === "serve") return false;
-    this.#returning.record(id, nowMs, afterMs ?? this.#stepMs);
+    const hasOptedIn = kind !== "watch" && callerOf(call).hasOptedIn;
+    const windowMs = retryWindowMs(this.#member, afterMs ?? this.#stepMs, hasOptedIn);
+    const attempts = { sinceMs: nowMs - ageMs, untilMs: nowMs + windowMs };
+    this.#returning.record(id, attempts);
+    if (verb === "admit") this.#admitted.set(call, attempts);
     const connection = this.#returning.of(call);
     if (call.deadlineMs !== null && ageMs === 0) connection.callsCount++;
     if (verb === "redirect") this.redirect(call, afterMs);
-    else if (afterMs !== undefined)
-      this.#after(afterMs, () => this.#moveAfter(call, this.#jitter(afterMs / 2)));
+    else if (afterMs !== undefined) this.#moveAfter(call, afterMs + this.#jitter(afterMs / 2));
     else {
-      this.#admitted.add(call);
       connection.hasReturned = true;
       connection.hasLoggedIn ||= kind === "login";
       if (call.deadlineMs !== null) connection.admittedCount++;
     }
     return verb === "redirect";
+  }
+
+  /** Go's client resumes a stream's watchers in any order, so each key identifies the stream. */
+  watcherAdded(call: StreamCall, key: Uint8Array): void {
+    const attempts = this.#admitted.get(call);
+    if (attempts !== undefined)
+      this.#returning.record(callId(call, key, this.#options.clock.monotonicMs()), attempts);
   }
 
   /**
@@ -135,7 +135,8 @@ export class Redirects {
    */
   streamOpened(call: StreamCall): void {
     const token = call.metadata("token");
-    if (token === undefined || !followsRedirects(call) || asksToMove(call)) return;
+    const { followsRedirects, hasOptedIn } = callerOf(call);
+    if (token === undefined || !followsRedirects || hasOptedIn) return;
     const last = this.#streamTokens.get(call.peer) ?? token;
     this.#streamTokens.set(call.peer, token);
     if (this.#state === "connected" || token === last) return;
@@ -155,7 +156,7 @@ export class Redirects {
 
   /** Redirects an open call if this member becomes isolated. `untrack` releases it early. */
   track(call: Call, movable: MovableCall): void {
-    if (!followsRedirects(call)) return;
+    if (!callerOf(call).followsRedirects) return;
     if (this.#movable.size >= this.#sweepAt) {
       for (const other of this.#movable.keys()) if (!other.isOpen) this.untrack(other);
       this.#sweepAt = 2 * this.#movable.size;
@@ -174,9 +175,8 @@ export class Redirects {
   release(): void {
     this.#state = "connected";
     this.#returning = new ReturningCalls();
-    const pending = [...this.#timers];
-    this.#timers.clear();
-    for (const [timer, action] of pending) {
+    for (const [timer, action] of [...this.#timers]) {
+      this.#timers.delete(timer);
       timer.cancel();
       action?.();
     }
@@ -197,8 +197,10 @@ export class Redirects {
     if (state === "connected") return;
     // A pending read that returns has to wait from the start. So a member that is behind redirects
     // one call of each connection first, and the others unless that call keeps returning.
-    this.#redirectPending((connection) => this.isCutOff || connection.probesCount++ === 0);
-    this.#after(PROBE_STEPS * this.#stepMs, () => this.#redirectPending((c) => !c.hasReturned));
+    const probed = new Set<object | undefined>();
+    this.#redirectPending(({ peer }) => this.isCutOff || probed.size < probed.add(peer).size);
+    const hasNotReturned: RedirectFilter = (call) => !this.#returning.of(call).hasReturned;
+    this.#after(PROBE_STEPS * this.#stepMs, () => this.#redirectPending(hasNotReturned));
     for (const [call, movable] of this.#movable) {
       const { afterMs } = this.actionFor(call, movable.kind, movable);
       if (afterMs === undefined) continue;
@@ -207,9 +209,9 @@ export class Redirects {
     }
   }
 
-  #redirectPending(isDue: (connection: Connection) => boolean): void {
-    const isRedirected = (call: RequestOrigin) => this.actionFor(call, "read").verb === "redirect";
-    this.#options.replica.redirect((call) => isRedirected(call) && isDue(this.#returning.of(call)));
+  #redirectPending(isDue: RedirectFilter): void {
+    const { replica } = this.#options;
+    replica.redirect((call) => this.actionFor(call, "read").verb === "redirect" && isDue(call));
   }
 
   #moveAfter(call: Call, afterMs: number, mayStay = true): void {
@@ -217,7 +219,8 @@ export class Redirects {
     this.#after(afterMs, () => {
       // A call that was tracked again has made progress.
       if (movable === undefined || this.#movable.get(call) !== movable) return;
-      const stayMs = requiresLeader(call) ? this.#options.electionTimeoutMs / 2 : COMPACTED_STAY_MS;
+      const { requiresLeader } = callerOf(call);
+      const stayMs = requiresLeader ? this.#options.electionTimeoutMs / 2 : COMPACTED_STAY_MS;
       if (mayStay && movable.isResumable?.() === false) return this.#moveAfter(call, stayMs, false);
       this.untrack(call);
       movable.prepare?.();
@@ -238,16 +241,10 @@ export class Redirects {
   }
 }
 
-/** Whether the caller is etcd's Go client or has opted in. Other clients would report the error. */
-function followsRedirects(call: RequestOrigin): boolean {
+/** Only etcd's Go client and clients that opt in follow redirects. Others would report the error. */
+export function callerOf(call: RequestOrigin) {
   const choice = call.metadata(REDIRECT_METADATA);
-  return choice === undefined ? isGoClient(call) : choice === "true";
-}
-
-export function asksToMove(call: RequestOrigin): boolean {
-  return call.metadata(REDIRECT_METADATA) === "true";
-}
-
-export function requiresLeader(call: RequestOrigin): boolean {
-  return call.metadata("hasleader") === "true";
+  const hasOptedIn = choice === "true";
+  const followsRedirects = choice === undefined ? isGoClient(call) : hasOptedIn;
+  return { hasOptedIn, followsRedirects, requiresLeader: call.metadata("hasleader") === "true" };
 }

@@ -7,33 +7,23 @@
 import { crc32c } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import type { RequestOrigin } from "@kvorum/member";
+import { ConnectionFacts } from "./redirect-policy.ts";
 
 /** The size of each of the two generations of records. */
 const MAX_CALLS = 20_000;
 /** The precision with which deadlines are compared. A new call has a later deadline than a retry. */
 const DEADLINE_PRECISION_MS = 100;
-/** The time allowed for a client's backoff and a round trip. */
-const TOLERANCE_MS = 400;
-/** Between two attempts here, each member of a five-member cluster may delay the call once. */
-const DELAYS_PER_CYCLE = 5;
 
-/** See `ClientFacts`. A probe is a pending call that is redirected to test whether it returns. */
-const NEW_CONNECTION = {
-  probesCount: 0,
-  hasReturned: false,
-  hasLoggedIn: false,
-  callsCount: 0,
-  admittedCount: 0,
-};
-export type Connection = typeof NEW_CONNECTION;
+/** When a call was first attempted, and until when its next attempt is expected. */
+export type Attempts = { readonly sinceMs: number; readonly untilMs: number };
 
 export class ReturningCalls {
-  #recent = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>();
+  #recent = new Map<string, Attempts>();
   #older = new Map(this.#recent);
-  readonly #connections = new WeakMap<object, Connection>();
+  readonly #connections = new WeakMap<object, ConnectionFacts>();
 
-  of(call: RequestOrigin): Connection {
-    const connection = this.#connections.get(call.peer ?? call) ?? { ...NEW_CONNECTION };
+  of(call: RequestOrigin): ConnectionFacts {
+    const connection = this.#connections.get(call.peer ?? call) ?? new ConnectionFacts();
     this.#connections.set(call.peer ?? call, connection);
     return connection;
   }
@@ -44,11 +34,9 @@ export class ReturningCalls {
     return last !== undefined && nowMs <= last.untilMs ? nowMs - last.sinceMs : 0;
   }
 
-  /** Records an attempt that this member keeps for `keptMs`. */
-  record(id: string, nowMs: number, keptMs: number): void {
-    const sinceMs = nowMs - this.ageOf(id, nowMs);
+  record(id: string, attempts: Attempts): void {
     if (this.#recent.size === MAX_CALLS) [this.#older, this.#recent] = [this.#recent, new Map()];
-    this.#recent.set(id, { sinceMs, untilMs: nowMs + DELAYS_PER_CYCLE * keptMs + TOLERANCE_MS });
+    this.#recent.set(id, attempts);
   }
 }
 

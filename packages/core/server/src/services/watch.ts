@@ -94,7 +94,6 @@ export function registerWatch(
       failStream(member, call, rejection);
       return;
     }
-    if (member.redirects.takes(call, "watch")) return;
     gauge.openStreams++;
     let isDone = false;
     const end = (): void => {
@@ -102,6 +101,7 @@ export function registerWatch(
       isDone = true;
       gauge.openStreams--;
       member.redirects.untrack(call);
+      options.leaderMonitor.release(call);
       stream.close();
     };
     const stream = new WatchStream(member, call, options, end);
@@ -132,6 +132,7 @@ class WatchStream {
   #nextId = 0n;
   #isBlocked = false;
   #isClosed = false;
+  #isNew = true;
   /** Whether a watch has been created, so that the token was valid at some time. */
   #wasAuthorized = false;
   /**
@@ -236,6 +237,7 @@ class WatchStream {
   }
 
   #request(bytes: Uint8Array): void {
+    if (this.#isNew) this.#redirectIfIsolated(bytes);
     if (this.#isClosed) return;
     if (this.#early !== null) {
       if (this.#early.length < MAX_EARLY_REQUESTS) this.#early.push(bytes.slice());
@@ -244,6 +246,17 @@ class WatchStream {
     }
     if (this.#member.callers.isTokenPending(this.#call)) this.#waitForToken(bytes);
     else this.#handle(bytes);
+  }
+
+  /** Waits for the first request, because its key distinguishes a retry from another new stream. */
+  #redirectIfIsolated(bytes: Uint8Array): void {
+    this.#isNew = false;
+    try {
+      const key = etcdserverpb.decodeWatchRequest(bytes).createRequest?.key;
+      if (this.#member.redirects.takes(this.#call, "watch", key)) this.#end();
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   /**
@@ -328,6 +341,7 @@ class WatchStream {
   }
 
   #create(request: etcdserverpb.WatchCreateRequest): void {
+    this.#member.redirects.watcherAdded(this.#call, request.key);
     const cancelReason =
       request.watchId !== 0n &&
       (request.watchId === NO_WATCH_ID || this.#watchers.has(request.watchId))

@@ -9,6 +9,7 @@ import type { GoClient } from "./go-client.ts";
 import { assertAtMost, LAG_MS, startImpaired } from "./impaired-member.ts";
 
 const READ = ["KV/Range", RANGE] as const;
+const OPTED_IN = { "kvorum-redirect": "true" };
 const TIMEOUT_MS = 20_000;
 /** A call that takes longer has waited for the impaired member. */
 const PROMPT_MS = 1000;
@@ -136,6 +137,33 @@ test("a client that reads different keys without deadlines is always redirected"
   const client = await s.connect(s.all);
   await s.fallBehind();
   assertAtMost(await poll(s, client, (index) => ["KV/Range", rangeOf(index)]), PROMPT_MS);
+});
+
+test("a client that writes large values with a common prefix is always redirected", async () => {
+  const s = await startImpaired();
+  const client = await s.connect(s.all);
+  await s.fallBehind();
+  const putOf = (index: number) =>
+    pb.encodePutRequest({ key: Uint8Array.of(2), value: new Uint8Array(5000).fill(index, 4900) });
+  assertAtMost(await poll(s, client, (index) => ["KV/Put", putOf(index)]), PROMPT_MS);
+});
+
+for (const deadline of ["no", "a shared"]) {
+  test(`a client that opts in and polls one key with ${deadline} deadline is always redirected`, async () => {
+    const s = await startImpaired();
+    const client = await s.connect(s.all.slice(0, 3));
+    client.metadata = OPTED_IN;
+    await s.fallBehind();
+    const deadlineMs = deadline === "no" ? Infinity : s.now() + TIMEOUT_MS;
+    assertAtMost(await poll(s, client, () => [...READ, deadlineMs - s.now()]), PROMPT_MS);
+  });
+}
+
+test("a member that is behind serves a client that opts in, but reaches no other endpoint", async () => {
+  const s = await startImpaired();
+  const client = Object.assign(await s.connect([s.victim]), { metadata: OPTED_IN, backoffMs: 90 });
+  await s.fallBehind();
+  assertAtMost(await s.measure(client, ...READ), LAG_MS + 700);
 });
 
 test("a client with all endpoints is redirected while another client's identical call returns", async () => {

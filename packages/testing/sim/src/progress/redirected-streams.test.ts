@@ -91,21 +91,40 @@ test("a client that regains another endpoint in a long outage moves its watch wi
   assertAtMost(await eventDelay(s, watch), 4600);
 });
 
-test("kube-apiserver's new watches, which require a leader, leave a cut-off member promptly", async () => {
+for (const fault of ["fallBehind", "cutOff"] as const) {
+  const state = fault === "cutOff" ? "cut off" : "behind";
+  test(`Go's Mutex, which watches another key for each wait, leaves a member that is ${state}`, async () => {
+    const s = await startImpaired();
+    const client = await s.connect(s.all.slice(0, 3));
+    await s[fault]();
+    const watches = [];
+    for (let index = 0; index < 40; index++) {
+      watches.push({ startMs: s.now(), history: client.watch(Uint8Array.of(2, index)) });
+      await s.run(200);
+    }
+    await s.run(10_000);
+    const moves = watches.flatMap(({ startMs, history }) =>
+      history.closedMs.map((t) => t - startMs),
+    );
+    assert.ok(moves.length > 10);
+    assertAtMost(Math.max(...moves), 200);
+  });
+}
+
+test("kube-apiserver with two endpoints moves its many watches before they fail with NoLeader", async () => {
   const s = await startImpaired();
-  const client = await s.connect(s.all);
+  const client = await s.connect(s.all.slice(0, 2));
   Object.assign(client.metadata, REQUIRE_LEADER);
+  const watches = Array.from({ length: 90 }, (_, index) => client.watch(Uint8Array.of(2, index)));
+  await s.run(500);
   await s.stallRaft();
-  const watches = [];
-  for (let index = 0; index < 25; index++) {
-    watches.push({ startMs: s.now(), history: client.watch(Uint8Array.of(2, index)) });
-    await s.run(100);
+  for (let index = 0; index < 75; index++) {
+    watches.push(client.watch(Uint8Array.of(3, index)));
+    await s.run(20);
   }
   await s.run(10_000);
-  const errors = new Set(watches.flatMap(({ history }) => history.errors));
+  const errors = new Set(watches.flatMap((watch) => watch.errors));
   assert.deepEqual([...errors], [errorTable.Redirected.text]);
-  const moves = watches.flatMap(({ startMs, history }) => history.closedMs.map((t) => t - startMs));
-  assertAtMost(Math.max(...moves), 500);
 });
 
 test("kube-apiserver's idle watch on a compacted store moves before it fails with NoLeader", async () => {
