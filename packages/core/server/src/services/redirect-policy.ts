@@ -5,7 +5,7 @@
 
 import type { IsolationState } from "@kvorum/member";
 
-// Times without `_MS` are in steps. See `MemberFacts.stepMs`.
+// Times without `_MS` are multiples of `MemberFacts.stepMs`.
 /** The delay of a redirect by a member that is behind, which has no election to outlast. */
 const BEHIND_DELAY = 0.25;
 /** A call is returning once its attempts have arrived for this long. */
