@@ -16,7 +16,11 @@ const CHECKS = {
   upgrade: { args: tests("testing/end-to-end/src/cluster/rolling-upgrade") },
   // CI runs these tests with fewer repetitions.
   soak: {
-    args: tests("testing/sim/src/run/many-seeds", "testing/end-to-end/src/durability/durability"),
+    args: tests(
+      "testing/sim/src/run/many-seeds",
+      "features/repair/src/drill",
+      "testing/end-to-end/src/durability/durability",
+    ),
     variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
   },
   // CI builds a Git URL only with the newest npm.

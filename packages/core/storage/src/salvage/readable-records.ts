@@ -72,6 +72,8 @@ export class ReadableRecords {
         if (node?.value.length === TREE_BYTES) this.#trees.set(bytesToLatin1(node.key), node.value);
       }
       if (this.#trees.size === 0) continue;
+      // If the directory of buckets is stale, the trees are those of its own commit.
+      this.#transactionId = readUint64(this.#page(readUint64(page, DIRECTORY_OFFSET + 40)), 8);
       for (const bucket of stale) this.#trees.delete(`${bucket}\0`);
       break;
     }

@@ -13,6 +13,7 @@ export interface Write {
   /** The keys whose state decides what is written. */
   readonly read: Interval[];
   readonly granted: bigint | null;
+  readonly ttlSeconds: number;
   readonly revoked: bigint | null;
   /** Whether it attaches a key to a lease, and so fails without that lease. */
   needsLease: boolean;
@@ -56,8 +57,10 @@ export function effectOf({ Type, Data }: raftpb.Entry): Effect {
       return writeOf({ requestDeleteRange: etcdserverpb.decodeDeleteRangeRequest(body) });
     case RequestField.TXN:
       return writeOf({ requestTxn: etcdserverpb.decodeTxnRequest(body) });
-    case RequestField.LEASE_GRANT:
-      return { ...writeOf({}), granted: etcdserverpb.decodeLeaseGrantRequest(body).ID };
+    case RequestField.LEASE_GRANT: {
+      const { ID, TTL } = etcdserverpb.decodeLeaseGrantRequest(body);
+      return { ...writeOf({}), granted: ID, ttlSeconds: TTL };
+    }
     case RequestField.LEASE_REVOKE:
       return { ...writeOf({}), revoked: etcdserverpb.decodeLeaseRevokeRequest(body).ID };
     case RequestField.COMPACTION:
@@ -79,6 +82,7 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
     deleted: [],
     read: [],
     granted: null,
+    ttlSeconds: 0,
     revoked: null,
     needsLease: false,
     alwaysWrites: false,

@@ -34,12 +34,17 @@ export class MemoryReplay {
 
   /**
    * @param start.revision - later records are ignored. Infinity selects the store's revision.
-   * @param start.undone - the writes that the stored leases may already include, in order.
+   * @param start.redone - the earlier writes that the stored leases may lack, in order.
+   * @param start.undone - the later writes that the stored leases may already include, in order.
    */
   static *load(
     records: StoreRecords,
     writes: readonly Write[],
-    start: { readonly revision: number; readonly undone: readonly Write[] },
+    start: {
+      readonly revision: number;
+      readonly redone?: readonly Write[];
+      readonly undone?: readonly Write[];
+    },
   ): Generator<number, MemoryReplay> {
     const backend = new MemoryBackend();
     for (const bucket of bucketNames) {
@@ -48,9 +53,15 @@ export class MemoryReplay {
         if (!equalBytes(key, metaKeys.consistentIndex)) backend.put(bucket, key, value);
       }
     }
-    for (const { granted, revoked: ID } of start.undone.toReversed()) {
+    const putLease = (ID: bigint, TTL: number) =>
+      backend.put("lease", leaseKey(ID), leasepb.encodeLease({ ID, TTL }));
+    for (const { granted, ttlSeconds, revoked } of start.redone ?? []) {
+      if (granted !== null) putLease(granted, Math.max(MIN_LEASE_TTL_SECONDS, ttlSeconds));
+      if (revoked !== null) backend.delete("lease", leaseKey(revoked));
+    }
+    for (const { granted, revoked } of start.undone?.toReversed() ?? []) {
       if (granted !== null) backend.delete("lease", leaseKey(granted));
-      if (ID !== null) backend.put("lease", leaseKey(ID), leasepb.encodeLease({ ID, TTL: 1 }));
+      if (revoked !== null) putLease(revoked, MIN_LEASE_TTL_SECONDS);
     }
     const touched = yield* touchedKeys(records, writes);
     const latest = new Map<string, StoredRecord>();

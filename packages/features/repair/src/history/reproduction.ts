@@ -53,15 +53,21 @@ export function* reproduce(task: {
   readonly log: LogSurvey;
   readonly start: Position;
   readonly last: number;
+  /** The stored leases include the entries up to this index, and possibly later ones. */
+  readonly storedIndex: number;
   readonly writes: ReadonlyMap<number, Write>;
   readonly changes: ReadonlyMap<number, readonly Change[]>;
   readonly certainty: Certainty;
 }): Generator<number, Reproduction> {
-  const { records, log, start, last, writes, changes, certainty } = task;
-  const undone = [...writes].flatMap(([index, write]) =>
-    index > start.index && index <= last ? write : [],
-  );
-  const replay = yield* MemoryReplay.load(records, undone, { revision: start.revision, undone });
+  const { records, log, start, last, storedIndex, writes, changes, certainty } = task;
+  const between = (from: number, to: number): Write[] =>
+    [...writes].flatMap(([index, write]) => (index > from && index <= to ? write : []));
+  const [redone, undone] = [between(storedIndex, start.index), between(start.index, last)];
+  const replay = yield* MemoryReplay.load(records, undone, {
+    revision: start.revision,
+    redone,
+    undone,
+  });
   const added: StoredRecord[] = [];
   let end = start;
   let confirmed = { end, count: 0 };

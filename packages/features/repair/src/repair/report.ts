@@ -52,7 +52,7 @@ export function describePlan({ summary, index, reach }: Source): string {
 export function describeProof({ index, revision }: Proved): string {
   const end =
     index === null
-      ? `revision ${revision}, which precedes the log`
+      ? `revision ${revision}, whose index is unknown`
       : `index ${index}, revision ${revision}`;
   return `The keys are proved complete up to ${end}. Any later write is possibly lost.`;
 }

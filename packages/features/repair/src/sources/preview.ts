@@ -31,7 +31,7 @@ export function preview(
       if (isWrite(effect)) writes.push(effect);
       yield 0;
     }
-    const replay = yield* MemoryReplay.load(records, writes, { revision: Infinity, undone: [] });
+    const replay = yield* MemoryReplay.load(records, writes, { revision: Infinity });
     for (const entry of log.entries(first, last)) {
       for (const record of replay.apply(entry)) visit?.(record);
       yield (entry.Index - first) / (last - first + 1);

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { messageOf } from "@kvorum/base";
+import { freePorts, testSeeds } from "@kvorum/base/testing";
+import { buildRelease, TemporaryDirectory } from "@kvorum/testkit";
+import { runKvorum } from "@kvorum/testkit/features";
+import { type DrillOptions, drill } from "./testing/drill.ts";
+
+async function releasedCommand(): Promise<DrillOptions["kvorum"]> {
+  const path = join(
+    (await buildRelease()).root,
+    "packages/testing/testkit/dist/features/run-kvorum.js",
+  );
+  return (await import(pathToFileURL(path).href)).runKvorum;
+}
+
+test("a plan names every loss, and discards no intact source", async (t) => {
+  const kvorum =
+    process.env["KVORUM_DRILL_LAST_RELEASE"] === "1" ? await releasedCommand() : runKvorum;
+  const peerUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  const seeds = testSeeds("1-25");
+  const failures: string[] = [];
+  let losslessCount = 0;
+  for (const seed of seeds) {
+    using directory = TemporaryDirectory.create({ name: "repair-drill" });
+    const lines: string[] = [];
+    const log = (line: string) => void lines.push(line);
+    try {
+      if (await drill({ seed, directory: directory.path, peerUrls, kvorum, log })) losslessCount++;
+      else if (seeds.length === 1) t.diagnostic([`seed ${seed}`, ...lines].join("\n  "));
+    } catch (error) {
+      failures.push(`KVORUM_SEEDS=${seed}-${seed}: ${messageOf(error).split("\n")[0]}`);
+      t.diagnostic([failures.at(-1), ...lines].join("\n  "));
+    }
+  }
+  t.diagnostic(
+    `of ${seeds.length} cases, ${losslessCount} lose nothing, and ${failures.length} fail`,
+  );
+  assert.deepEqual(failures, []);
+});

@@ -1,0 +1,131 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { openStore } from "@kvorum/archive";
+import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
+import { runToEnd, type StoreRecords } from "@kvorum/offline";
+import { etcdserverpb, mvccpb, type raftpb } from "@kvorum/proto";
+import { LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
+import { RequestField, wrapRequest } from "@kvorum/store";
+import { applyEntry } from "../testing/history.ts";
+import { surveyKeys } from "./key-survey.ts";
+import { mainOf, type StoredRecord } from "./revisions.ts";
+import { salvage } from "./salvage.ts";
+
+type Request = readonly [field: number, body: Uint8Array];
+
+const pair = (key: string, value: string) => ({ key: utf8ToBytes(key), value: utf8ToBytes(value) });
+const put = (key: string, value = key): Request => [
+  RequestField.PUT,
+  etcdserverpb.encodePutRequest(pair(key, value)),
+];
+/** Writes "then" if `key` has this revision, and otherwise "else". */
+const branch = (key: string, revision: bigint): Request => [
+  RequestField.TXN,
+  etcdserverpb.encodeTxnRequest({
+    compare: [
+      { key: utf8ToBytes(key), target: etcdserverpb.CompareTarget.MOD, modRevision: revision },
+    ],
+    success: [{ requestPut: pair("then", "") }],
+    failure: [{ requestPut: pair("else", "") }],
+  }),
+];
+
+/** Request `i`, counted from 1, has index `i` and revision `i + 1`. */
+function run(requests: readonly Request[], { lost = [0], logFrom = 1, applied = requests.length }) {
+  const entries = requests.map(
+    ([field, body], i): raftpb.Entry => ({
+      Index: i + 1,
+      Term: 2,
+      Type: 0,
+      Data: wrapRequest(field, body, { prefix: 1 }, i + 1),
+    }),
+  );
+  const backend = new MemoryBackend();
+  const store = openStore(backend);
+  for (const entry of entries.slice(0, applied)) applyEntry(store, entry);
+  const records: StoreRecords = {
+    *read(bucket) {
+      const all: StoredRecord[] = [];
+      backend.scan(
+        bucket,
+        { start: EMPTY_BYTES, end: null },
+        (key, value) => all.push({ key: key.slice(), value }) > 0,
+      );
+      const isLost = (record: StoredRecord) => bucket === "key" && lost.includes(mainOf(record));
+      yield* all.filter((record) => !isLost(record));
+      const gaps = all.flatMap((record, i) =>
+        isLost(record) ? { after: all[i - 1]?.key ?? null, before: all[i + 1]?.key ?? null } : [],
+      );
+      return { gaps, lostCount: gaps.length, foundCount: 0 };
+    },
+  };
+  const at = { fileSystem: new MemoryFileSystem(), directory: "/wal" };
+  const wal = Wal.create({ ...at, metadata: etcdserverpb.encodeMetadata({ NodeID: 1n }) });
+  wal.saveSnapshot({ index: logFrom - 1, term: 2, confState: null });
+  wal.append({
+    entries: entries.slice(logFrom - 1),
+    hardState: { term: 2, vote: 0n, commit: entries.length },
+  });
+  wal.sync();
+  wal.close();
+  const task = {
+    records,
+    compacted: 0,
+    isAuthEnabled: false,
+    isAppliedExact: true,
+    applied: { index: applied, term: 2 },
+  };
+  const result = runToEnd(
+    salvage({
+      ...task,
+      keys: runToEnd(surveyKeys(records, 0, 1)),
+      log: runToEnd(LogSurvey.read(at)),
+    }),
+  );
+  const added = result.added.map(({ value }) => mvccpb.decodeKeyValue(value));
+  return { ...result, added: added.map(({ key, version }) => `${bytesToUtf8(key)} v${version}`) };
+}
+
+test("lost revisions are reproduced, even if the log starts with one", () => {
+  const result = run([put("a"), put("b"), put("a", "2"), branch("a", 4n), put("c")], {
+    lost: [4],
+    logFrom: 3,
+  });
+  assert.deepEqual(
+    [result.added, result.gaps, result.proved],
+    [["a v2"], [], { index: 5, revision: 6 }],
+  );
+  assert.deepEqual(
+    run([put("a"), put("b"), branch("a", 2n), put("c")], { lost: [4], logFrom: 2 }).added,
+    ["then v1"],
+  );
+});
+
+test("equal writes are placed by counting back from the applied index", () => {
+  const result = run(Array(8).fill(put("a")), { lost: [6], logFrom: 3 });
+  assert.deepEqual([result.added, result.gaps], [["a v5"], []]);
+});
+
+test("a transaction that compares a lost key is not guessed, but its keys are named", () => {
+  const requests = [
+    put("z"),
+    put("a"),
+    put("b"),
+    put("c"),
+    branch("a", 3n),
+    put("d"),
+    put("e"),
+    put("f"),
+    put("g"),
+  ];
+  const stored = run(requests, { lost: [3, 6, 9], logFrom: 4 });
+  assert.deepEqual(stored.added, ["f v1"]);
+  assert.ok(['"then"', '"else"'].every((key) => stored.uncertainKeys.includes(key)));
+  assert.deepEqual(stored.proved, { index: null, revision: 1 });
+
+  const pending = run(requests, { lost: [3], logFrom: 5, applied: 4 });
+  assert.deepEqual(
+    [[...pending.skipped], pending.lastIndex, pending.uncertainKeys],
+    [[5], 9, ['"then"', '"else"']],
+  );
+});

@@ -1,0 +1,51 @@
+/** The part of the log that can complete a corrupt store. */
+
+import type { StoreFacts, StoreRecords } from "@kvorum/offline";
+import type { LogSurvey } from "@kvorum/storage";
+import type { KeySurvey } from "./key-survey.ts";
+import { type Effect, effectOf, isWrite, type Write } from "./log-writes.ts";
+
+export interface SalvageTask extends Pick<StoreFacts, "applied" | "isAppliedExact"> {
+  readonly records: StoreRecords;
+  readonly keys: KeySurvey;
+  readonly compacted: number;
+  readonly isAuthEnabled: boolean;
+  readonly log: LogSurvey;
+}
+
+/** The consecutive entries around the applied index. */
+export interface Window {
+  readonly first: number;
+  readonly last: number;
+  /** The last of them that the store can include. */
+  readonly lastStored: number;
+  readonly writes: ReadonlyMap<number, Write>;
+  /** The entries that are not writes, but matter. */
+  readonly effects: ReadonlyMap<number, Effect>;
+}
+
+export function* readWindow({
+  log,
+  applied,
+  isAppliedExact,
+}: SalvageTask): Generator<number, Window> {
+  const { spans } = log;
+  const around = spans.findLast(({ first }) => first <= applied.index + 1);
+  const span = isAppliedExact ? around : (spans.find(({ last }) => last > applied.index) ?? around);
+  const { first = 1, last: end = 0 } = span ?? {};
+  // Entries that the store has passed may have been replaced, unless they were committed.
+  const last =
+    end < applied.index
+      ? Math.min(end, log.committedIndex)
+      : log.reach({ index: Math.max(applied.index, first - 1), term: applied.term }).index;
+  const effects = new Map<number, Effect>();
+  const writes = new Map<number, Write>();
+  for (const entry of log.entries(first, last)) {
+    const effect = effectOf(entry);
+    if (isWrite(effect)) writes.set(entry.Index, effect);
+    else if (effect !== null) effects.set(entry.Index, effect);
+    yield (entry.Index - first) / (last - first + 1);
+  }
+  const lastStored = isAppliedExact ? Math.min(last, applied.index) : last;
+  return { first, last, lastStored, effects, writes };
+}

@@ -1,0 +1,99 @@
+/** Compares the result of a plan with the ledger. */
+
+import assert from "node:assert/strict";
+import { openStore } from "@kvorum/archive";
+import { systemTimers } from "@kvorum/base/system";
+import { runToEnd } from "@kvorum/offline";
+import { type DataLayout, LmdbBackend, LogSurvey, NodeFileSystem } from "@kvorum/storage";
+import { applyEntry, type History, type State, stateOf } from "./history.ts";
+
+/** The `plan` field of `kvorum repair -w json`. */
+export interface PrintedPlan {
+  readonly kind: string;
+  readonly reason?: string;
+  readonly steps?: readonly string[];
+  readonly options?: readonly string[];
+  readonly losses?: readonly string[];
+  readonly warnings?: readonly string[];
+  readonly uncertainKeys?: readonly string[];
+  readonly keptIndex?: number;
+  readonly proved?: { readonly index: number | null; readonly revision: number };
+}
+
+/** Loads the store and applies the rest of the log, as a member does at startup. */
+export async function stateAfterStart({ snapDirectory, walDirectory }: DataLayout): Promise<State> {
+  const options = { directory: snapDirectory, timers: systemTimers, isSynced: false };
+  const backend = LmdbBackend.open({ ...options, onFailure: assert.ifError });
+  try {
+    const store = openStore(backend);
+    const log = runToEnd(
+      LogSurvey.read({ fileSystem: new NodeFileSystem(), directory: walDirectory }),
+    );
+    const first = store.appliedIndex + 1;
+    for (const entry of log.entries(first, log.highest.index)) applyEntry(store, entry);
+    return stateOf(store);
+  } finally {
+    await backend.close();
+  }
+}
+
+export const hasSameValues = (a: State, b: State): boolean =>
+  a.keys.size === b.keys.size &&
+  [...a.keys].every(([key, { value }]) => b.keys.get(key)?.value === value);
+
+/** @param intactIndex - the highest index that an intact source of this member had. */
+export function checkSalvage(
+  { ledger }: History,
+  plan: PrintedPlan,
+  actual: State,
+  intactIndex: number,
+): void {
+  const { keptIndex = 0, proved, losses = [], uncertainKeys = [] } = plan;
+  const expected = ledger[keptIndex];
+  assert.ok(expected !== undefined, `the history has no index ${keptIndex}`);
+  if (proved !== undefined && proved.index !== null)
+    assert.equal(proved.revision, ledger[proved.index]!.revision, "the proved revision is wrong");
+  if (plan.kind !== "readable-records") {
+    assert.deepEqual(actual.keys, expected.keys, `the keys are not those of index ${keptIndex}`);
+    assert.ok(keptIndex >= intactIndex, `an intact source reached index ${intactIndex}`);
+    return;
+  }
+  const line = losses.find((loss) => loss.startsWith("Keys:")) ?? "";
+  const gaps = [
+    ...line.matchAll(/from (?:revision (\d+)|the start) to (?:revision (\d+)|the end)/g),
+  ];
+  const isInGap = (revision: number) =>
+    gaps.some(([, from = 0, to = Infinity]) => Number(from) <= revision && revision <= Number(to));
+  for (const key of new Set([...actual.keys.keys(), ...expected.keys.keys()])) {
+    const value = actual.keys.get(key)?.value;
+    const valueAt = (state: State) => state.keys.get(key)?.value;
+    assert.ok(
+      value === undefined || ledger.some((state) => valueAt(state) === value),
+      `${key} never had ${value}`,
+    );
+    // The store can hold later writes than the plan promises.
+    const kept = ledger.slice(Math.max(keptIndex, intactIndex));
+    if (kept.some((state) => valueAt(state) === value) || isNamed(key, uncertainKeys)) continue;
+    const changedAt = ledger.findLastIndex(
+      (state, i) =>
+        i > 0 &&
+        i <= Math.max(keptIndex, intactIndex) &&
+        state.keys.get(key)?.revision !== ledger[i - 1]!.keys.get(key)?.revision,
+    );
+    // A deleted key returns with a record from a gap if a compaction has dropped its deletion.
+    const hasReturned = valueAt(kept[0]!) === undefined && isInGap(actual.keys.get(key)!.revision);
+    if (hasReturned) continue;
+    assert.ok(changedAt > intactIndex, `an intact source had ${key} of index ${changedAt}`);
+    assert.ok(
+      isInGap(ledger[changedAt]!.revision),
+      `the loss of ${key} at index ${changedAt} is not named`,
+    );
+  }
+}
+
+function isNamed(key: string, names: readonly string[]): boolean {
+  return names.some((name) => {
+    const [, start, end] = /^"(.*?)"(?: to "(.*)")?$/.exec(name) ?? [];
+    return start === undefined || key === start || (start < key && key < (end ?? ""));
+  });
+}
