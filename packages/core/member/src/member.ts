@@ -30,7 +30,7 @@ import {
   type MemberEnvironment,
   type MemberSettings,
 } from "./common/member-options.ts";
-import { rememberCorruption } from "./disk/corruption-mark.ts";
+import { clearRollback, rememberCorruption, rememberRollback } from "./disk/corruption-mark.ts";
 import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
 import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
@@ -125,7 +125,10 @@ export class Member {
     this.#started.catch(() => {});
     const parts = createParts({
       ...options,
-      published,
+      published: () => {
+        clearRollback(disk.directory, environment);
+        published();
+      },
       removed: (error) => {
         ended(error);
         events.removed();
@@ -158,6 +161,7 @@ export class Member {
     failure.listen((error) => {
       this.#halt();
       rememberCorruption(error, disk.directory, environment);
+      rememberRollback(error, disk.directory, environment);
       ended(error);
       events.failed(error);
     });

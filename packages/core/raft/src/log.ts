@@ -19,6 +19,19 @@ import {
 import type { LogGap, Storage } from "./storage.ts";
 import { Unstable } from "./unstable.ts";
 
+/** The leader counts on entries that this member has acknowledged but no longer has. */
+export class LostEntriesError extends AssertionError {
+  readonly index: number;
+
+  constructor(index: number, lastIndex: number) {
+    super(
+      `tocommit(${index}) is out of range [lastIndex(${lastIndex})]: ` +
+        "the log is corrupted, truncated, or lost",
+    );
+    this.index = index;
+  }
+}
+
 const NO_ENTRIES: readonly Entry[] = [];
 
 export class RaftLog {
@@ -162,10 +175,7 @@ export class RaftLog {
   commitTo(index: number): void {
     if (index <= this.committed) return;
     if (index > this.lastIndex()) {
-      throw new AssertionError(
-        `tocommit(${index}) is out of range [lastIndex(${this.lastIndex()})]: ` +
-          "the log is corrupted, truncated, or lost",
-      );
+      throw new LostEntriesError(index, this.lastIndex());
     }
     this.committed = index;
   }

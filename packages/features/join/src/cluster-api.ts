@@ -11,12 +11,13 @@ import {
   type Credentials,
   grpcConnector,
   type Method,
+  maintenance,
   parseEndpoint,
   renewingConnector,
 } from "@kvorum/client";
 import { fetchMetrics, type MetricsReading } from "@kvorum/feature-kit";
 import { defaultCas, type TlsSettings, watchTlsFiles } from "@kvorum/net";
-import type { Init } from "@kvorum/proto";
+import type { etcdserverpb, Init } from "@kvorum/proto";
 import type { ExtensionSettings } from "@kvorum/server-core/extension";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError } from "./join-error.ts";
@@ -91,6 +92,21 @@ export class ClusterApi implements Disposable {
       }
     }
     throw new TransientError(failures.sort().join("; "));
+  }
+
+  /** The `--join` URLs. */
+  get urls(): readonly string[] {
+    return this.#urls;
+  }
+
+  /** Returns the status at one URL, or null if that fails. @throws JoinError */
+  async status(url: string): Promise<etcdserverpb.StatusResponse | null> {
+    try {
+      return await (await this.#clientOf(url)).unary(maintenance.status, {});
+    } catch (error) {
+      transientReason(error);
+      return null;
+    }
   }
 
   /** Reads the metrics at a client URL. The request carries no password or token. @throws Error */

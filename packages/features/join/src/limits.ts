@@ -23,3 +23,8 @@ export const LAG_CHECK_INTERVAL_MS = 200;
 export const MIN_DAMAGE_INTERVAL_MS = 86_400_000;
 /** The space for the first WAL segments of a replaced member. */
 export const WAL_RESERVE_BYTES = 128 << 20;
+/**
+ * How long a member whose data is an older copy retries its removal before it starts. A leader rejects
+ * a removal until it has been connected to the other voters for five seconds.
+ */
+export const ROLLBACK_WAIT_MS = 6000;

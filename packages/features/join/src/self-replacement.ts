@@ -1,25 +1,25 @@
 /**
  * `--join-after-damage`. The member has failed to start, so it does not vote. Its data stays in place
- * until the others have committed its removal, which proves that they hold every acknowledged write.
+ * until the others have committed its removal, and it stops if they are shown to lack its writes.
  */
 
 import { join } from "node:path";
-import { formatSize } from "@kvorum/base";
-import { cluster, maintenance, pause } from "@kvorum/client";
-import { etcdserverpb } from "@kvorum/proto";
+import { formatSize, messageOf } from "@kvorum/base";
+import { cluster, pause } from "@kvorum/client";
+import { type Examination, examine, StoppedFiles } from "@kvorum/offline";
 import type { DamageHost } from "@kvorum/server-core/extension";
-import {
-  LogSurvey,
-  type MemberIdentity,
-  NodeFileSystem,
-  openDataDirectory,
-  readIdentity,
-} from "@kvorum/storage";
+import { NodeFileSystem, openDataDirectory, RollbackMark } from "@kvorum/storage";
 import { ClusterApi } from "./cluster-api.ts";
 import { DamagedData } from "./damaged-data.ts";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError, waitLogger } from "./join-error.ts";
-import { MIN_DAMAGE_INTERVAL_MS, RETRY_INTERVAL_MS, WAL_RESERVE_BYTES } from "./limits.ts";
+import {
+  MIN_DAMAGE_INTERVAL_MS,
+  RETRY_INTERVAL_MS,
+  ROLLBACK_WAIT_MS,
+  WAL_RESERVE_BYTES,
+} from "./limits.ts";
+import { neededBytes, readOthers, requireNotBehind } from "./other-members.ts";
 import { describe, nextJoinStep } from "./plan.ts";
 
 type Host = DamageHost<Flags>;
@@ -45,18 +45,14 @@ export async function replaceDamaged(host: Host): Promise<boolean> {
       return true;
     }
     const hasLostWal = directory.stores === "lmdb" && !directory.hasWal;
-    if (corruption === null && !hasLostWal) return false;
-    log.error("the data is damaged; replacing this member", {
-      error: corruption?.message ?? `there is no WAL in ${data.walDirectory}`,
-      hint: "if the other members cannot form a quorum, stop this member and run 'kvorum repair'",
-    });
-    const { lastMoveMs } = data;
-    if (lastMoveMs !== null && clock.wallMs() - lastMoveMs < MIN_DAMAGE_INTERVAL_MS) {
-      throw new JoinError(
-        `the damage has returned within a day of the replacement at ${new Date(lastMoveMs).toISOString()}; replace the disk`,
-      );
-    }
-    await awaitRemoval(host, data);
+    if (corruption !== null || hasLostWal) {
+      log.error("the data is damaged; replacing this member", {
+        error: corruption?.message ?? `there is no WAL in ${data.walDirectory}`,
+        hint: "if the other members cannot form a quorum, stop this member and run 'kvorum repair'",
+      });
+      requireNoRecentMove(host, data);
+      await awaitRemoval(host, data, await examineData(data), () => true);
+    } else if (!(await removeRolledBack(host, data))) return false;
     log.warn(MOVED, { path: data.moveAside(Math.floor(clock.wallMs())) });
     return true;
   } finally {
@@ -64,15 +60,47 @@ export async function replaceDamaged(host: Host): Promise<boolean> {
   }
 }
 
-async function awaitRemoval(host: Host, data: DamagedData): Promise<void> {
-  const identity = identityOf(data);
+/**
+ * Returns whether the cluster has removed a member whose data is suspected to be an older copy. Its
+ * files are intact, so it starts in every other case: the others may need its vote.
+ */
+async function removeRolledBack(host: Host, data: DamagedData): Promise<boolean> {
+  if (new RollbackMark(fileSystem, data.dataDirectory).read() === null) return false;
+  const { clock, log } = host;
+  try {
+    const found = await examineData(data);
+    if (found.suspicion === null) return false;
+    log.error("the data is outdated; replacing this member", { error: found.suspicion });
+    requireNoRecentMove(host, data);
+    const deadlineMs = clock.monotonicMs() + ROLLBACK_WAIT_MS;
+    await awaitRemoval(host, data, found, () => clock.monotonicMs() < deadlineMs);
+    return true;
+  } catch (error) {
+    log.warn("this member was not replaced; starting with its data", { error: messageOf(error) });
+    return false;
+  }
+}
+
+function requireNoRecentMove({ clock }: Host, { lastMoveMs }: DamagedData): void {
+  if (lastMoveMs === null || clock.wallMs() - lastMoveMs >= MIN_DAMAGE_INTERVAL_MS) return;
+  throw new JoinError(
+    `the damage has returned within a day of the replacement at ${new Date(lastMoveMs).toISOString()}; replace the disk`,
+  );
+}
+
+async function awaitRemoval(
+  host: Host,
+  data: DamagedData,
+  found: Examination,
+  mayRetry: () => boolean,
+): Promise<void> {
   using api = new ClusterApi(host.flags);
   const logWait = waitLogger(host.log, host.clock, "waiting for the cluster to remove this member");
   for (;;) {
     try {
-      return await remove(host, api, data, identity);
+      return await remove(host, api, data, found);
     } catch (error) {
-      if (!(error instanceof TransientError)) throw error;
+      if (!(error instanceof TransientError && mayRetry())) throw error;
       logWait(error.message);
       await pause(RETRY_INTERVAL_MS, undefined, host.timers);
     }
@@ -84,8 +112,10 @@ async function remove(
   { config, log }: Host,
   api: ClusterApi,
   data: DamagedData,
-  { clusterId, memberId }: MemberIdentity,
+  { identity, committed }: Examination,
 ): Promise<void> {
+  if (identity === null) throw new JoinError("the member's ID is lost; run 'kvorum repair'");
+  const { clusterId, memberId } = identity;
   const { header, members } = await api.call(cluster.memberList, { linearizable: true });
   if (header?.clusterId !== clusterId) {
     throw new JoinError(`the --join URLs belong to another cluster than ${clusterId.toString(16)}`);
@@ -102,31 +132,24 @@ async function remove(
     members.filter((member) => member !== local),
     { name: config.name, peerUrls, replaces: "" },
   );
-  const { dbSize } = await api.call(maintenance.status, {});
-  requireSpace(data.dataDirectory, dbSize + WAL_RESERVE_BYTES);
+  const others = await readOthers(api, members, identity);
+  requireSpace(data.dataDirectory, (await neededBytes(api, others)) + WAL_RESERVE_BYTES);
   requireSpace(data.walDirectory, WAL_RESERVE_BYTES);
   if (local === undefined) return;
+  requireNotBehind(others, committed.index);
   await api.call(cluster.memberRemove, { ID: memberId });
   log.warn("the cluster has removed the damaged member", { member: describe(local) });
 }
 
-function requireSpace(directory: string, neededBytes: number): void {
+function requireSpace(directory: string, sizeBytes: number): void {
   const freeBytes = fileSystem.freeBytes(directory);
-  if (freeBytes >= neededBytes) return;
+  if (freeBytes >= sizeBytes) return;
   throw new JoinError(
-    `not enough space in ${directory}: a new copy needs ${formatSize(neededBytes)}, but ${formatSize(freeBytes)} are free`,
+    `not enough space in ${directory}: a new copy needs ${formatSize(sizeBytes)}, but ${formatSize(freeBytes)} are free`,
   );
 }
 
-function identityOf({ dataDirectory, walDirectory: directory }: DamagedData): MemberIdentity {
-  const survey = LogSurvey.read({ fileSystem, directory });
-  let step = survey.next();
-  while (step.done !== true) step = survey.next();
-  if (step.value.metadata !== null) {
-    const { ClusterID, NodeID } = etcdserverpb.decodeMetadata(step.value.metadata);
-    return { clusterId: ClusterID, memberId: NodeID };
-  }
-  const recorded = readIdentity(fileSystem, dataDirectory);
-  if (recorded === null) throw new JoinError("the member's ID is lost; run 'kvorum repair'");
-  return recorded;
+async function examineData({ dataDirectory, walDirectory }: DamagedData): Promise<Examination> {
+  using files = new StoppedFiles(dataDirectory, walDirectory, fileSystem);
+  return await examine(files);
 }

@@ -1,5 +1,6 @@
 import { messageOf } from "@kvorum/base";
-import { corruptionOf, type DataDirectory } from "@kvorum/storage";
+import { LostEntriesError } from "@kvorum/raft";
+import { corruptionOf, type DataDirectory, RollbackMark } from "@kvorum/storage";
 import type { MemberEnvironment } from "../common/member-options.ts";
 
 /**
@@ -16,5 +17,39 @@ export function rememberCorruption(
     engine.markDamaged?.(snapDirectory);
   } catch (failure) {
     logger.error("failed to mark the store as corrupt", { error: messageOf(failure) });
+  }
+}
+
+type MarkEnvironment = Pick<MemberEnvironment, "fileSystem" | "logger">;
+
+/** If the fatal error shows that the data is an older copy, records that for `kvorum repair`. */
+export function rememberRollback(
+  error: unknown,
+  { path }: DataDirectory,
+  environment: MarkEnvironment,
+): void {
+  if (!(error instanceof LostEntriesError)) return;
+  environment.logger.error("this member has lost entries that it had acknowledged", {
+    hint: "its data is an older copy, or the disk has lost writes. To see the plan that loses least, run 'kvorum repair'",
+  });
+  changeMark(path, environment, (mark) => mark.write(error.index));
+}
+
+/** Call this when the member has caught up with a leader. */
+export function clearRollback({ path }: DataDirectory, environment: MarkEnvironment): void {
+  changeMark(path, environment, (mark) => {
+    if (mark.read() !== null) mark.remove();
+  });
+}
+
+function changeMark(
+  path: string,
+  { fileSystem, logger }: MarkEnvironment,
+  change: (mark: RollbackMark) => void,
+): void {
+  try {
+    change(new RollbackMark(fileSystem, path));
+  } catch (failure) {
+    logger.error("failed to update the rollback mark", { error: messageOf(failure) });
   }
 }

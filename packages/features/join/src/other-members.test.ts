@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { etcdserverpb } from "@kvorum/proto";
+import { neededBytes, type Others, readOthers, requireNotBehind } from "./other-members.ts";
+
+function statusOf(memberId: bigint, raftIndex: number, leader = 2n): etcdserverpb.StatusResponse {
+  const header = { ...etcdserverpb.createResponseHeader(), clusterId: 7n, memberId };
+  return { ...etcdserverpb.createStatusResponse(), header, raftIndex, leader, dbSize: 1000 };
+}
+
+const others = (...statuses: etcdserverpb.StatusResponse[]): Others => ({
+  responses: statuses.map((status) => ({ url: `${status.header!.memberId}`, status })),
+  voterIds: [2n, 3n],
+});
+
+test("a replacement stops only if the others are shown to be behind", () => {
+  requireNotBehind(others(statusOf(2n, 100), statusOf(3n, 90)), 100);
+  // A lagging follower says nothing about its leader.
+  requireNotBehind(others(statusOf(3n, 90)), 100);
+  assert.throws(() => requireNotBehind(others(statusOf(2n, 90)), 100), /at index 90.*index 100/);
+  assert.throws(
+    () => requireNotBehind(others(statusOf(2n, 80, 0n), statusOf(3n, 90, 0n)), 100),
+    /at index 90/,
+  );
+});
+
+test("a Go leader needs twice the space of a Kvorum leader", async () => {
+  const needed = (kvorumUrl: string) =>
+    neededBytes(
+      {
+        metrics: async (url) => ({
+          id: null,
+          version: null,
+          values: url === kvorumUrl ? { lastIndex: 1 } : {},
+        }),
+      },
+      others(statusOf(3n, 1), statusOf(2n, 1)),
+    );
+  assert.deepEqual([await needed("2"), await needed("3")], [1000, 2000]);
+});
+
+test("plain-text URLs of members are not called if --join uses TLS", async () => {
+  const called: string[] = [];
+  const api = {
+    urls: ["https://b"],
+    status: async (url: string) => (called.push(url) ? statusOf(2n, 1) : null),
+  };
+  const member = { ...etcdserverpb.createMember(), ID: 3n, clientURLs: ["http://c", "https://c"] };
+  await readOthers(api, [member], { clusterId: 7n, memberId: 1n });
+  assert.deepEqual(called, ["https://b", "https://c"]);
+});
