@@ -7,6 +7,7 @@ import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
 import type { MetricsRegistry } from "@kvorum/telemetry";
+import { parseInitialCluster } from "./config/initial-cluster.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { Gateway } from "./gateway/gateway.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
@@ -54,6 +55,9 @@ export function wireMetrics(sources: MetricSources): void {
   }
 
   const { config } = sources;
+  for (const [name, urls] of parseInitialCluster(config.peerDialUrls ?? "")) {
+    for (const { text } of urls) metrics.peerDialUrl.child(name, text).set(1);
+  }
   metrics.setting.child("heartbeat-interval").set(config.heartbeatIntervalMs);
   metrics.setting.child("election-timeout").set(config.electionTimeoutMs);
   metrics.setting.child("max-request-bytes").set(config.maxRequestBytes);

@@ -271,3 +271,17 @@ test("advice about a flag names the key of the configuration file", () => {
   const [finding] = diagnosis({ after: { quotaBytes: 8 * GIB } }).findings;
   assert.match(finding!.advice, /set the key quota-backend-bytes in that file/);
 });
+
+test("several clusters with one ID are critical, but a missed membership change is not", () => {
+  const alone = { ...list[0]!, id: "9" };
+  const summaries = (member: Partial<MemberEvidence>) =>
+    diagnosis({ member }).findings.map(({ severity, summary }) => `${severity}: ${summary}`);
+  assert.ok(
+    summaries({ id: "9", expectedId: null, members: [alone] }).includes(
+      "critical: Several clusters have the same cluster ID",
+    ),
+  );
+  assert.deepEqual(summaries({ members: list.slice(0, 2) }), [
+    "warning: The members have different member lists",
+  ]);
+});

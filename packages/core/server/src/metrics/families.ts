@@ -148,6 +148,7 @@ export const families = {
   diskAvailable: gauge("kvorum_disk_available_bytes", "Free space on the file system of the store; +Inf if it is unknown."),
   learnerLag: gauge("kvorum_learner_lag_seconds", "Time since this learner is known to have held every write; +Inf if it is unknown, 0 on a voter."),
   lastIndex: gauge("kvorum_log_last_index", "Index of the last log entry, committed or not."),
+  peerDialUrl: gauge("kvorum_peer_dial_url", "1 for each URL in --peer-dial-urls, by member name or ID.", "member", "url"),
   lastTerm: gauge("kvorum_log_last_term", "Term of the last log entry."),
   setting: gauge("kvorum_setting", "The value of a flag that should be equal on all members.", "name"),
   heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),

@@ -43,6 +43,8 @@ export interface MemberEvidence {
   readonly error: string | null;
   /** How the stored and configured peer URLs differ, if the member is waiting for a quorum. */
   readonly peerUrlMismatch?: string | undefined;
+  /** The entries of `--peer-dial-urls`. `member` is a name or an ID. */
+  readonly dialUrls?: readonly { readonly member: string; readonly url: string }[] | undefined;
   /** Why the member was not contacted. */
   readonly skipped: string | null;
   readonly members: readonly ListedMember[] | null;
@@ -75,7 +77,10 @@ export interface WriteSample {
 
 export interface DataDirectoryEvidence {
   readonly path: string;
-  readonly problem: { kind: "empty" | "corrupt" | "unreadable"; message: string } | null;
+  readonly problem: {
+    kind: "empty" | "corrupt" | "outdated" | "unreadable";
+    message: string;
+  } | null;
   readonly clusterId: string | null;
   readonly memberId: string | null;
   readonly storeBytes: number | null;

@@ -8,7 +8,9 @@ import {
   type Evidence,
   isLoopback,
   type ListedMember,
+  type MemberEvidence,
 } from "../evidence/evidence.ts";
+import { checkDialUrls } from "./peer-addresses.ts";
 import { groupBy, type Report, type Rule, reached } from "./rule.ts";
 import {
   clusterCommand,
@@ -42,7 +44,17 @@ function checkDataDirectory(
     commands: [replaceCommand("NAME")],
   } as const;
   const liveId = reached(evidence).find((member) => member.clusterId !== null)?.clusterId;
-  if (problem !== null) {
+  if (problem?.kind === "outdated") {
+    report.find({
+      severity: "warning",
+      summary: `The data in ${path} is outdated`,
+      evidence: `The member exited because ${problem.message}.`,
+      cause:
+        "The host or its volume has returned to an earlier snapshot, or the disk ignores flushes.",
+      advice: "Delete nothing: the repair command prints the plan that loses least.",
+      commands: [`kvorum repair --data-dir=${shellWord(path)}`],
+    });
+  } else if (problem !== null) {
     const isEmpty = problem.kind === "empty";
     report.find({
       ...remedy,
@@ -75,6 +87,39 @@ function checkDataDirectory(
   }
 }
 
+/**
+ * Returns the members that neither list, nor are listed by, some other member. If one of two members has
+ * only missed a membership change, the other or itself is still in one of their lists.
+ */
+function splitMembers(evidence: Evidence): MemberEvidence[] {
+  const members = reached(evidence).filter(({ id, members }) => id !== null && members !== null);
+  const lists = (a: MemberEvidence, b: MemberEvidence) => a.members!.some(({ id }) => id === b.id);
+  return members.filter((a) => members.some((b) => a.id !== b.id && !lists(a, b) && !lists(b, a)));
+}
+
+function checkSplit(evidence: Evidence, report: Report): void {
+  const members = splitMembers(evidence);
+  if (members.length === 0) return;
+  const lists = groupBy(
+    members,
+    (member) =>
+      `[${member
+        .members!.map(({ id }) => id)
+        .sort()
+        .join(" ")}]`,
+  );
+  report.find({
+    severity: "critical",
+    summary: "Several clusters have the same cluster ID",
+    evidence: `The member list is ${groupsText(lists)}.`,
+    cause:
+      "More than one member was repaired, recovered or started with --force-new-cluster, or old members have started again. Clients see different data depending on the endpoint.",
+    advice:
+      "Keep clients away, and choose one cluster. Save any data that was written to the others, move their data directories aside, and let them join it.",
+    commands: ["etcd --join=CLIENT_URL --data-dir=EMPTY_DIRECTORY OTHER_FLAGS"],
+  });
+}
+
 export const identity: Rule = {
   id: "identity",
   title: "Cluster and member IDs",
@@ -99,6 +144,7 @@ export const identity: Rule = {
       });
       return;
     }
+    checkSplit(evidence, report);
     for (const member of strangers) {
       report.find({
         severity: "critical",
@@ -201,6 +247,7 @@ export const membership: Rule = {
     }
     report.examined();
     checkList(evidence, report, evidence.memberList);
+    checkDialUrls(evidence, report, evidence.memberList);
     const members = reached(evidence);
     const lists = groupBy(
       members,
@@ -211,7 +258,10 @@ export const membership: Rule = {
           .sort()
           .join(" ")}]`,
     );
-    if (lists.size > 1 && groupBy(members, ({ clusterId }) => clusterId).size === 1) {
+    const isOneCluster =
+      groupBy(members, ({ clusterId }) => clusterId).size === 1 &&
+      splitMembers(evidence).length === 0;
+    if (lists.size > 1 && isOneCluster) {
       report.find({
         severity: "warning",
         summary: "The members have different member lists",

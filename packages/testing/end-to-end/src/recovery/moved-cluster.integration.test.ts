@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterPrograms, freePorts, withCluster } from "@kvorum/testkit";
+import { type ClusterMember, clusterPrograms, freePorts, withCluster } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
 import { put, readAll, restart } from "./damage.ts";
 import { eventually } from "./drill.ts";
@@ -52,4 +52,36 @@ test("all members move to new peer addresses", () =>
     await restart(...members);
     assert.equal((await readAll(first)).get("key"), "value");
     assert.doesNotMatch(first.output, /stored-peer-urls/);
+  }));
+
+test("members that have swapped their addresses are updated with doctor's commands", () =>
+  withCluster({ programs: clusterPrograms(["kvorum", "kvorum"]) }, async ({ members }) => {
+    const [a, b] = members as [ClusterMember, ClusterMember];
+    for (const member of members) await member.stop();
+    [a.place, b.place] = [
+      { ...a.place, peerPort: b.place.peerPort },
+      { ...b.place, peerPort: a.place.peerPort },
+    ];
+    for (const member of members)
+      member.flags = [`--peer-dial-urls=m1=${a.peerUrl},m2=${b.peerUrl}`];
+    await restart(...members);
+    const advice = async () => {
+      const { stdout } = await runKvorum(["doctor", "--endpoints", a.clientUrl, "--window=1s"]);
+      return [...stdout.matchAll(/member update (\w+) --peer-urls=(\S+)/g)];
+    };
+    const commands = await advice();
+    assert.equal(commands.length, 4);
+    for (const [, id, url] of commands) {
+      await (await a.control()).invoke("Cluster/MemberUpdate", {
+        ID: BigInt(`0x${id}`),
+        peerURLs: [url],
+      });
+    }
+    assert.deepEqual(await advice(), []);
+    for (const member of members) {
+      await member.stop();
+      member.flags = [];
+    }
+    await restart(...members);
+    await put(b, "key", "value");
   }));

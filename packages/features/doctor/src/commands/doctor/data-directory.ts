@@ -29,11 +29,12 @@ export async function examineDataDirectory(
   try {
     files.lock();
     if (!files.hasWal) return failed("empty", `There is no WAL in ${layout.walDirectory}`);
-    const { damage, identity } = await examine(files);
+    const { damage, identity, suspicion } = await examine(files);
     if (damage[0] !== undefined) return failed("corrupt", damage[0]);
     const store = files.format === "go" ? layout.bboltFile : layout.lmdbFile;
     return {
       ...evidence,
+      problem: suspicion === null ? null : { kind: "outdated", message: suspicion },
       clusterId: identity!.clusterId.toString(16),
       memberId: identity!.memberId.toString(16),
       storeBytes: fileSystem.status(store)?.sizeBytes ?? null,

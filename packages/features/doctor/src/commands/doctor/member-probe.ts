@@ -19,7 +19,14 @@ import {
 
 export type Reading = Pick<
   MemberEvidence,
-  "id" | "clusterId" | "version" | "error" | "members" | "clockOffsetMs" | "peerUrlMismatch"
+  | "id"
+  | "clusterId"
+  | "version"
+  | "error"
+  | "members"
+  | "clockOffsetMs"
+  | "peerUrlMismatch"
+  | "dialUrls"
 > & {
   /** Null if the endpoint did not respond. */
   readonly values: Values | null;
@@ -88,6 +95,9 @@ export class MemberProbe {
       error: isReached ? error : (page.error ?? error),
       members,
       peerUrlMismatch: /^\[-]peer_urls failed: (.*)/m.exec(readiness?.text ?? "")?.[1],
+      dialUrls: [
+        ...(page.text ?? "").matchAll(/^kvorum_peer_dial_url\{member="(.*)",url="(.*)"\}/gm),
+      ].map(([, member, url]) => ({ member: member!, url: url! })),
       clockOffsetMs: page.clockOffsetMs,
       values: isReached ? { ...statusValues(status), ...settings, ...metrics?.values } : null,
     };
