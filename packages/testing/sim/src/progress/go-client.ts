@@ -113,7 +113,7 @@ export class GoClient {
     const seen: WatchHistory = { revision: 0, createdCount: 0, errors: [], closedMs: [] };
     let isCreated = false;
     void this.#keepOpen(WATCH_PATH, {
-      backoffMs: BACKOFF_MS,
+      backoffMs: this.backoffMs,
       opened(stream) {
         // Go's client resumes the watchers that were created in the random order of a map.
         if (isCreated) keys.push(keys.shift()!);

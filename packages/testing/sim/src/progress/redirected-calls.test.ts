@@ -65,6 +65,16 @@ for (const [name, endpoints, electionTimeoutMs, call] of [
   });
 }
 
+test("a client that opts in makes few attempts while all members are cut off", async () => {
+  const s = await startImpaired();
+  const client = Object.assign(await s.connect(s.all), { metadata: OPTED_IN });
+  await s.loseQuorum();
+  const duration = s.time(client, ...READ);
+  await s.run(30_000);
+  s.heal();
+  assertAtMost(await s.finish(duration), 40_000);
+});
+
 test("a client that regains another endpoint in a long outage moves within 3 s", async () => {
   const s = await startImpaired();
   const client = await s.connect([s.victim]);

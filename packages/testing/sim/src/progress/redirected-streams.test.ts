@@ -127,6 +127,30 @@ test("kube-apiserver with two endpoints moves its many watches before they fail 
   assert.deepEqual([...errors], [errorTable.Redirected.text]);
 });
 
+test("kube-apiserver's new watches never fail with NoLeader before the leader is lost", async () => {
+  const s = await startImpaired();
+  const client = await s.connect(s.all.slice(0, 3));
+  Object.assign(client.metadata, REQUIRE_LEADER);
+  const watches = [client.watch(KEY)];
+  await s.run(500);
+  await s.stallRaft();
+  for (let index = 0; index < 135; index++) {
+    watches.push(client.watch(Uint8Array.of(2, index)));
+    await s.run(20);
+  }
+  await s.run(5000);
+  const errors = new Set(watches.flatMap((watch) => watch.errors));
+  assert.deepEqual([...errors], [errorTable.Redirected.text]);
+});
+
+test("a client that opts in and reopens its watch slowly is served by its only reachable member", async () => {
+  const s = await startImpaired();
+  const client = await s.connect([s.victim]);
+  Object.assign(client, { metadata: { "kvorum-redirect": "true" }, backoffMs: 250 });
+  await s.fallBehind();
+  assertAtMost(await eventDelay(s, client.watch(KEY)), LAG_MS + 1000);
+});
+
 test("kube-apiserver's idle watch on a compacted store moves before it fails with NoLeader", async () => {
   const s = await startImpaired();
   const client = await s.connect(s.all);
@@ -301,4 +325,16 @@ test("a client with one endpoint keeps a stream whose renewal is pending when th
   stream.renew();
   await s.fallBehind(2500);
   assert.ok(!stream.isClosed);
+});
+
+test("a client with a password keeps the rest of its renewal's wait when the member is cut off", async () => {
+  const s = await startImpaired("password");
+  await s.grant(1n, 60);
+  const stream = openKeepAlive(s, (await s.connect(s.others)).metadata);
+  stream.renew();
+  await s.run(500);
+  for (const other of s.others) s.cut(s.victim, other);
+  await s.run(1500);
+  stream.renew();
+  assertAtMost(1950, await s.until(() => stream.isClosed));
 });
