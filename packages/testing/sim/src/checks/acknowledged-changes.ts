@@ -23,6 +23,9 @@ export class AcknowledgedChanges {
   }
 
   acknowledged(by: SimulatedMember, change: MembershipChange): void {
+    // The guarantee covers only a member that stays in the cluster.
+    if (change.kind === "removed" && change.id === by.id) return;
+    if (by.member?.store.members.isRemoved(by.id)) return;
     this.#acknowledged.push({ by, text: textOf(change) });
   }
 
