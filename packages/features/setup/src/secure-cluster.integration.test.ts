@@ -62,9 +62,9 @@ test("a cluster from kvorum init", { skip }, async (t) => {
     await until(() => defragmentations() === 1);
     assert.match(
       await call("admin/root", "status"),
-      RegExp(`"member_id":"${BigInt(`0x${id}`)}".* 200$`),
+      RegExp(`"member_id":"${BigInt(`0x${id}`)}".*\\s+200$`),
     );
-    assert.match(await call("admin/root", "hash"), /certificate cannot be forwarded.* 502$/);
+    assert.match(await call("admin/root", "hash"), /certificate cannot be forwarded.* 502$/s);
   });
 
   await t.test("has no wrong setting, according to doctor", async () => {

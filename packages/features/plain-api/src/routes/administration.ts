@@ -16,8 +16,7 @@ import {
 } from "@kvorum/feature-kit";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { gatewayMethods, jsonToProto, protoToJson } from "@kvorum/server-core/extension";
-import { callAsPeer } from "../data/peer-maintenance.ts";
-import { callMember } from "../data/remote-member.ts";
+import { forwardCall } from "../data/peer-maintenance.ts";
 
 /** The paths of the JSON gateway, below /v3/, that this API offers. */
 const OFFERED = /^(cluster\/|auth\/|maintenance\/(?!snapshot$)|kv\/compaction$)/;
@@ -74,8 +73,7 @@ export const rpc = route({
       await requireRoot(calls);
       const member = calls.host.replica.members().find(({ ID }) => ID === query.member);
       if (member === undefined) throw new Problem("MemberNotFound");
-      const forward = async () =>
-        (await callAsPeer(calls, member, call)) ?? (await callMember(calls, member, call));
+      const forward = () => forwardCall(calls, member, call);
       return jsonReply(200, await output.budget.forwardedCalls.run(forward));
     }
     const isStale = WITHOUT_LEADER.test(name);

@@ -58,7 +58,7 @@ export function memberConfig(plan: MemberPlan): string {
     ...(listeners[0].host === member.host && isIP(member.host) !== 0 && !isLoopback(member.host)
       ? [
           section(
-            "Connects to peers from the address in the certificate, if the host has several.",
+            "Connects to peers from the advertised address. Remove it if the host lacks that address.",
             {
               "feature-gates": "SetMemberLocalAddr=true",
             },
