@@ -17,8 +17,8 @@ export const WAL_SEGMENT_BYTES = 64_000_000;
 export const WAL_INITIAL_SPACE_BYTES = 4_000_000;
 
 /**
- * The size in bytes of each asynchronous write that zero-fills the next segment. One such write
- * takes less than a millisecond of disk time.
+ * The next segment is zero-filled in slices of this size, at most one in each event-loop iteration. A
+ * slice takes about a millisecond.
  */
 export const WAL_FILL_SLICE_BYTES = 1 << 20;
 

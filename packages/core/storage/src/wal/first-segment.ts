@@ -13,10 +13,11 @@ import { dirname, join } from "node:path";
 import { isOutOfSpace } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { reservableBytes } from "../free-space.ts";
-import { WAL_FILL_SLICE_BYTES, WAL_INITIAL_SPACE_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
+import { WAL_INITIAL_SPACE_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import type { LogContents } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
 import { lockOrThrow } from "./segment-lock.ts";
+import { writeZeros } from "./zero-fill.ts";
 
 const TAIL_FILE = "tail.tmp";
 
@@ -52,10 +53,7 @@ export function addInitialSpace(
   const { offset, segmentBytes, maxFilledBytes = Number.POSITIVE_INFINITY } = options;
   const roomBytes = initialSpaceBytes(offset, segmentBytes);
   const filledEnd = Math.min(roomBytes, offset + maxFilledBytes);
-  const zeros = new Uint8Array(Math.min(WAL_FILL_SLICE_BYTES, Math.max(0, filledEnd - offset)));
-  for (let at = offset; at < filledEnd; at += zeros.length) {
-    file.write(at, zeros, Math.min(zeros.length, filledEnd - at));
-  }
+  writeZeros(file, offset, filledEnd);
   return roomBytes;
 }
 

@@ -18,6 +18,7 @@ import { join } from "node:path";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { reservableBytes } from "../free-space.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
+import { writeZeros, ZEROS } from "./zero-fill.ts";
 
 /** Sync after this many slices, to spread out the I/O. */
 const SLICES_PER_SYNC = 8;
@@ -29,8 +30,6 @@ const AVERAGED_BATCHES = 16;
 const OVERDUE_STEP_BYTES = 64 << 10;
 /** After this many ticks without a batch, the replacement is filled without pacing. */
 const IDLE_TICKS = 3;
-
-const zeros = new Uint8Array(WAL_FILL_SLICE_BYTES);
 
 export class SegmentPreparer {
   readonly #fileSystem: FileSystem;
@@ -135,7 +134,7 @@ export class SegmentPreparer {
       return;
     }
     if (this.#filledBytes >= this.#allowedBytes && this.#filledBytes < this.#roomBytes) return;
-    const slice = Math.min(zeros.length, this.#roomBytes - this.#filledBytes);
+    const slice = Math.min(WAL_FILL_SLICE_BYTES, this.#roomBytes - this.#filledBytes);
     if (slice > reservableBytes(this.#fileSystem, this.#directory)) return;
     try {
       this.#file ??= this.#create();
@@ -156,7 +155,16 @@ export class SegmentPreparer {
       });
       return;
     }
-    file.writeAsync(this.#filledBytes, zeros.subarray(0, slice), (error) => {
+    // Only the last write of a slice is asynchronous. A thread-pool call costs more than such a write.
+    const last = ZEROS.subarray(0, slice);
+    const lastOffset = this.#filledBytes + slice - last.length;
+    try {
+      writeZeros(file, this.#filledBytes, lastOffset);
+    } catch (error) {
+      this.#settled(file, error as Error);
+      return;
+    }
+    file.writeAsync(lastOffset, last, (error) => {
       if (!this.#settled(file, error)) return;
       this.#filledBytes += slice;
       this.#unsyncedSlices++;
