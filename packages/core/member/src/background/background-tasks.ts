@@ -15,6 +15,7 @@ import type { Disk } from "../disk/disk.ts";
 import type { AppliedLog } from "../log/applied-log.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { Proposer } from "../log/proposer.ts";
+import type { ConfStateAt, RecentLog } from "../snapshots/recent-log.ts";
 import { PURGE_INTERVAL_BYTES, PURGE_INTERVAL_MS, Snapshots } from "../snapshots/snapshots.ts";
 import type { WalCatchUp } from "../snapshots/wal-catch-up.ts";
 import { AutoCompaction } from "./auto-compaction.ts";
@@ -40,6 +41,7 @@ export interface BackgroundTasksOptions extends PacedTaskOptions {
    */
   readonly proposer: Pick<Proposer, "proposeQuietly">;
   readonly walCatchUp: Pick<WalCatchUp, "retentions">;
+  readonly recentLog: RecentLog;
   readonly loop: Pick<EffectLoop, "schedule">;
   readonly appliedLog: Pick<AppliedLog, "retentions">;
   readonly failed: (error: unknown) => void;
@@ -62,6 +64,8 @@ export class BackgroundTasks {
   #observedCommits = 0;
   /** Index of the last change to raft's configuration. */
   #confIndex: number;
+  readonly #confStateAt: ConfStateAt = (index) =>
+    index < this.#confIndex ? null : this.#confState();
 
   constructor(options: BackgroundTasksOptions) {
     this.#options = options;
@@ -72,8 +76,7 @@ export class BackgroundTasks {
     this.snapshots = stops.tasks.use(
       new Snapshots({
         ...shared,
-        isAlone: () => store.members.list.length <= 1,
-        confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
+        confStateAt: this.#confStateAt,
         // Schedule the effect loop, because the WAL has a new record to sync.
         recorded: () => loop.schedule(),
       }),
@@ -131,7 +134,9 @@ export class BackgroundTasks {
   }
 
   tick(): void {
-    this.#options.disk.wal.tick();
+    const { clock, disk, recentLog } = this.#options;
+    disk.wal.tick();
+    recentLog.tick(clock.monotonicMs(), this.#confStateAt);
     this.#observeCommits();
   }
 
@@ -143,7 +148,7 @@ export class BackgroundTasks {
    * Call after an apply batch. Entries up to `settledIndex` have been reported to raft as applied.
    */
   batchApplied(settledIndex: number): void {
-    this.snapshots.trimMemory(settledIndex);
+    this.#options.recentLog.applied(settledIndex, this.#confStateAt);
     this.commits.touch();
     this.#keyspaceCleaning.wake();
     if (this.#options.disk.store.watchHub.slowWatchersCount > 0) this.catchUp.wake();
@@ -153,6 +158,7 @@ export class BackgroundTasks {
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
     this.#confIndex = snapshot.index;
     this.snapshots.installed(snapshot);
+    this.#options.recentLog.restart(snapshot);
     this.#scrub.restart();
     this.compactions.wake();
     this.catchUp.wake();

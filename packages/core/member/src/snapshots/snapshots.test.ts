@@ -34,7 +34,7 @@ function bench(durableAppliedIndex: number): Bench {
   const snapshots = new Snapshots({
     disk: disk as unknown as Disk,
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
-    settings: { snapshotCount: 10, snapshotCatchUpEntries: 0, maxWalFiles: 0, maxSnapshotFiles: 0 },
+    settings: { snapshotCount: 10, maxWalFiles: 0, maxSnapshotFiles: 0 },
     logger: { info: () => {} } as never,
     confStateAt: () => raftpb.createConfState(),
     metrics: {
@@ -42,7 +42,6 @@ function bench(durableAppliedIndex: number): Bench {
       snapFsyncDuration: new Histogram([]),
       snapSaveDuration: new Histogram([]),
     },
-    isAlone: () => false,
     recorded: () => {},
     guarded: (action) => action(),
     failed: (error) => {

@@ -7,10 +7,6 @@
  *
  * The record uses the backend's durable index, not the in-memory applied index, so it never refers
  * to state that the backend could lose.
- *
- * Applied entries are kept in memory so that slightly lagging followers can catch up. A
- * single-member cluster keeps no applied entries. A larger cluster keeps the last
- * `snapshotCatchUpEntries` entries. Older entries are read from the WAL (wal-catch-up.ts).
  */
 
 import { assert, type Clock } from "@kvorum/base";
@@ -25,10 +21,6 @@ import type { Disk } from "../disk/disk.ts";
 export const PURGE_INTERVAL_MS = 30_000;
 /** Files are also purged after this many bytes of WAL, because a startup verifies every segment. */
 export const PURGE_INTERVAL_BYTES = 128 << 20;
-/**
- * The in-memory log is trimmed once it exceeds the number of entries to retain by this fraction.
- */
-const TRIM_SHARE = 0.25;
 /** Minimum interval between snapshots in milliseconds, because each costs several syncs. */
 const MIN_INTERVAL_MS = 1000;
 /** A snapshot is also due after this many bytes of WAL, which limits what a startup has to read. */
@@ -39,7 +31,6 @@ export interface SnapshotsOptions {
   readonly clock: Clock;
   readonly settings: {
     readonly snapshotCount: number;
-    readonly snapshotCatchUpEntries: number;
     readonly maxWalFiles: number;
     readonly maxSnapshotFiles: number;
   };
@@ -53,8 +44,6 @@ export interface SnapshotsOptions {
    * that index.
    */
   readonly confStateAt: (index: number) => raftpb.ConfState | null;
-  /** Whether this is the cluster's only member. */
-  readonly isAlone: () => boolean;
   /** Called when the log has a snapshot record to sync. */
   readonly recorded: () => void;
   readonly guarded: (action: () => void) => void;
@@ -89,19 +78,6 @@ export class Snapshots {
   /** Records that entries up to `index` of `term` were applied. */
   applied(index: number, term: number): void {
     if (this.#terms[this.#terms.length - 1]!.term !== term) this.#terms.push({ index, term });
-  }
-
-  /** Drops in-memory entries that are no longer needed. Called after each applied batch. */
-  trimMemory(appliedIndex: number): void {
-    const { disk, settings, isAlone, confStateAt } = this.#options;
-    const keep = isAlone() ? 0 : settings.snapshotCatchUpEntries;
-    const isDue = appliedIndex - keep * (1 + TRIM_SHARE) >= disk.log.firstIndex();
-    if (!isDue) return;
-    const confState = confStateAt(appliedIndex);
-    if (confState === null) return;
-    // Raft needs a snapshot that covers at least the compacted entries.
-    disk.log.createSnapshot(appliedIndex, { confState, data: null });
-    disk.log.compact(appliedIndex - keep);
   }
 
   /**

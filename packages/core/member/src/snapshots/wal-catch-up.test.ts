@@ -56,7 +56,9 @@ function leader(catchUpLogBytes: number, sizeInUseBytes = 0) {
     backend: { sizeInUseBytes },
     directory: { walDirectory: directory },
   };
+  const recentLog = { start: { index: Number.POSITIVE_INFINITY, term: null as number | null } };
   const catchUp = new WalCatchUp({
+    recentLog,
     disk: disk as unknown as Disk,
     settings: { catchUpLogBytes },
     clock: time,
@@ -78,7 +80,7 @@ function leader(catchUpLogBytes: number, sizeInUseBytes = 0) {
   };
   const purge = () =>
     purgeSegments({ fileSystem, directory, keep: 1, retentions: catchUp.retentions() });
-  return { catchUp, fileSystem, follower, lines, log, purge, sent, state, time, write };
+  return { catchUp, fileSystem, follower, lines, log, purge, recentLog, sent, state, time, write };
 }
 
 test("a follower is served from the WAL unless it is empty or a snapshot is cheaper", () => {
@@ -93,6 +95,17 @@ test("a follower is served from the WAL unless it is empty or a snapshot is chea
   assert.equal(leader(20_000).sent(900), "900 after term 2");
   assert.equal(leader(0, 1e6).sent(900), "snapshot");
   assert.equal(leader(0, 1e8).sent(900), "900 after term 2");
+});
+
+test("recent entries are kept in the WAL and served from it, however small the store is", () => {
+  const site = leader(0, 1e6);
+  site.recentLog.start = { index: 0, term: 0 };
+  assert.equal(site.sent(1), "1 after term 0");
+  const { purge, recentLog, sent, state } = leader(0, 1e6);
+  recentLog.start = { index: 400, term: null };
+  state.progress = [];
+  assert.ok(purge().length > 0);
+  assert.deepEqual([501, 401, 400].map(sent), ["501 after term 1", "401 after term 1", "snapshot"]);
 });
 
 test("a follower that received a slow snapshot continues from the WAL, beyond the limit", () => {

@@ -1,7 +1,7 @@
 /**
  * Serves a lagging follower from the WAL once its entries have left the leader's memory. The
  * follower receives ordinary appends, so it may be any implementation. It receives a snapshot
- * instead if that is cheaper, or if the WAL cannot be read.
+ * instead if the WAL cannot be read, or if that is cheaper and it lacks more than the recent entries.
  *
  * The costs are compared only once. A follower that has started to catch up, or was sent a
  * snapshot, continues from the WAL however far it falls behind, as long as the segments exist.
@@ -15,6 +15,7 @@ import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { MemberSettings } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
+import type { LogPosition, RecentLog } from "./recent-log.ts";
 import { WalCursor } from "./wal-cursor.ts";
 
 /** Caps the default of `catchUpLogBytes`, and is retained for a follower that is catching up. */
@@ -30,6 +31,7 @@ const GRACE_MS = 120_000;
 export interface WalCatchUpOptions {
   readonly disk: Pick<Disk, "backend" | "directory" | "fileSystem" | "log" | "wal">;
   readonly settings: Pick<MemberSettings, "catchUpLogBytes">;
+  readonly recentLog: Pick<RecentLog, "start">;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Pick<Logger, "info" | "warn">;
@@ -44,7 +46,7 @@ export interface WalCatchUpOptions {
 
 interface CatchUp {
   /** The entry after which the follower is served from the WAL. Its term is known for a snapshot. */
-  readonly start: { readonly index: number; readonly term: number | null };
+  readonly start: LogPosition;
   cursor: WalCursor | null;
   /** The scheduled read, if any. */
   task: Task | null;
@@ -100,6 +102,11 @@ export class WalCatchUp implements LogArchive {
 
   /** The segments to keep for lagging members, in addition to those of `--max-wals`. */
   retentions(): LogRetention[] {
+    const { index } = this.#options.recentLog.start;
+    return [{ firstIndex: index, maxBytes: MAX_RETAINED_BYTES }, ...this.#followerRetentions()];
+  }
+
+  #followerRetentions(): LogRetention[] {
     const { arePeersActiveSince, clock, progress } = this.#options;
     const maxBytes = this.#limitBytes;
     const members = progress();
@@ -134,6 +141,11 @@ export class WalCatchUp implements LogArchive {
 
   /** Starts a catch-up at entry `next`. Returns null if the follower needs a snapshot instead. */
   #admit(id: bigint, next: number): CatchUp | null {
+    const { start } = this.#options.recentLog;
+    if (next > start.index) {
+      this.#announce(id, { "first-index": next });
+      return this.#start(id, next === start.index + 1 ? start : { index: next - 1, term: null });
+    }
     // The log of a restored cluster does not contain the restored data, so it cannot fill an empty
     // member.
     if (next === 1) return null;
@@ -193,11 +205,14 @@ export class WalCatchUp implements LogArchive {
     const bytes = catchUp.undecidedBytes - catchUp.cursor!.skippedBytes;
     catchUp.undecidedBytes = null;
     catchUp.needsSnapshot = bytes > this.#limitBytes;
-    if (catchUp.needsSnapshot) return;
+    if (!catchUp.needsSnapshot)
+      this.#announce(id, { "first-index": catchUp.start.index + 1, bytes });
+  }
+
+  #announce(id: bigint, fields: Readonly<Record<string, number>>): void {
     this.#options.logger.info("sending entries from the WAL to a lagging follower", {
       "remote-peer-id": memberIdText(id),
-      "first-index": catchUp.start.index + 1,
-      bytes,
+      ...fields,
     });
   }
 

@@ -13,12 +13,18 @@ import type { RequestParts } from "./requests.ts";
 export function createDuties(
   context: MemberContext,
   { checkpoints, jobs, loop }: LogParts,
-  { leadership, releases, walCatchUp }: PeerParts,
+  { leadership, releases, recentLog, walCatchUp }: PeerParts,
   { appliedLog, leaseCheckpoints, proposer, reads }: RequestParts,
 ) {
   const { logger, metrics, settings, stops, store } = context;
   const shared = { ...context, leadership, loop, proposer, reads, releases };
-  const background = new BackgroundTasks({ ...shared, appliedLog, checkpoints, walCatchUp });
+  const background = new BackgroundTasks({
+    ...shared,
+    appliedLog,
+    checkpoints,
+    recentLog,
+    walCatchUp,
+  });
   const written = (): void => background.commits.touch();
   const isUrgent = settings.priorityRequests ?? false;
   return {

@@ -15,6 +15,7 @@ import { PeerReleases } from "../peers/peer-releases.ts";
 import { StoreBacklog } from "../peers/store-backlog.ts";
 import { IncomingSnapshots } from "../snapshots/incoming-snapshots.ts";
 import { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
+import { RecentLog } from "../snapshots/recent-log.ts";
 import { WalCatchUp } from "../snapshots/wal-catch-up.ts";
 import type { MemberContext } from "./context.ts";
 import { ForwardReference } from "./forward-reference.ts";
@@ -77,10 +78,18 @@ export function createPeers(context: MemberContext, log: LogParts) {
     new Leadership({ ...context, node, loop, links, readIndexes, isRestoring }),
   );
   const transfer = new LeadershipTransfer({ node, loop });
+  const progress = () => node.status().progress;
+  const recentLog = new RecentLog({
+    log: disk.log,
+    retainedCount: () =>
+      store.members.list.length <= 1 ? 0 : context.settings.snapshotCatchUpEntries,
+    progress,
+  });
   const walCatchUp = stops.tasks.use(
     new WalCatchUp({
       ...context,
-      progress: () => node.status().progress,
+      recentLog,
+      progress,
       arePeersActiveSince: (sinceMs) =>
         store.members.list.every(({ id }) => links.isActiveSince(id, sinceMs)),
       resume: (to) => loop.run(() => node.resumeReplication(to)),
@@ -96,6 +105,7 @@ export function createPeers(context: MemberContext, log: LogParts) {
     failover,
     leadership,
     transfer,
+    recentLog,
     walCatchUp,
   };
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import {
   type ClusterMember,
   kvorumServer,
+  pause,
   referenceServer,
   skipWithout,
   withCluster,
@@ -42,3 +43,35 @@ for (const [name, command, skip] of [
     }),
   );
 }
+
+test(
+  "a Go follower gets recent entries from a new leader that no longer has them in memory",
+  {
+    skip: skipWithout("etcd"),
+  },
+  () =>
+    withCluster(
+      { programs: [kvorumServer()!, kvorumServer()!, referenceServer()!] },
+      async (cluster) => {
+        const [first, second, late] = cluster.members as [
+          ClusterMember,
+          ClusterMember,
+          ClusterMember,
+        ];
+        await cluster.moveLeader(first);
+        await put(first, 100, 7000);
+        await cluster.agreement();
+        await late.kill();
+        // The store has about 1 MiB, so a snapshot would be cheaper.
+        await put(first, 1000, 300);
+        // A follower drops applied entries from memory within six seconds.
+        await pause(7000);
+        await cluster.moveLeader(second);
+        late.launch();
+        await late.serving();
+        await cluster.agreement();
+        assert.match(second.output, /sending entries from the WAL/);
+        assert.doesNotMatch(first.output + second.output, /sending database snapshot/);
+      },
+    ),
+);

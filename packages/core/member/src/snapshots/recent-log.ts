@@ -1,0 +1,85 @@
+/**
+ * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries is
+ * never sent a snapshot. Those entries leave memory once they are a few seconds old and no follower is
+ * known to lack them, and are then read from the WAL (wal-catch-up.ts).
+ */
+
+import type { raftpb } from "@kvorum/proto";
+import type { MemoryStorage, Progress } from "@kvorum/raft";
+
+/** The log is trimmed once it exceeds the number of entries to retain by this fraction. */
+const TRIM_SHARE = 0.25;
+/** An applied entry stays in memory for one to two of these intervals, which outlasts an election. */
+export const AGE_INTERVAL_MS = 3000;
+
+/** A position in the log. Its term is null if the WAL has that entry. */
+export interface LogPosition {
+  readonly index: number;
+  readonly term: number | null;
+}
+
+/** Returns the configuration at an applied index, or null if it has changed since that index. */
+export type ConfStateAt = (index: number) => raftpb.ConfState | null;
+
+export interface RecentLogOptions {
+  readonly log: MemoryStorage;
+  /** The number of applied entries to retain. It is 0 for the only member of a cluster. */
+  readonly retainedCount: () => number;
+  /** Returns raft's progress for each member. The list is empty unless this member leads. */
+  readonly progress: () => readonly Pick<Progress, "match">[];
+}
+
+export class RecentLog {
+  readonly #options: RecentLogOptions;
+  #start: LogPosition;
+  #appliedIndex: number;
+  /** The applied index at the start of the current interval. */
+  #aged = { index: 0, atMs: Number.NEGATIVE_INFINITY };
+
+  constructor(options: RecentLogOptions) {
+    this.#options = options;
+    const index = options.log.firstIndex() - 1;
+    this.#start = { index, term: options.log.term(index) as number };
+    this.#appliedIndex = index;
+  }
+
+  /** A follower that has this entry needs no snapshot. */
+  get start(): LogPosition {
+    return this.#start;
+  }
+
+  /** Call after the leader's snapshot has replaced the log. */
+  restart({ index, term }: LogPosition): void {
+    this.#start = { index, term };
+    this.#appliedIndex = index;
+  }
+
+  /** Call after each applied batch. */
+  applied(index: number, confStateAt: ConfStateAt): void {
+    this.#appliedIndex = index;
+    const count = this.#options.retainedCount();
+    const isDue = index - count * (1 + TRIM_SHARE) > this.#start.index;
+    if (isDue && this.#trim(index - count, confStateAt)) {
+      this.#start = { index: index - count, term: null };
+    }
+  }
+
+  tick(nowMs: number, confStateAt: ConfStateAt): void {
+    if (nowMs - this.#aged.atMs < AGE_INTERVAL_MS) return;
+    const matches = this.#options.progress().map(({ match }) => match);
+    this.#trim(Math.min(this.#aged.index, ...matches), confStateAt);
+    this.#aged = { index: this.#appliedIndex, atMs: nowMs };
+  }
+
+  /** Drops the entries up to `index` from memory. Returns false if that is not possible yet. */
+  #trim(index: number, confStateAt: ConfStateAt): boolean {
+    const { log } = this.#options;
+    if (index < log.firstIndex()) return true;
+    const confState = confStateAt(this.#appliedIndex);
+    if (confState === null) return false;
+    // Raft needs a snapshot that covers at least the compacted entries.
+    log.createSnapshot(this.#appliedIndex, { confState, data: null });
+    log.compact(index);
+    return true;
+  }
+}
