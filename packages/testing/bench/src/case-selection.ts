@@ -12,6 +12,7 @@ export const ALL_SCENARIOS = "scenarios";
  */
 export const DEFAULT_CASES: readonly string[] = [
   "everyday load",
+  "control plane",
   "mutual TLS put 256 B",
   "mutual TLS put 256 B, shared port",
   "mutual TLS put 8 KB",

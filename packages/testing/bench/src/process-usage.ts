@@ -35,6 +35,11 @@ export function processUsage(pid: number): ProcessUsage | null {
   };
 }
 
+/** The bytes that a process has dirtied in the page cache, which iotop shows as its disk writes. */
+export function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "latin1"))![1]);
+}
+
 export function totalCpuMs(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + (processUsage(pid)?.cpuMs ?? 0), 0);
 }

@@ -16,7 +16,8 @@ import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { idleScenario } from "./idle.ts";
 import { isolatedMemberScenario } from "./isolated-member.ts";
-import { kubeApiserverScenario } from "./kube-apiserver.ts";
+import { controlPlaneScenario } from "./kubernetes/control-plane.ts";
+import { kubeApiserverScenario } from "./kubernetes/object-creation.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
 import { largeStoreScenarios } from "./large-store.ts";
@@ -34,6 +35,7 @@ import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
   ...everydayScenarios,
+  controlPlaneScenario,
   ...mutualTlsScenarios,
   goClientRangeScenario,
   idleScenario,

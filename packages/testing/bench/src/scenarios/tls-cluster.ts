@@ -1,4 +1,4 @@
-/** Three members with mutual TLS on the client and peer ports. */
+/** Members with mutual TLS on the client and peer ports. */
 
 import { type Cluster, type KeyType, OpensslCa, TemporaryDirectory } from "@kvorum/testkit";
 import { acceptsFlag } from "../server-flags.ts";
@@ -10,11 +10,13 @@ export interface TlsClusterOptions {
   /** Serves gRPC and HTTP on one port, as kubeadm does. Go etcd then selects a slower gRPC server. */
   readonly sharesPort?: boolean;
   readonly keyType?: KeyType;
+  readonly size?: number;
+  readonly flags?: readonly string[];
 }
 
 export async function startTlsCluster(
   site: ScenarioSite,
-  { sharesPort = false, keyType }: TlsClusterOptions,
+  { sharesPort = false, keyType, size = 3, flags: extraFlags = [] }: TlsClusterOptions,
 ): Promise<{ cluster: Cluster; endpoints: string[]; clientFlags: string[] }> {
   const directory = TemporaryDirectory.create({ name: "bench-tls" });
   site.onDispose(async () => directory.remove());
@@ -31,7 +33,7 @@ export async function startTlsCluster(
   if (!sharesPort && acceptsFlag(site.options.command, HTTP_URLS_FLAG)) {
     flags.push(`${HTTP_URLS_FLAG}=https://127.0.0.1:0`);
   }
-  const cluster = await site.startCluster(flags, { hasTls: true });
+  const cluster = await site.startCluster([...flags, ...extraFlags], { size, hasTls: true });
   return {
     cluster,
     endpoints: cluster.members.map(({ tlsClientUrl }) => tlsClientUrl!),
