@@ -25,7 +25,7 @@ import { optimizeEarly } from "./process/compilation.ts";
 import { processEnvironment } from "./process/environment.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { releaseFreeMemory } from "./process/free-memory.ts";
-import { spaceOutCollections } from "./process/heap-growth.ts";
+import { fitHeapToLoad } from "./process/heap-growth.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { describeStartupFailure } from "./process/startup-failure.ts";
@@ -90,7 +90,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   });
   const v8 = new V8Flags();
   // A changed flag would slow down a short startup, but a long one may be receiving a snapshot.
-  systemTimers.after(SHORT_STARTUP_MS, () => spaceOutCollections(v8));
+  systemTimers.after(SHORT_STARTUP_MS, () => fitHeapToLoad(v8));
   const stopExtending = manager.extendStart();
   let server: RunningServer;
   try {

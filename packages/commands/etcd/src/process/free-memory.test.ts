@@ -8,9 +8,9 @@ test("free memory is released periodically, except while the member is busy", ()
   let [activeMs, count] = [0, 0];
   const ports = { timers, activeMs: () => activeMs, loadTrimmer: () => () => count++ };
   releaseFreeMemory({ debug: assert.fail }, ports);
-  const counts = [100, 9000, 9000, 100].map((busyMs) => {
+  const counts = [25, 2250, 2250, 25].map((busyMs) => {
     activeMs += busyMs;
-    timers.advance(10_000);
+    timers.advance(2500);
     return count;
   });
   assert.deepEqual(counts, [1, 1, 1, 2]);

@@ -9,7 +9,7 @@ import { systemTimers } from "@kvorum/http2";
 import { allocatorTrimmer } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
-const INTERVAL_MS = 10_000;
+const INTERVAL_MS = 2500;
 /** A busier member would reuse the pages immediately, and pay a page fault for each. */
 const MAX_UTILIZATION = 0.5;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { AUTOMATIC, growthPercent } from "./heap-growth.ts";
+import { AUTOMATIC, growthPercent, heapFlags } from "./heap-growth.ts";
 
 const MIB = 2 ** 20;
 
@@ -16,15 +16,32 @@ test("the growth is at most an eighth of the heap limit", () => {
   assert.equal(growthPercent(16 * MIB, 48 * MIB), AUTOMATIC);
 });
 
-/** Runs `body` after `spaceOutCollections`, and returns the percentages that were set. */
+test("only a small heap under a light load is collected early or shrunk", () => {
+  const light = { isHeavy: false, limitBytes: 4096 * MIB, liveBytes: 20 * MIB, grownBytes: 0 };
+  const changed = (state: object) =>
+    heapFlags({ ...light, youngBytes: 4 * MIB, ...state })
+      .slice(1)
+      .filter(({ value, defaultValue }) => value !== defaultValue)
+      .map(({ name }) => name.split("-")[0]);
+  assert.deepEqual(changed({ youngBytes: 2 * MIB }), []);
+  assert.deepEqual(changed({}), ["semi"]);
+  assert.deepEqual(changed({ grownBytes: 10 * MIB }), ["semi", "incremental"]);
+  const afterBurst = { youngBytes: 32 * MIB, grownBytes: 50 * MIB };
+  assert.deepEqual(changed(afterBurst), ["semi", "incremental", "optimize"]);
+  assert.deepEqual(changed({ ...afterBurst, isHeavy: true }), []);
+  assert.deepEqual(changed({ ...afterBurst, liveBytes: 500 * MIB }), []);
+});
+
+/** Runs `body` after `fitHeapToLoad`, and returns the percentages that were set. */
 function percentages(body: string, ...nodeFlags: string[]): number[] {
   const program = `
+    import { getHeapSpaceStatistics } from "node:v8";
     import { setTimeout as sleep } from "node:timers/promises";
-    import { spaceOutCollections } from ${JSON.stringify(new URL("./heap-growth.js", import.meta.url))};
+    import { fitHeapToLoad } from ${JSON.stringify(new URL("./heap-growth.js", import.meta.url))};
     import { V8Flags } from ${JSON.stringify(new URL("./v8-flags.js", import.meta.url))};
     const values = [];
     const v8 = new V8Flags();
-    spaceOutCollections({ set: (flag) => (values.push(flag.value), v8.set(flag)) });
+    fitHeapToLoad({ set: (flag) => (flag.name === "heap-growing-percent" && values.push(flag.value), v8.set(flag)) });
     ${body}
     console.log(JSON.stringify(values));`;
   const flags = ["--expose-gc", "--max-old-space-size=1024", ...nodeFlags, "--input-type=module"];
@@ -49,4 +66,18 @@ test("the percentage returns to V8's choice once a full collection finds a large
 
 test("a percentage that the operator has set is kept", () => {
   assert.deepEqual(percentages("gc(); await sleep(10);", "--heap-growing-percent=20"), []);
+});
+
+test("V8 enlarges the young generation under a heavy load, and shrinks it under a light one", () => {
+  const body = `
+    const youngMib = () =>
+      getHeapSpaceStatistics().find((one) => one.space_name === "new_space").space_size / ${MIB};
+    const kept = [];
+    const allocate = (count) => {
+      for (let i = 0; i < count; i++) kept[i % 20_000] = new Array(20).fill(i);
+    };
+    while (youngMib() < 16) await sleep(0, allocate(40_000));
+    // V8 would shrink it by itself only below 1 MB/s.
+    while (youngMib() > 4) await sleep(20, allocate(500));`;
+  assert.ok(percentages(body, "--max-semi-space-size=16").length > 0);
 });

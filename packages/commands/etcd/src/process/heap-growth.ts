@@ -1,26 +1,44 @@
 /**
- * Spaces out V8's full garbage collections while the heap is small. See
- * docs/decisions/0014-heap-growth.md.
+ * Gives V8 as much space for garbage as the load needs. See docs/decisions/0014-heap-growth.md.
  *
- * V8 starts a full collection when the old generation has grown by a percentage of its live size,
- * and it counts new ArrayBuffers toward that growth. A member's heap is small and its data passes
- * through ArrayBuffers, so under write load V8 would mark the whole heap twice a second.
+ * Under a heavy load, the young generation grows to the launcher's limit, and full collections are
+ * spaced out. Under a light load, the young generation is small, and a few megabytes of growth start
+ * an incremental collection.
  */
 
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { nodeOptions, processHeap, v8FlagValue } from "@kvorum/server-core";
-import type { V8Flags } from "./v8-flags.ts";
+import { HeapLoad } from "./heap-load.ts";
+import type { V8Flag, V8Flags } from "./v8-flags.ts";
 
-const FLAG = "heap-growing-percent";
-/** The value of the flag with which V8 chooses the percentage itself. */
+const MIB = 2 ** 20;
+const GROWTH_FLAG = "heap-growing-percent";
+/** The value of that flag with which V8 chooses the percentage itself. */
 export const AUTOMATIC = 0;
 /** The growth to allow between full collections. More has no measurable benefit. */
-const GROWTH_BYTES = 64 * 2 ** 20;
+const GROWTH_BYTES = 64 * MIB;
 /** Upper bound on the growth as a fraction of the heap limit, for small containers. */
 const MAX_GROWTH_SHARE = 1 / 8;
 /** A lower percentage could be less than V8 would choose. */
 const MIN_PERCENT = 50;
+
+/** Under a light load, a collection starts after growth by this share of the live heap. */
+const LIGHT_GROWTH_SHARE = 0.4;
+/** The size of the young generation under a light load. V8 counts both of its halves. */
+const LIGHT_YOUNG_BYTES = 4 * MIB;
+/** An idle process has too few collections to notice from them that its load has passed. */
+const CHECK_INTERVAL_MS = 5000;
+
+export interface HeapState {
+  readonly isHeavy: boolean;
+  readonly limitBytes: number;
+  /** The old generation after the last full collection. */
+  readonly liveBytes: number;
+  /** The growth of the old generation and of buffers since then. */
+  readonly grownBytes: number;
+  readonly youngBytes: number;
+}
 
 /** Returns the value of `--heap-growing-percent` for an old generation of `liveBytes`. */
 export function growthPercent(liveBytes: number, limitBytes: number): number {
@@ -29,23 +47,67 @@ export function growthPercent(liveBytes: number, limitBytes: number): number {
   return percent < MIN_PERCENT ? AUTOMATIC : percent;
 }
 
-/** Sets the percentage after each full collection, unless the operator has set it. */
-export function spaceOutCollections(v8: V8Flags): void {
-  if (v8FlagValue(nodeOptions(), FLAG) !== null) return;
+export function heapFlags(state: HeapState): V8Flag[] {
+  const { isHeavy, limitBytes, liveBytes, grownBytes, youngBytes } = state;
+  const percent = growthPercent(liveBytes, limitBytes);
+  // A large heap is left to V8: its collections are expensive, and these savings are small next to it.
+  const isLight = !isHeavy && percent !== AUTOMATIC;
+  const mustShrink = isLight && youngBytes > 1.5 * LIGHT_YOUNG_BYTES;
+  const mustCollect = mustShrink || (isLight && grownBytes > LIGHT_GROWTH_SHARE * liveBytes);
+  const mayGrow = !isLight || youngBytes < 0.75 * LIGHT_YOUNG_BYTES;
+  return [
+    { name: GROWTH_FLAG, value: percent, defaultValue: AUTOMATIC },
+    { name: "semi-space-growth-factor", value: mayGrow ? 2 : 1, defaultValue: 2 },
+    // Incremental marking starts once 1 % of the allowed growth has been used.
+    { name: "incremental-marking-soft-trigger", value: mustCollect ? 1 : 0, defaultValue: 0 },
+    // Only a collection that starts with this flag shrinks the young generation.
+    { name: "optimize-for-size", value: mustShrink, defaultValue: false },
+  ];
+}
+
+/** Adjusts V8's flags after each collection, unless the operator has set the heap's growth. */
+export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
+  if (v8FlagValue(nodeOptions(), GROWTH_FLAG) !== null) return;
   const { limitBytes } = processHeap();
-  new PerformanceObserver((list) => {
-    if (!list.getEntries().some(isFullCollection)) return;
-    v8.set({ name: FLAG, value: growthPercent(oldBytes(), limitBytes), defaultValue: AUTOMATIC });
-  }).observe({ entryTypes: ["gc"] });
+  const load = new HeapLoad(performance.now());
+  let previous = heapSizes();
+  let collected = previous;
+  const adjust = (kinds: readonly number[]): void => {
+    const [nowMs, sizes] = [performance.now(), heapSizes()];
+    const minorCount = kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MINOR).length;
+    load.collected((minorCount * sizes.youngBytes) / 2, nowMs);
+    if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) {
+      load.collected(Math.max(0, previous.retainedBytes - sizes.retainedBytes), nowMs);
+      collected = sizes;
+    }
+    // Buffers are freed in the background, so a collection's result may show only later.
+    if (sizes.retainedBytes < collected.retainedBytes) collected = sizes;
+    previous = sizes;
+    const flags = heapFlags({
+      isHeavy: load.isHeavy(nowMs),
+      limitBytes,
+      liveBytes: collected.oldBytes,
+      grownBytes: sizes.retainedBytes - collected.retainedBytes,
+      youngBytes: sizes.youngBytes,
+    });
+    for (const flag of flags) v8.set(flag);
+  };
+  new PerformanceObserver((list) => adjust(list.getEntries().map(kindOf))).observe({
+    entryTypes: ["gc"],
+  });
+  setInterval(() => adjust([]), CHECK_INTERVAL_MS).unref();
 }
 
-function isFullCollection(entry: object): boolean {
-  const { detail } = entry as { detail: NodeGCPerformanceDetail };
-  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+function kindOf(entry: object): number {
+  return (entry as { detail: NodeGCPerformanceDetail }).detail.kind;
 }
 
-function oldBytes(): number {
-  return getHeapSpaceStatistics()
-    .filter((space) => !space.space_name.startsWith("new_"))
-    .reduce((sum, space) => sum + space.space_used_size, 0);
+/** `retainedBytes` is the memory that only a full collection frees: the old generation and buffers. */
+function heapSizes(): { youngBytes: number; oldBytes: number; retainedBytes: number } {
+  let [youngBytes, oldBytes] = [0, 0];
+  for (const { space_name, space_size, space_used_size } of getHeapSpaceStatistics()) {
+    if (space_name === "new_space") youngBytes = space_size;
+    else if (!space_name.startsWith("new_")) oldBytes += space_used_size;
+  }
+  return { youngBytes, oldBytes, retainedBytes: oldBytes + getHeapStatistics().external_memory };
 }

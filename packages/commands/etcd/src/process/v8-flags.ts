@@ -5,8 +5,8 @@ import type { Worker } from "node:worker_threads";
 
 export interface V8Flag {
   readonly name: string;
-  readonly value: number;
-  readonly defaultValue: number;
+  readonly value: number | boolean;
+  readonly defaultValue: number | boolean;
 }
 
 /**
@@ -30,13 +30,17 @@ export class V8Flags {
   }
 
   set(flag: V8Flag): void {
+    const previous = this.#flags.get(flag.name)?.value ?? flag.defaultValue;
+    if (flag.value === previous) return;
     this.#flags.set(flag.name, flag);
     this.#apply();
   }
 
   #apply(): void {
     for (const { name, value, defaultValue } of this.#flags.values()) {
-      setFlagsFromString(`--${name}=${this.#starting.size === 0 ? value : defaultValue}`);
+      const current = this.#starting.size === 0 ? value : defaultValue;
+      if (typeof current === "number") setFlagsFromString(`--${name}=${current}`);
+      else setFlagsFromString(current ? `--${name}` : `--no-${name}`);
     }
   }
 }

@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CALM_MS, HEAVY_BYTES_PER_SECOND, HeapLoad } from "./heap-load.ts";
+
+/** Returns a function that runs a load, given as a multiple of the threshold, and reports the result. */
+function setUp() {
+  const load = new HeapLoad(0);
+  let nowMs = 0;
+  return (share: number, durationMs: number): boolean => {
+    for (const endMs = nowMs + durationMs; nowMs < endMs; ) {
+      nowMs += 100;
+      load.collected((share * HEAVY_BYTES_PER_SECOND) / 10, nowMs);
+    }
+    return load.isHeavy(nowMs);
+  };
+}
+
+test("a heavy load is noticed within its first second, and a lighter one never counts", () => {
+  const run = setUp();
+  assert.equal(run(0.8, 60_000), false);
+  assert.equal(run(10, 200), true);
+});
+
+test("a load stays heavy until it has fallen well below the threshold for a while", () => {
+  const run = setUp();
+  run(10, 1000);
+  assert.equal(run(0.8, 60_000), true);
+  assert.equal(run(0.3, CALM_MS / 2), true);
+  assert.equal(run(0.3, CALM_MS), false);
+});
