@@ -40,9 +40,9 @@ export class SimulatedNodes {
         metadata: { name, labels: { "kubernetes.io/hostname": name } },
         status: { capacity: size, allocatable: size, conditions },
       });
-      this.#start(this.#renewLease(name, (index / count) * RENEWAL_INTERVAL_MS));
+      void this.#start(this.#renewLease(name, (index / count) * RENEWAL_INTERVAL_MS));
     }
-    this.#start(this.#runPods());
+    void this.#start(this.#runPods());
   }
 
   async stop(): Promise<void> {
@@ -109,20 +109,32 @@ export class SimulatedNodes {
     const podIP = `10.244.${Math.floor(number / 250) % 250}.${(number % 250) + 1}`;
     const digest = createHash("sha256").update(uid).digest("hex");
     const status = {
-      ...{ phase: "Running", podIP, podIPs: [{ ip: podIP }], startTime: now() },
+      phase: "Running",
+      podIP,
+      podIPs: [{ ip: podIP }],
+      startTime: now(),
       conditions: ["Initialized", "ContainersReady", "Ready"].map((type) => ({
-        ...{ type, status: "True", lastTransitionTime: now() },
+        type,
+        status: "True",
+        lastTransitionTime: now(),
       })),
       containerStatuses: spec.containers.map((container) => ({
-        ...{ name: container.name, image: container.image, imageID: `sha256:${digest}` },
-        ...{ containerID: `containerd://${digest}`, ready: true, started: true, restartCount: 0 },
+        name: container.name,
+        image: container.image,
+        imageID: `sha256:${digest}`,
+        containerID: `containerd://${digest}`,
+        ready: true,
+        started: true,
+        restartCount: 0,
         state: { running: { startedAt: now() } },
       })),
     };
     await this.#send("PATCH", `${base}/pods/${name}/status`, { status });
     await this.#send("POST", `${base}/events`, {
       metadata: { generateName: `${name}.` },
-      ...{ reason: "Started", type: "Normal", message: "Started the container" },
+      reason: "Started",
+      type: "Normal",
+      message: "Started the container",
       involvedObject: { kind: "Pod", namespace, name, uid },
     });
   }
