@@ -8,6 +8,7 @@ import { alternativeNames, Pki } from "@kvorum/net/testing";
 import { withProxyFallback } from "./proxy-fallback.ts";
 
 const HOST = "etcd.test";
+const NO_RESPONSE = 0;
 const pki = new Pki("of the proxy test");
 const ca = pki.root();
 
@@ -38,6 +39,7 @@ async function setUp(
   const requests: string[] = [];
   const proxy = createHttpServer().on("connect", ({ url, headers }, client) => {
     requests.push(`${url!.replace(`${port}`, "PORT")} ${headers["proxy-authorization"]}`);
+    if (status === NO_RESPONSE) return;
     const response = Buffer.from(`HTTP/1.1 ${status} Status\r\n\r\n`);
     if (status !== 200) return void client.end(response);
     const member = connect(port, "127.0.0.1").on("error", () => {});
@@ -70,6 +72,13 @@ test("the proxy is used only if the direct connection fails or is slow", async (
   // Without a timeout, the proxy is tried after half of the default one.
   await dial(LOOKUPS.hangs, { connectTimeoutMs: 0 });
   assert.deepEqual(requests, Array(2).fill(`${HOST}:PORT Basic ${btoa("u:p")}`));
+});
+
+test("an unresponsive proxy does not prevent further direct attempts", async (t) => {
+  const { dial } = await setUp(t, { status: NO_RESPONSE });
+  const lookups: LookupFunction[] = [LOOKUPS.fails, LOOKUPS.fails, LOOKUPS.works];
+  await dial((...args) => lookups.shift()!(...args));
+  assert.deepEqual(lookups, []);
 });
 
 test("a server behind the proxy must have a certificate for the endpoint's name", async (t) => {

@@ -15,6 +15,8 @@ import { type HttpProxy, openTunnel, ProxySettingError, proxyFor } from "@kvorum
 import type { OpenChannel } from "./grpc-connector.ts";
 import { DEFAULT_DIAL_TIMEOUT_MS } from "./limits.ts";
 
+const REDIAL_INTERVAL_MS = 250;
+
 /** @param warn - called once if a connection needs the proxy and HTTPS_PROXY is unusable. */
 export function withProxyFallback(
   environment: Readonly<Record<string, string | undefined>>,
@@ -43,11 +45,12 @@ export function withProxyFallback(
     const proxy = (await succeedsWithin(direct, halfMs)) ? null : proxyOf(authority);
     if (proxy === null) return await direct;
     const tunneled = connectThrough(proxy, authority, { ...options, signal });
+    const redialed = direct.catch(() => redialWhile(tunneled, direct, { ...options, signal }));
     try {
-      const channel = await Promise.any([direct, tunneled]);
+      const channel = await Promise.any([redialed, tunneled]);
       // Both attempts may have succeeded in the same event-loop iteration.
       const closeUnused = (one: GrpcChannel) => (one === channel ? undefined : one.close());
-      void Promise.allSettled([direct.then(closeUnused), tunneled.then(closeUnused)]);
+      void Promise.allSettled([redialed.then(closeUnused), tunneled.then(closeUnused)]);
       return channel;
     } catch (error) {
       const [directly, throughProxy] = (error as AggregateError).errors.map(reasonOf);
@@ -73,6 +76,23 @@ async function connectThrough(proxy: HttpProxy, authority: string, options: Chan
   const socket = await openTunnel(proxy, authority, { signal: request.signal, headersTimeoutMs });
   signal?.removeEventListener("abort", abort);
   return await GrpcChannel.connect({ ...options, socket });
+}
+
+/**
+ * Repeats a failed direct attempt while the tunnel is pending. Otherwise an unresponsive proxy would
+ * keep the client from connecting to a member that is starting.
+ */
+async function redialWhile(
+  tunneled: Promise<unknown>,
+  failed: Promise<GrpcChannel>,
+  options: ChannelOptions,
+): Promise<GrpcChannel> {
+  const settled = Promise.allSettled([tunneled]);
+  while (!(await succeedsWithin(settled, REDIAL_INTERVAL_MS))) {
+    const channel = await GrpcChannel.connect(options).catch(() => null);
+    if (channel !== null) return channel;
+  }
+  return await failed;
 }
 
 function succeedsWithin(attempt: Promise<unknown>, limitMs: number): Promise<boolean> {
