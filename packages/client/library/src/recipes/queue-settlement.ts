@@ -5,6 +5,7 @@
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
+import { allowManyListeners } from "@kvorum/client";
 import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
@@ -22,6 +23,7 @@ export class Settlement {
   #wasDropped = false;
   /** A call has succeeded or is being retried, or the claim was lost. */
   #isSettled = false;
+  #isFinished = false;
 
   /** @param release - deletes the claim if it is still held. */
   constructor(lease: Lease, timers: Timers, release: (call: CallOptions) => Promise<unknown>) {
@@ -29,13 +31,15 @@ export class Settlement {
     this.#timers = timers;
     this.#release = release;
     this.#cleanup = new CleanupRunner(lease.signal, timers, { isCancelable: true });
+    allowManyListeners(this.#lost.signal);
     lease.signal.addEventListener("abort", this.#checkLease);
     this.#checkLease();
   }
 
   /** Aborted when the lease is lost or released, or when the claim is released after a dropped call. */
   get signal(): AbortSignal {
-    return this.#lost.signal;
+    // Once the claim is finished, nothing notifies the listeners of its signal.
+    return this.#isFinished && !this.#lost.signal.aborted ? this.#lease.signal : this.#lost.signal;
   }
 
   async run<Result>(
@@ -79,6 +83,7 @@ export class Settlement {
   /** The lease outlives many claims, so it must not keep a listener for each of them. */
   #finish(): void {
     this.#isSettled = true;
+    this.#isFinished = true;
     this.#expiry?.cancel();
     this.#lease.signal.removeEventListener("abort", this.#checkLease);
   }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { getMaxListeners } from "node:events";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
@@ -187,4 +188,19 @@ test("Queue: the listeners of an item's signal are notified when the worker's le
   a.signal.addEventListener("abort", () => (isNotified = true));
   await items.return();
   assert.ok(isNotified);
+});
+
+test("Queue: work that starts after ack() is notified when the worker's lease ends", async () => {
+  const { items, a } = await holdTwo();
+  await a.ack();
+  let isNotified = false;
+  a.signal.addEventListener("abort", () => (isNotified = true));
+  await items.return();
+  assert.ok(isNotified);
+});
+
+test("Queue: an item's signal accepts many listeners without a warning", async () => {
+  const { items, a } = await holdTwo();
+  assert.equal(getMaxListeners(a.signal), Number.POSITIVE_INFINITY);
+  await items.return();
 });
