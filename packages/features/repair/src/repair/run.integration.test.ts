@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -18,4 +19,12 @@ test("repair rejects a cluster version that startup rejects", async () => {
   const { exit, stderr } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
   assert.match(stderr, /cluster version is 3\.99\.0/);
   assert.equal(exit, 1);
+});
+
+test("repair warns of a database of Go etcd next to the store", async () => {
+  await using member = await MemberProcess.start({ command: kvorumServer()! });
+  await member.stop();
+  writeFileSync(join(member.dataDirectory, "member/snap/db"), "");
+  const { stdout } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
+  assert.match(stdout.replace(/\s+/g, " "), /Warning: \S+db is a database of Go etcd/);
 });

@@ -65,6 +65,14 @@ function requireKvorumData({ layout, format }: StoppedFiles): void {
   );
 }
 
+/** Startup rejects a second store unless it is empty or has been imported. */
+function describeGoDatabase({ layout: { bboltFile } }: StoppedFiles): string[] {
+  if (!existsSync(bboltFile)) return [];
+  return labeled("Warning", [
+    `${bboltFile} is a database of Go etcd, which this command does not examine and which may be newer. Start the member first; if it cannot choose a store, it prints the command that keeps the newer one.`,
+  ]);
+}
+
 function requireSupportedVersion({ membership }: StoreFacts): void {
   const objection = versionObjection(membership.clusterVersion);
   if (objection !== null) throw new CommandError(ExitCode.Error, objection);
@@ -76,7 +84,7 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
   if (found.store !== null) requireSupportedVersion(found.store);
   const { damage, harmless, suspicion, identity, members, log, committed, highest } = found;
   const json = { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
-  const blocks: Block[] = describeFindings(found);
+  const blocks: Block[] = [...describeFindings(found), ...describeGoDatabase(files)];
   const startAsItIs = (...notes: string[]): void => {
     session.print({ ...json, plan: { kind: "start" } }, [
       ...blocks,
