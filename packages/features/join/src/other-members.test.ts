@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
+import { JoinError } from "./join-error.ts";
 import { neededBytes, type Others, readOthers, requireNotBehind } from "./other-members.ts";
 
 function statusOf(memberId: bigint, raftIndex: number, leader = 2n): etcdserverpb.StatusResponse {
@@ -48,4 +49,18 @@ test("plain-text URLs of members are not called if --join uses TLS", async () =>
   const member = { ...etcdserverpb.createMember(), ID: 3n, clientURLs: ["http://c", "https://c"] };
   await readOthers(api, [member], { clusterId: 7n, memberId: 1n });
   assert.deepEqual(called, ["https://b", "https://c"]);
+});
+
+test("only a --join URL that rejects the credentials stops a replacement", async () => {
+  const member = { ...etcdserverpb.createMember(), ID: 3n, clientURLs: ["http://c"] };
+  const read = (rejectingUrl: string) => {
+    const status = async (url: string) => {
+      if (url === rejectingUrl) throw new JoinError("user name is empty");
+      return statusOf(2n, 1);
+    };
+    return readOthers({ urls: ["http://b"], status }, [member], { clusterId: 7n, memberId: 1n });
+  };
+  const { responses } = await read("http://c");
+  assert.deepEqual(responses, [{ url: "http://b", status: statusOf(2n, 1) }]);
+  await assert.rejects(read("http://b"), /user name is empty/);
 });

@@ -26,8 +26,14 @@ export async function readOthers(
     ...api.urls,
     ...others.flatMap(({ clientURLs }) => clientURLs.filter(isAllowed)),
   ]);
+  const statusAt = (url: string) =>
+    api.status(url).catch((error: unknown) => {
+      // An advertised URL, such as localhost, can lead to a server that rejects the credentials.
+      if (error instanceof JoinError && !api.urls.includes(url)) return null;
+      throw error;
+    });
   const results = await Promise.all(
-    [...urls].map(async (url) => ({ url, status: await api.status(url) })),
+    [...urls].map(async (url) => ({ url, status: await statusAt(url) })),
   );
   const responses = results.flatMap(({ url, status }) =>
     status?.header?.clusterId === clusterId ? { url, status } : [],
