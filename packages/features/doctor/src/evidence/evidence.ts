@@ -78,7 +78,7 @@ export interface WriteSample {
 export interface DataDirectoryEvidence {
   readonly path: string;
   readonly problem: {
-    kind: "empty" | "corrupt" | "outdated" | "unreadable";
+    kind: "empty" | "corrupt" | "outdated" | "two-stores" | "unreadable";
     message: string;
   } | null;
   readonly clusterId: string | null;

@@ -54,6 +54,17 @@ function checkDataDirectory(
       advice: "Delete nothing: the repair command prints the plan that loses least.",
       commands: [`kvorum repair --data-dir=${shellWord(path)}`],
     });
+  } else if (problem?.kind === "two-stores") {
+    report.find({
+      severity: "critical",
+      summary: `${path} holds both a Kvorum store and a Go etcd database`,
+      evidence: `${problem.message}.`,
+      cause:
+        "Go etcd was started on the directory, a database was copied into it, or an import was interrupted.",
+      advice:
+        "Delete nothing, and start the member. It completes an interrupted import, or exits and prints the command that keeps the newer store.",
+      commands: [],
+    });
   } else if (problem !== null) {
     const isEmpty = problem.kind === "empty";
     report.find({

@@ -2,6 +2,7 @@
 
 import { shellWord } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
+import { isEmptyGoDatabase } from "@kvorum/member/files";
 import {
   type DataLayout,
   dataLayout,
@@ -43,6 +44,13 @@ export class StoppedFiles implements Disposable {
     const own = fileSystem.status(layout.lmdbFile);
     if (!own?.sizeBytes && fileSystem.status(layout.bboltFile) !== null) return "go";
     return own === null ? null : "kvorum";
+  }
+
+  /** Whether a Go database that may have records is next to Kvorum's store. Startup rejects that. */
+  get hasTwoStores(): boolean {
+    const { fileSystem, layout } = this;
+    if (this.format !== "kvorum" || fileSystem.status(layout.bboltFile) === null) return false;
+    return !isEmptyGoDatabase(fileSystem, layout.bboltFile);
   }
 
   get hasWal(): boolean {

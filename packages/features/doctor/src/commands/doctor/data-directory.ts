@@ -22,13 +22,15 @@ export async function examineDataDirectory(
     storeBytes: null,
     availableBytes: Number.isFinite(availableBytes) ? availableBytes : null,
   };
-  const failed = (kind: "empty" | "corrupt" | "unreadable", message: string) => ({
+  const failed = (kind: "empty" | "corrupt" | "two-stores" | "unreadable", message: string) => ({
     ...evidence,
     problem: { kind, message },
   });
   try {
     files.lock();
     if (!files.hasWal) return failed("empty", `There is no WAL in ${layout.walDirectory}`);
+    if (files.hasTwoStores)
+      return failed("two-stores", `Both ${layout.lmdbFile} and ${layout.bboltFile} exist`);
     const { damage, identity, suspicion } = await examine(files);
     if (damage[0] !== undefined) return failed("corrupt", damage[0]);
     const store = files.format === "go" ? layout.bboltFile : layout.lmdbFile;
