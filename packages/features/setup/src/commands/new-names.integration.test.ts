@@ -59,7 +59,7 @@ test("a host with another key installs nothing, until its certificate is adopted
   shell(`kvorum cert issue m0 --san db.example.com,10.0.1.10
     for type in crt key; do cp cluster/clients/m0/m0.$type ${HOST}/server.$type; done`);
   const before = installed();
-  const { status, stderr } = attempt(stepsOf("kvorum cert renew"));
+  const { status, stderr } = attempt(stepsOf("kvorum cert renew --san lb.example.com"));
   assert.equal(status, 1);
   assert.match(
     stderr,
@@ -69,6 +69,8 @@ test("a host with another key installs nothing, until its certificate is adopted
   shell(stepsOf(stderr.match(/^ {2}\S.*/gm)!.join("\n")));
   assert.notEqual(installed(), before);
   shell(`kvorum cert check ${HOST}; kvorum cert check cluster/m0`);
+  const adopted = leafCertificate(shell(`cat ${HOST}/server.crt`));
+  assert.ok(matchesHost(adopted, "db.example.com") && matchesHost(adopted, "lb.example.com"));
 });
 
 test("new names are saved in the cluster's directory", async () => {

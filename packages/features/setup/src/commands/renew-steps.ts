@@ -17,6 +17,8 @@ export interface CertificateFile {
   readonly certificate: Certificate;
   /** For an adopted certificate, the file that it was read from. It replaces the one in `path`. */
   readonly source?: string;
+  /** For an adopted certificate, the names of the one that it replaces. */
+  readonly keptNames?: readonly string[];
 }
 
 /** @param inCluster - the certificate files of the cluster's members and clients */

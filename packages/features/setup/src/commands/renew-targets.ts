@@ -5,6 +5,7 @@ import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { badArguments, invalidInput } from "@kvorum/command-kit";
 import { matchesHost } from "@kvorum/net";
+import { namesOf } from "../check/report.ts";
 import { ClusterDirectory, certificateFilesIn } from "../cluster/cluster-directory.ts";
 import { expecting, readCertificates, readKey } from "../files/pem-files.ts";
 import { isCa, isForServers } from "../x509/ca.ts";
@@ -66,12 +67,16 @@ export function adoptedTargets(
   const { host } = cluster.member(name, "adopt");
   if (paths.length === 0) throw badArguments("--adopt needs the certificate files from the host");
   const peerCa = cluster.ca("peer").ca;
-  return paths.map(readFirst).map(({ path, certificate }) => {
+  return paths.map((path) => {
+    const [certificate] = expecting("the host's PEM certificate", () => readCertificates(path));
     if (!matchesHost(certificate, host)) {
       throw invalidInput(`--adopt: ${path} is not valid for ${host}, the address of ${name}`);
     }
     const file = peerCa.hasIssued(certificate) ? "peer.crt" : "server.crt";
-    return { path: join(cluster.path, name, file), certificate, source: path };
+    const target = join(cluster.path, name, file);
+    // The host's certificate lacks any name that --san added since the host last installed one.
+    const keptNames = namesOf(readFirst(target).certificate);
+    return { path: target, certificate, source: path, keptNames };
   });
 }
 

@@ -126,7 +126,8 @@ class Renewal {
     checkCaValidity(this.#session, issuer, validFor(longestDays, this.#nowMs));
     for (const file of issued) {
       const validity = validFor(daysOf(file), this.#nowMs);
-      const certificate = await issuer.ca.renew(file.certificate, validity, this.#newNames);
+      const names = [...(file.keptNames ?? []), ...this.#newNames];
+      const certificate = await issuer.ca.renew(file.certificate, validity, names);
       if (isCa(certificate)) this.#writeCa(file.path, certificate);
       else this.#writeLeaf(file, certificate, issuer.ca);
     }
