@@ -17,6 +17,8 @@ test("issue stores a common name as text, or omits it", async () => {
   await space.cert("issue", "web", "--no-common-name");
   assert.equal(leafCertificate(space.read("clients/web/web.crt")).commonName, "");
   await space.rejects(["cert", "issue", "app", "--dir", space.out], /never overwritten/);
+  fs.writeFileSync(space.outside("app.csr"), "");
+  await space.rejects(["cert", "issue", space.outside("app.csr")], /does not sign a CSR/);
   const wrongKey = ["--ca-cert", space.path("ca/ca.crt"), "--ca-key", space.path("ca/peer-ca.key")];
   await space.rejects(["cert", "issue", "x", ...wrongKey], /peer-ca.key is not the key of/);
 });

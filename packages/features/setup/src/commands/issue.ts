@@ -1,5 +1,6 @@
 /** `kvorum cert issue`: writes a folder with a new key and its certificate. */
 
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { badArguments, type FlagSet, type Run } from "@kvorum/command-kit";
 import { ClusterDirectory } from "../cluster/cluster-directory.ts";
@@ -18,6 +19,11 @@ const PASSWORD_FILE = "password";
 
 export const run: Run = defineOfflineRun([1, 1], async (session) => {
   const { args, flags } = session;
+  if (args[0]!.endsWith(".csr") && existsSync(args[0]!)) {
+    throw badArguments(
+      "expected a name such as app; cert issue generates a key, and does not sign a CSR",
+    );
+  }
   const name = parseName(args[0]!, ["ca"]);
   const request = requestOf(name, flags);
   const { issuer, parent, members } = destinationOf(flags);
