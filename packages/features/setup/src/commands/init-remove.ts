@@ -34,7 +34,7 @@ export function removeMembers(session: Session, out: string): void {
     : "run systemctl disable --now etcd on its host";
   const steps: Step[] = [
     {
-      text: "Remove each member from the running cluster, unless it never joined:",
+      text: "Remove each member from the running cluster. An initial member belongs to it even if it never started:",
       commands: [
         sh`. ${join(out, ADMIN_FOLDER, "env")}`,
         ...names.map((name) => sh`kvorum member remove ${name} --apply`),

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { createSecureContext } from "node:tls";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
@@ -164,6 +164,27 @@ test("the steps name the ports, do not block, and bring the release's unit", asy
   assert.equal(space.read("no/etcd.service"), unit);
 });
 
+test("install.sh also installs the files that were added to the folder", async () => {
+  using space = new Workspace();
+  await space.init("a=db1");
+  writeFileSync(space.path("a/my list.crl"), "revoked");
+  for (const directory of ["bin", "etc/default", "etc/systemd/system"]) {
+    mkdirSync(space.outside(directory), { recursive: true });
+  }
+  for (const name of ["kvorum", "etcd", "id", "systemctl"]) {
+    writeFileSync(space.outside(`bin/${name}`), "#!/bin/sh\n", { mode: 0o755 });
+  }
+  // The script runs in the member's folder, two levels below the stand-in for the root directory.
+  const script = space
+    .read("a/install.sh")
+    .replace(/\/etc\/|\/var\//g, "../..$&")
+    .replaceAll("/usr/local/bin", "../../bin")
+    .replaceAll("-o etcd", "");
+  execFileSync("sh", ["-c", script, space.path("a/install.sh")]);
+  const expected = readdirSync(space.path("a")).filter((name) => !/\.(sh|service)$/.test(name));
+  assert.deepEqual(readdirSync(space.outside("etc/etcd")).sort(), expected.sort());
+});
+
 test("--remove undoes a second init", async () => {
   using space = new Workspace();
   await space.init("a=db1");
@@ -174,7 +195,8 @@ test("--remove undoes a second init", async () => {
   await space.rejects(remove("b,x"), /no member is named "x"/);
   await space.rejects(remove("a,b,c"), /at least one member/);
   await space.rejects(remove("b", "c"), /separated by commas/);
-  await space.steps(...remove("b,c"));
+  const [removal] = await space.steps(...remove("b,c"));
+  assert.match(removal!.text, /even if it never started/);
   assert.deepEqual(state(), before);
   await space.init("b=db2");
 });

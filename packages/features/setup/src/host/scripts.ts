@@ -37,7 +37,11 @@ $report"
 
 id etcd > /dev/null 2>&1 || useradd --system --home-dir ${STATE_DIR} --shell /usr/sbin/nologin etcd
 install -d -o etcd -m 700 ${INSTALL_DIR}
-install -o etcd -m 600 ${Object.keys(folder).join(" ")} ${INSTALL_DIR}
+# This includes any file that was added to the folder, such as a CRL.
+for file in *; do
+  case $file in ${layout.INSTALL_SCRIPT} | ${layout.RENEWAL_SCRIPT} | ${UNIT_FILE}) continue ;; esac
+  install -o etcd -m 600 "./$file" ${INSTALL_DIR}
+done
 ${backupDirectoryCommands(backupUrl)}setting=ETCD_CONFIG_FILE=${join(INSTALL_DIR, CONFIG_FILE)}
 grep -qsx $setting /etc/default/etcd || printf '\\n%s\\n' $setting >> /etc/default/etcd
 # Another unit of this name is kept as ${UNIT_FILE}~.
