@@ -29,6 +29,7 @@ export { isExportFile } from "./disk/database-export.ts";
 export type { StreamedDatabase } from "./disk/database-stream.ts";
 export { databaseSizeFields } from "./disk/defragmentation.ts";
 export { minLeaseTtlSeconds } from "./disk/disk.ts";
+export { replayMembership, UnsupportedEntry } from "./disk/membership-replay.ts";
 export { planRecovery, RECOVERY_MARGIN, recover } from "./disk/recovery.ts";
 export { type RecoveryIntent, RecoveryIntentFile } from "./disk/recovery-intent.ts";
 export { readSurvivor, type Survivor } from "./disk/survivor.ts";

@@ -61,13 +61,16 @@ export {
   differingBuckets,
   exportedBuckets,
   importBbolt,
+  isMadeFrom,
 } from "./import-export/exchange.ts";
 export { exportedView } from "./import-export/exported-view.ts";
 export { memoryEngine } from "./import-export/memory-engine.ts";
-export { finishTakeOver, takeOverDatabase } from "./import-export/take-over.ts";
+export { finishTakeOver, takeOverDatabase, twoStoresError } from "./import-export/take-over.ts";
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
 export { RollbackMark } from "./rollback-mark.ts";
+export { readBboltCommits, searchBboltRoot } from "./salvage/bbolt-commits.ts";
+export { BboltRecords } from "./salvage/bbolt-records.ts";
 export { LogSurvey } from "./salvage/log-survey.ts";
 export { type BucketLoss, isInGap, ReadableRecords } from "./salvage/readable-records.ts";
 export { findIntactCommit } from "./salvage/store-commits.ts";

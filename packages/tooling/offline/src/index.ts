@@ -28,12 +28,10 @@ export { leaveMark, restore } from "./restore/restore.ts";
 export { RestoreError } from "./restore/restore-error.ts";
 export { type RestoreTarget, readRestoreTarget } from "./restore/restore-target.ts";
 export { verifySnapshotChecksum } from "./restore/snapshot-checksum.ts";
-export {
-  type Examination,
-  type ExaminedStore,
-  examine,
-  type RunWork,
-} from "./stopped/examination.ts";
+export { type Examination, examine } from "./stopped/examination.ts";
+export type { ExaminedStore, RunWork } from "./stopped/examined-store.ts";
+export { type GoDatabase, verifyGoDatabase } from "./stopped/go-database.ts";
+export type { GoFault, GoFindings } from "./stopped/go-examination.ts";
 export type { KnownMembers } from "./stopped/known-members.ts";
 export { RunningMemberError, StoppedFiles } from "./stopped/stopped-files.ts";
 export {

@@ -52,7 +52,7 @@ const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode } = ra
 export function replayMembership(options: {
   /** The state in the snapshot that precedes `entries`. */
   readonly start: MembershipAt;
-  readonly entries: readonly raftpb.Entry[];
+  readonly entries: Iterable<raftpb.Entry>;
   readonly index: number;
   readonly maxLearners: number;
 }): MembershipAt {

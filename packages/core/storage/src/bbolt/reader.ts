@@ -52,18 +52,22 @@ export interface Bucket {
   readonly inline: Page | null;
 }
 
+type BboltFile = Pick<OpenFile, "path" | "sizeBytes" | "read">;
 type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export class BboltReader {
   readonly meta: Meta;
   readonly path: string;
-  readonly #file: OpenFile;
+  readonly #file: BboltFile;
 
-  /** @throws CorruptionError when neither meta page is valid or the file is too short. */
-  constructor(file: OpenFile) {
+  /**
+   * @param meta - the commit to read; by default the newest one.
+   * @throws CorruptionError when neither meta page is valid or the file is too short.
+   */
+  constructor(file: BboltFile, meta: Meta = readMeta(file)) {
     this.#file = file;
     this.path = file.path;
-    this.meta = readMeta(file);
+    this.meta = meta;
     const { pageBytes, highWaterMark, rootId } = this.meta;
     if (highWaterMark * pageBytes > file.sizeBytes()) {
       throw this.damage(
@@ -80,7 +84,7 @@ export class BboltReader {
     this.#walk(this.meta.rootId, null, new Uint8Array(0), (key, value, page, flags) => {
       if (flags !== BUCKET_ELEMENT)
         throw this.damage("bbolt: unexpected key-value pair in the root bucket", page.id);
-      buckets.push(this.#bucket(key.slice(), value, page));
+      buckets.push(this.decodeBucket(key.slice(), value, page));
       return true;
     });
     return buckets;
@@ -190,7 +194,8 @@ export class BboltReader {
     return this.damage(`bbolt: page ${page.id} has an element out of bounds`, page.id);
   }
 
-  #bucket(name: Uint8Array, value: Uint8Array, page: Page): Bucket {
+  /** Decodes an element of the root bucket. */
+  decodeBucket(name: Uint8Array, value: Uint8Array, page: Page): Bucket {
     if (value.length < BUCKET_HEADER_BYTES) throw this.#outside(page);
     const rootId = readUint64(value, 0);
     if (rootId !== 0) {
@@ -270,7 +275,7 @@ export class BboltReader {
 }
 
 /** The valid meta page with the higher txid. */
-function readMeta(file: OpenFile): Meta {
+function readMeta(file: BboltFile): Meta {
   const first = file.read(0, META_BYTES);
   const reasons: string[] = [];
   let best: Meta | null = null;

@@ -282,7 +282,11 @@ function originOf(reader: BboltReader): Uint8Array {
 /**
  * Whether the store was imported from the bbolt file at `path`, and the file has not changed since.
  */
-export function isMadeFrom(backend: Backend, fileSystem: FileSystem, path: string): boolean {
+export function isMadeFrom(
+  backend: Pick<Backend, "get">,
+  fileSystem: FileSystem,
+  path: string,
+): boolean {
   const file = fileSystem.open(path, "read");
   try {
     const origin = backend.get("kvorum", originKey)?.slice();

@@ -89,7 +89,7 @@ export async function finishTakeOver(
   } finally {
     await backend.close();
   }
-  if (!isOurs) throw twoStores(fileSystem, directory, backend.durableAppliedIndex);
+  if (!isOurs) throw twoStoresError(fileSystem, directory, backend.durableAppliedIndex);
   retireDatabase(fileSystem, directory);
 }
 
@@ -99,7 +99,11 @@ export async function finishTakeOver(
  * were built from the same log, so the newer store includes all changes in the older store. The
  * operator must still decide which store to keep.
  */
-function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number): StorageError {
+export function twoStoresError(
+  fileSystem: FileSystem,
+  directory: string,
+  ownIndex: number,
+): StorageError {
   const goIndex = appliedIndexOf(fileSystem, join(directory, BBOLT_FILE));
   const isOursOlder = goIndex > ownIndex;
   const older = join(directory, isOursOlder ? LMDB_FILE : BBOLT_FILE);

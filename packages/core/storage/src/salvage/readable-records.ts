@@ -234,7 +234,7 @@ export class ReadableRecords {
 }
 
 /** Each page starts with its number, which reveals the page size if both meta pages are lost. */
-function guessPageBytes(file: ReadableFile): number {
+export function guessPageBytes(file: ReadableFile): number {
   for (let number = 2; number < 1000; number++) {
     const size = PAGE_SIZES.find(
       (bytes) => readUint64(readOrZeros(file, number * bytes, 8), 0) === number,

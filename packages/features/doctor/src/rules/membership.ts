@@ -58,11 +58,9 @@ function checkDataDirectory(
     report.find({
       severity: "critical",
       summary: `${path} holds both a Kvorum store and a Go etcd database`,
-      evidence: `${problem.message}.`,
-      cause:
-        "Go etcd was started on the directory, a database was copied into it, or an import was interrupted.",
-      advice:
-        "Delete nothing, and start the member. It completes an interrupted import, or exits and prints the command that keeps the newer store.",
+      evidence: problem.message,
+      cause: "Go etcd was started on the directory, or a database was copied into it.",
+      advice: "Delete nothing. Move the older one away as shown, and start the member.",
       commands: [],
     });
   } else if (problem !== null) {

@@ -12,6 +12,8 @@ export interface Write {
   readonly deleted: Interval[];
   /** The keys whose state decides what is written. */
   readonly read: Interval[];
+  /** The keys whose values are compared. */
+  readonly compared: Interval[];
   readonly granted: bigint | null;
   readonly ttlSeconds: number;
   readonly revoked: bigint | null;
@@ -81,6 +83,7 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
     puts: [],
     deleted: [],
     read: [],
+    compared: [],
     granted: null,
     ttlSeconds: 0,
     revoked: null,
@@ -102,7 +105,11 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
       mayFail ||= put.ignoreValue || put.ignoreLease || put.lease !== 0n;
     }
     if (!txn) return Boolean(put);
-    for (const compare of txn.compare) write.read.push(intervalOf(compare));
+    for (const compare of txn.compare) {
+      write.read.push(intervalOf(compare));
+      if (compare.target === etcdserverpb.CompareTarget.VALUE)
+        write.compared.push(intervalOf(compare));
+    }
     const branches = txn.compare.length === 0 ? [txn.success] : [txn.success, txn.failure];
     return branches.map((branch) => branch.map(add).includes(true)).every(Boolean);
   };

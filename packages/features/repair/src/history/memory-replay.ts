@@ -36,6 +36,7 @@ export class MemoryReplay {
    * @param start.revision - later records are ignored. Infinity selects the store's revision.
    * @param start.redone - the earlier writes that the stored leases may lack, in order.
    * @param start.undone - the later writes that the stored leases may already include, in order.
+   * @param start.dropsValues - set if only the revisions matter. Values are kept only for comparisons.
    */
   static *load(
     records: StoreRecords,
@@ -44,9 +45,16 @@ export class MemoryReplay {
       readonly revision: number;
       readonly redone?: readonly Write[];
       readonly undone?: readonly Write[];
+      readonly dropsValues?: boolean;
     },
   ): Generator<number, MemoryReplay> {
-    const backend = new MemoryBackend();
+    const compared = IntervalList.of(writes.flatMap((write) => write.compared));
+    const kept = (value: Uint8Array) => (start.dropsValues ? withoutValue(value, compared) : value);
+    const backend = new (class extends MemoryBackend {
+      override putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array) {
+        super.putRevision(main, sub, tombstone, kept(value));
+      }
+    })();
     for (const bucket of bucketNames) {
       if (bucket === "key" || bucket === "kvorum") continue;
       for (const { key, value } of records.read(bucket)) {
@@ -73,7 +81,7 @@ export class MemoryReplay {
       const key = bytesToLatin1(mvccpb.decodeKeyValue(record.value).key);
       const known = latest.get(key);
       if (touched.contains(key) && (!known || Buffer.compare(known.key, record.key) < 0))
-        latest.set(key, { key: record.key.slice(), value: Uint8Array.from(record.value) });
+        latest.set(key, { key: record.key.slice(), value: Uint8Array.from(kept(record.value)) });
     }
     for (const record of [...latest.values()].sort((a, b) => Buffer.compare(a.key, b.key))) {
       const { key, value } = record;
@@ -121,6 +129,12 @@ export class MemoryReplay {
     });
     return records;
   }
+}
+
+function withoutValue(record: Uint8Array, compared: IntervalList): Uint8Array {
+  const pair = mvccpb.decodeKeyValue(record);
+  if (pair.value.length === 0 || compared.contains(bytesToLatin1(pair.key))) return record;
+  return mvccpb.encodeKeyValue({ ...pair, value: EMPTY_BYTES });
 }
 
 function* touchedKeys(

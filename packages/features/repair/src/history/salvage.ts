@@ -90,7 +90,7 @@ function* planTail(
 ): Generator<number, { skipped: ReadonlySet<number>; proved: Position }> {
   const { added, stored, lastIndex, certainty } = tail;
   const writes = [...window.writes].flatMap(([index, write]) => (index > stored ? write : []));
-  const start = { revision: Infinity };
+  const start = { revision: Infinity, dropsValues: true };
   const replay = yield* MemoryReplay.load(withRevisions(records, added), writes, start);
   const skipped = new Set<number>();
   let proved = { index: stored, revision: replay.revision };

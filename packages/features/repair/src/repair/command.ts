@@ -6,11 +6,18 @@ export const repairCommand: Command = {
   name: "repair",
   summary: "Finds the damage in a stopped member's data, and salvages the data",
   notes:
-    "Prints the plan that loses least, and what it loses. Never changes the original directory. Exits with 1 if there is damage that --apply would not repair with these flags.",
+    "Reads the data of Kvorum and of Go etcd 3.4 to 3.7. Prints the plan that loses least, and what it loses. Never changes the original directory. Exits with 1 if there is damage that --apply would not repair with these flags.",
   flags: [
     ...directoryFlags,
     bool("apply", "write the repaired member to --out"),
     text("out", "the new data directory, which must be empty or absent"),
+    text("target-version", "write the result for this release of Go etcd, X.Y, instead of Kvorum"),
+    bool("as-snapshot", "write --out as a snapshot file instead of a data directory"),
+    text("from-snapshot", "a snapshot file from which Go etcd's database can be rebuilt"),
+    bool(
+      "trust-snapshot",
+      "use that file even if the WAL cannot prove that it has the same history",
+    ),
     bool("others-lost", "declare that all other members are permanently lost"),
     bool(
       "keep-readable",

@@ -1,11 +1,13 @@
 /** Writes the repaired member. It is built under a name with which no member starts, and then renamed. */
 
+import { randomUUID } from "node:crypto";
 import { chmodSync, existsSync, readdirSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { badArguments } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { RecoveryIntent } from "@kvorum/member";
 import { ownerOf, StoppedFiles } from "@kvorum/offline";
+import { raftpb } from "@kvorum/proto";
 import {
   type DataDirectory,
   isVacantLogDirectory,
@@ -18,14 +20,20 @@ import {
 import { convertDirectory } from "../recover/conversion.ts";
 import { reporter } from "../recover/long-work.ts";
 import type { Source } from "../sources/source.ts";
+import { convertForGo, isGoFormat, type OutputFormat } from "./output-format.ts";
 
 /** @throws CommandError */
-export function checkTarget({ fileSystem, layout }: StoppedFiles, out: string): void {
+export function checkTarget(
+  { fileSystem, layout }: StoppedFiles,
+  out: string,
+  format: OutputFormat,
+): void {
   // The data directory itself may be the only volume, as in a pod.
   for (const original of [layout.memberDirectory, layout.walDirectory]) {
     if ((realPath(out) + sep).startsWith(realPath(original) + sep))
       throw badArguments(`--out must not be inside ${original}`);
   }
+  if (format.isSnapshot && existsSync(out)) throw badArguments(`--out: ${out} already exists`);
   if (existsSync(out) && !isVacantLogDirectory(fileSystem, out))
     throw badArguments(`--out: ${out} is not an empty directory`);
 }
@@ -39,18 +47,28 @@ export async function writeRepaired<Result>(
     source,
     log,
     intent,
-  }: { files: StoppedFiles; out: string; source: Source; log: LogSurvey; intent: RecoveryIntent },
+    format,
+  }: {
+    files: StoppedFiles;
+    out: string;
+    source: Source;
+    log: LogSurvey;
+    intent: RecoveryIntent;
+    format: OutputFormat;
+  },
   inspect: (store: ReadableRecords) => Result,
 ): Promise<Result> {
   function* entries() {
     const report = reporter(session, "applying the log");
     for (const entry of log.entries(source.index + 1, source.reach.index)) {
       report((entry.Index - source.index) / (source.reach.index - source.index));
-      yield source.skipped?.has(entry.Index) ? { ...entry, Data: null } : entry;
+      yield source.skipped?.has(entry.Index)
+        ? { ...entry, Type: raftpb.EntryType.EntryNormal, Data: null }
+        : entry;
     }
   }
   const { fileSystem } = files;
-  const draft = join(out, RESTORED_PART);
+  const draft = format.isSnapshot ? `${out}.${randomUUID()}.tmp` : join(out, RESTORED_PART);
   let directory: DataDirectory | undefined;
   try {
     directory = openDataDirectory({ fileSystem, path: draft });
@@ -62,13 +80,21 @@ export async function writeRepaired<Result>(
     const result = inspect(new ReadableRecords(converted.store!));
     // LMDB creates its file with the permissions that the umask allows.
     chmodSync(join(directory.snapDirectory, LMDB_FILE), 0o600);
+    directory.release();
+    const built = isGoFormat(format)
+      ? await convertForGo(session, draft, format, intent)
+      : join(draft, "member");
     const created = readdirSync(draft, { recursive: true, encoding: "utf8" }).map((name) =>
       join(draft, name),
     );
     ownerOf(files.layout.memberDirectory)(out, ...created);
-    fileSystem.syncDirectory(join(draft, "member"));
-    fileSystem.rename({ from: join(draft, "member"), to: join(out, "member") });
-    for (const parent of [out, dirname(resolve(out))]) fileSystem.syncDirectory(parent);
+    if (format.isSnapshot) fileSystem.rename({ from: built, to: out });
+    else {
+      fileSystem.syncDirectory(built);
+      fileSystem.rename({ from: built, to: join(out, "member") });
+      fileSystem.syncDirectory(out);
+    }
+    fileSystem.syncDirectory(dirname(resolve(out)));
     return result;
   } finally {
     directory?.release();

@@ -106,3 +106,9 @@ test("an older copy is replaced only by a quorum that is not behind it", () => {
   assert.equal(kindOf(quorum(at(90), at(90))), "start");
   assert.equal(kindOf([lost[0]!, peer("c", "running", at(200))]), "start");
 });
+
+test("a Go member is replaced without --join", () => {
+  const steps = JSON.stringify(plan(quorum(null, null), [], { isGo: true }));
+  assert.match(steps, /member remove 1.*member add a /);
+  assert.doesNotMatch(steps, /--join/);
+});

@@ -14,6 +14,8 @@ export interface Evidence extends Pick<Examination, "members" | "committed" | "h
   readonly peers: readonly PeerState[];
   readonly areOthersLost: boolean;
   readonly hasArchive: boolean;
+  /** Whether the member is Go etcd, which has no `--join`. */
+  readonly isGo?: boolean;
 }
 
 /** A plan that the operator carries out. */
@@ -34,6 +36,7 @@ export type Plan<Source> =
       readonly hasOtherVoters: boolean;
     };
 
+const PASS_SNAPSHOT = "If you have a snapshot file, pass it with --from-snapshot.";
 const RESTART =
   "Start every other member that can start. If they form a quorum, run this command again.";
 
@@ -128,7 +131,9 @@ function planWithOthers(
 
   const urls = members.list.flatMap((member) => (member === local ? [] : member.clientUrls));
   const endpoints = shellWord(urls.join() || "CLIENT_URL");
-  const rejoin = `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`;
+  const rejoin = evidence.isGo
+    ? `Move this member's data and WAL away, run "etcdctl --endpoints ${endpoints} member add ${shellWord(local.name)} --peer-urls ${shellWord(local.peerUrls.join())}", and start it with the settings that this prints.`
+    : `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`;
   const partly =
     further.length === 0
       ? []
@@ -214,7 +219,7 @@ function planSalvage<Source extends SourceFacts>(
   const options = [
     ...(isComplete || evidence.hasArchive
       ? []
-      : ["If there is a continuous backup, pass it with --from."]),
+      : [evidence.isGo ? PASS_SNAPSHOT : "If there is a continuous backup, pass it with --from."]),
     ...sources.flatMap((other) =>
       other.needsConsent && isBetter(other) ? other.needsConsent : [],
     ),

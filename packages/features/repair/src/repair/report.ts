@@ -4,8 +4,10 @@ import { shellWord } from "@kvorum/base";
 import { count } from "@kvorum/command-kit";
 import type { Examination, StoppedFiles } from "@kvorum/offline";
 import { memberIdText } from "@kvorum/store";
+import { explainGoErrors } from "../go/messages.ts";
 import { CONFIG_FILE_STEP } from "../recover/advice.ts";
 import { mayLoseWrites, type Proved, type Source } from "../sources/source.ts";
+import { isGoFormat, type OutputFormat, stepsForGo } from "./output-format.ts";
 
 const MAX_LISTED = 10;
 
@@ -38,6 +40,7 @@ export function describeFindings(found: Examination): string[] {
       "Damage",
       damage.length === 0 ? ["none in the files that the member needs"] : shortened(damage),
     ),
+    ...labeled("Go etcd", found.go === null ? [] : explainGoErrors(found.go)),
     ...labeled("Suspect", suspicion === null ? [] : [suspicion]),
     ...labeled("Ignored", shortened(harmless)),
   ];
@@ -77,10 +80,11 @@ export function describeLosses(found: Examination, source: Source): string[] {
   ];
 }
 
-export function stepsAfterRepair(files: StoppedFiles, out: string): string[] {
+export function stepsAfterRepair(files: StoppedFiles, out: string, format: OutputFormat): string[] {
   const wal = files.hasSeparateWal
     ? " Omit --wal-dir, because the new WAL is inside that directory."
     : "";
+  if (isGoFormat(format)) return stepsForGo(format, out, wal);
   return [
     `Start the member with its usual flags and --data-dir ${shellWord(out)}.${wal}`,
     "Take a backup. Add any other members with --join and empty directories.",

@@ -21,10 +21,11 @@ test("repair rejects a cluster version that startup rejects", async () => {
   assert.equal(exit, 1);
 });
 
-test("repair warns of a database of Go etcd next to the store", async () => {
+test("repair reports a database of Go etcd next to the store", async () => {
   await using member = await MemberProcess.start({ command: kvorumServer()! });
   await member.stop();
   writeFileSync(join(member.dataDirectory, "member/snap/db"), "");
-  const { stdout } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
-  assert.match(stdout.replace(/\s+/g, " "), /Warning: \S+db is a database of Go etcd/);
+  const { exit, stderr } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
+  assert.match(stderr, /the Go etcd database.*to continue with the newer one: mv /);
+  assert.equal(exit, 1);
 });

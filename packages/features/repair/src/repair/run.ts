@@ -2,18 +2,22 @@
 
 import { existsSync } from "node:fs";
 import { hasArchive, setting } from "@kvorum/archive";
-import { shellWord } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { type Block, defineRun, type Session } from "@kvorum/feature-kit/command";
 import { planRecovery, type RecoveryIntent } from "@kvorum/member";
 import {
   type Examination,
+  lockDatabase,
+  RunningMemberError,
   readStoreFacts,
   StoppedFiles,
   type StoreFacts,
   wrapExpectedError,
 } from "@kvorum/offline";
 import { type Member, memberIdText } from "@kvorum/store";
+import { databaseSources } from "../go/database-sources.ts";
+import { completeGoSource, releaseOf } from "../go/go-plan.ts";
+import { checkLastWrites } from "../go/log-comparison.ts";
 import { numbered } from "../recover/advice.ts";
 import { randomId } from "../recover/conversion.ts";
 import { examineWithProgress } from "../recover/long-work.ts";
@@ -25,6 +29,14 @@ import { preview } from "../sources/preview.ts";
 import type { Source } from "../sources/source.ts";
 import { requireAuthKept } from "./lost-auth.ts";
 import { checkTarget, writeRepaired } from "./new-directory.ts";
+import {
+  applyAdvice,
+  formatLosses,
+  isGoFormat,
+  type OutputFormat,
+  readOutputFormat,
+  returnToGo,
+} from "./output-format.ts";
 import { choosePlan, needsSources } from "./plan.ts";
 import {
   describeFindings,
@@ -43,34 +55,39 @@ export const run = defineRun(async (session) => {
   if (path === "") throw badArguments("--data-dir is required");
   if (flags.bool("apply") && out === "")
     throw badArguments("--apply requires --out, the new data directory");
+  const format = readOutputFormat(session);
   try {
     using files = new StoppedFiles(path, setting(session, "wal-dir"));
-    requireKvorumData(files);
+    requireData(files, session);
     files.lock();
-    if (out !== "") checkTarget(files, out);
-    await repair(session, files, out);
+    if (files.format === "go" && !files.hasWal) await requireGoStopped(files, session);
+    if (out !== "") checkTarget(files, out, format);
+    await repair(session, files, out, format);
   } catch (error) {
     throw wrapExpectedError(error);
   }
 });
 
-function requireKvorumData({ layout, format }: StoppedFiles): void {
-  const { path, memberDirectory, bboltFile: database } = layout;
+function requireData(
+  { layout: { path, memberDirectory }, isGo }: StoppedFiles,
+  { flags }: Session,
+): void {
   if (!existsSync(memberDirectory))
     throw new CommandError(ExitCode.Error, `${path} is not the data directory of a member`);
-  if (format !== "go") return;
-  throw new CommandError(
-    ExitCode.Error,
-    `this data is in the format of Go etcd, which cannot be repaired. Replace the member or restore a backup. If only the WAL of a single member is damaged, run: etcdutl snapshot restore --skip-hash-check ${shellWord(database)}`,
-  );
+  if (!isGo && flags.string("from-snapshot") !== "")
+    throw badArguments(
+      "--from-snapshot is for the data of Go etcd; pass Kvorum's backup with --from",
+    );
 }
 
-/** Startup rejects a second store unless it is empty or has been imported. */
-function describeGoDatabase({ layout: { bboltFile } }: StoppedFiles): string[] {
-  if (!existsSync(bboltFile)) return [];
-  return labeled("Warning", [
-    `${bboltFile} is a database of Go etcd, which this command does not examine and which may be newer. Start the member first; if it cannot choose a store, it prints the command that keeps the newer one.`,
-  ]);
+/** Without a WAL in the expected place, only the lock on its database shows that Go etcd is running. */
+async function requireGoStopped(
+  { layout: { bboltFile: path } }: StoppedFiles,
+  { terminal }: Session,
+) {
+  const lock = await lockDatabase({ path, kind: "shared", terminal, timeoutNs: 1n });
+  if (lock === null) throw new RunningMemberError();
+  lock.release();
 }
 
 function requireSupportedVersion({ membership }: StoreFacts): void {
@@ -78,13 +95,28 @@ function requireSupportedVersion({ membership }: StoreFacts): void {
   if (objection !== null) throw new CommandError(ExitCode.Error, objection);
 }
 
-async function repair(session: Session, files: StoppedFiles, out: string): Promise<void> {
+async function repair(
+  session: Session,
+  files: StoppedFiles,
+  out: string,
+  wanted: OutputFormat,
+): Promise<void> {
   const { flags } = session;
-  const found = await examineWithProgress(session, files);
+  const found = await checkLastWrites(session, await examineWithProgress(session, files));
+  const { go, conflict } = found;
+  const origin = go === null ? undefined : releaseOf(go);
+  const format = wanted.isSnapshot
+    ? { ...wanted, release: wanted.release ?? origin ?? null }
+    : wanted;
+  if (conflict !== null && found.damage.length === 0)
+    throw new CommandError(ExitCode.Error, conflict);
   if (found.store !== null) requireSupportedVersion(found.store);
   const { damage, harmless, suspicion, identity, members, log, committed, highest } = found;
   const json = { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
-  const blocks: Block[] = [...describeFindings(found), ...describeGoDatabase(files)];
+  const blocks: Block[] = [
+    ...describeFindings(found),
+    ...labeled("Warning", conflict === null ? [] : [conflict]),
+  ];
   const startAsItIs = (...notes: string[]): void => {
     session.print({ ...json, plan: { kind: "start" } }, [
       ...blocks,
@@ -114,9 +146,11 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
     highest,
     peers,
     areOthersLost: flags.bool("others-lost"),
-    hasArchive: hasArchive(session),
+    hasArchive: hasArchive(session) || flags.string("from-snapshot") !== "",
+    isGo: go !== null,
   };
-  const sources = needsSources(evidence) ? await findSources(session, found) : [];
+  const goStores = () => (go === null ? undefined : databaseSources(session, files, found, go));
+  const sources = needsSources(evidence) ? await findSources(session, found, await goStores()) : [];
   const chosen = choosePlan(evidence, sources);
   if (chosen.kind === "start") {
     return startAsItIs(
@@ -132,35 +166,35 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
     throw new CommandError(ExitCode.Error, `nothing was changed: ${chosen.reason}`);
   }
 
-  const { source: choice, options } = chosen;
+  const { source, options } = chosen;
+  const choice = go === null ? source : await completeGoSource(session, go, log, source);
   const keptIndex = choice.reach.index;
   const proved = choice.proved ?? {
     index: keptIndex,
     revision: (await preview(session, choice, log)).revision,
   };
-  const losses = describeLosses(found, choice);
+  const unfit = go?.hasV2Store === false ? [] : formatLosses(format);
+  const losses = describeLosses(found, { ...choice, losses: [...choice.losses, ...unfit] });
   if (peers.length > 0) losses.push("Any writes that only the other members held.");
   const warnings = chosen.hasOtherVoters ? [ONLY_ONE, ...RISKS] : RISKS;
-  const { kind, uncertainKeys = [] } = choice;
-  const plan = { kind, keptIndex, proved, losses, uncertainKeys, options, warnings };
+  const { kind, uncertainKeys = [], caveats = [] } = choice;
+  const plan = { kind, keptIndex, proved, losses, uncertainKeys, caveats, options, warnings };
   blocks.push(
     ...labeled("Plan", [describePlan(choice)]),
     ...labeled("Proved", [describeProof(proved)]),
     ...labeled("Loses", losses),
+    ...labeled("Caveats", caveats),
     ...labeled("Options", options),
     "",
     ...warnings,
     "",
   );
   if (!flags.bool("apply")) {
-    session.print({ ...json, peers, plan }, [
-      ...blocks,
-      "Nothing was changed. To repair the member, add: --apply --out NEW_DIRECTORY",
-    ]);
+    session.print({ ...json, peers, plan }, [...blocks, applyAdvice(wanted, origin)]);
     return;
   }
   const intent = intentOf(found, local, choice);
-  const target = { files, out, source: choice, log, intent };
+  const target = { files, out, source: choice, log, intent, format };
   const isAuthEnabled = await writeRepaired(session, target, (result) => {
     // The log or the backup may have raised the version.
     requireSupportedVersion(readStoreFacts(result));
@@ -170,8 +204,11 @@ async function repair(session: Session, files: StoppedFiles, out: string): Promi
   const memberId = memberIdText(intent.newMemberId);
   session.print({ ...json, peers, plan, repaired: true, memberId, out, isAuthEnabled }, [
     ...blocks,
-    `Repaired: ${out} holds member ${memberId}. Authentication is ${isAuthEnabled ? "on" : "OFF"}.`,
-    ...numbered(stepsAfterRepair(files, out)),
+    `Repaired: ${out} ${format.isSnapshot ? "is a snapshot file" : `holds member ${memberId}`}. Authentication is ${isAuthEnabled ? "on" : "OFF"}.`,
+    ...numbered([
+      ...(origin === undefined || isGoFormat(format) ? [] : [returnToGo(origin, out)]),
+      ...stepsAfterRepair(files, out, format),
+    ]),
   ]);
 }
 

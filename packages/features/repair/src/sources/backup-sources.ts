@@ -82,6 +82,7 @@ async function sourcesIn(session: Session, archive: Archive, { identity, log }: 
       index,
       reach,
       losses: [],
+      hasV2Store: true,
       needsConsent:
         shared === null && selected === ""
           ? `${unproved} If it is this member's, add: --chain ${shellWord(name)}`

@@ -31,7 +31,10 @@ export function preview(
       if (isWrite(effect)) writes.push(effect);
       yield 0;
     }
-    const replay = yield* MemoryReplay.load(records, writes, { revision: Infinity });
+    const replay = yield* MemoryReplay.load(records, writes, {
+      revision: Infinity,
+      dropsValues: visit === undefined,
+    });
     for (const entry of log.entries(first, last)) {
       for (const record of replay.apply(entry)) visit?.(record);
       yield (entry.Index - first) / (last - first + 1);

@@ -17,6 +17,8 @@ export interface SourceFacts {
   readonly proved?: Proved;
   /** The keys that entries whose result is unknown could have changed. */
   readonly uncertainKeys?: readonly string[];
+  /** What the repair cannot verify. */
+  readonly caveats?: readonly string[];
 }
 
 /** The end of the history that is proved complete. The index is null if it is unknown. */
@@ -28,6 +30,8 @@ export interface Proved {
 export interface Source extends SourceFacts {
   /** The entries up to `reach` that are replaced with empty ones. */
   readonly skipped?: ReadonlySet<number>;
+  /** Set if the state holds the v2 keys even if it replaces a Go member's database. */
+  readonly hasV2Store?: boolean;
   /** Runs `body` with the records of the state at `index`. */
   read<Result>(body: (records: StoreRecords) => Promise<Result>): Promise<Result>;
   /** Creates the store in a member/snap directory. */

@@ -41,6 +41,7 @@ import {
   type StoredConfState,
   withoutRemainingTtls,
 } from "@kvorum/store";
+import { counted } from "../database/counted-view.ts";
 import { runToEnd } from "../database/load-state.ts";
 import { placeOfLog, publish, syncWayTo } from "../database/publish.ts";
 import { RunningMemberError } from "../stopped/stopped-files.ts";
@@ -73,6 +74,8 @@ export interface HandBackOptions {
   /** If false, v3 keys, leases and auth data are omitted. */
   readonly hasV3Keys?: boolean;
   readonly log: (message: string, fields: LogFields) => void;
+  /** Receives the number of bytes read so far. The store is read twice: to export and to verify it. */
+  readonly onProgress?: (doneBytes: number) => void;
 }
 
 const BUILDING_SUFFIX = ".hand-back.tmp";
@@ -206,7 +209,8 @@ async function writeState(
       await flush(backend);
     }
     const opened = backend.openView();
-    const view = exportedView(options.hasV3Keys === false ? withoutV3Keys(opened) : opened);
+    const exported = exportedView(options.hasV3Keys === false ? withoutV3Keys(opened) : opened);
+    const view = options.onProgress ? counted(exported, options.onProgress) : exported;
     const path = join(snapDirectory, BBOLT_FILE);
     try {
       await exportBbolt({ view, fileSystem, path, timers });

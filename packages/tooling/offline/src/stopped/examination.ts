@@ -3,7 +3,7 @@
 import { CorruptionError } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import { PeerReleaseFile, RecoveryIntentFile } from "@kvorum/member/files";
-import { DecodeError, etcdserverpb, type raftpb } from "@kvorum/proto";
+import { DecodeError, etcdserverpb, raftpb } from "@kvorum/proto";
 import {
   findIntactCommit,
   LogSurvey,
@@ -16,19 +16,12 @@ import {
 } from "@kvorum/storage";
 import { AuthField, authFieldOf, EntryParser, memberIdText } from "@kvorum/store";
 import { runToEnd } from "../database/load-state.ts";
+import type { ExaminedStore, RunWork } from "./examined-store.ts";
+import { examineGo, type GoFindings, type VersionAt, versionSetBy } from "./go-examination.ts";
 import { type KnownMembers, knownMembers } from "./known-members.ts";
+import { databaseConflict } from "./second-database.ts";
 import type { StoppedFiles } from "./stopped-files.ts";
-import { readStoreFacts, type StoreFacts, type StoreRecords } from "./store-facts.ts";
-
-export interface ExaminedStore extends StoreFacts {
-  /** The file as of its newest intact commit, or null if there is none. */
-  readonly intact: ReadableFile | null;
-  readonly records: StoreRecords;
-  /** What is readable of the last commit, even if `intact` is the previous one. */
-  readonly newest: StoreFacts & { readonly records: StoreRecords };
-  readonly sizeBytes: number;
-  readonly corruption: CorruptionError | null;
-}
+import { readStoreFacts, type StoreFacts } from "./store-facts.ts";
 
 export interface Examination {
   readonly identity: MemberIdentity | null;
@@ -46,49 +39,52 @@ export interface Examination {
   readonly suspicion: string | null;
   /** Damage to files that the member no longer needs. */
   readonly harmless: readonly string[];
+  /** Set if a Go database next to Kvorum's store prevents a startup until one of them is moved. */
+  readonly conflict: string | null;
+  /** Set if Go etcd wrote the directory. */
+  readonly go: GoFindings | null;
 }
 
 const CHECK_WAL_DIR = "if the WAL has a separate directory, check --wal-dir";
 
-/** Runs a long step, which yields its completed fraction. */
-export type RunWork = <Result>(action: string, work: Generator<number, Result>) => Promise<Result>;
-
-/**
- * Of a Go member, only the WAL is examined.
- * @throws CommandError if the WAL belongs to another member.
- */
+/** @throws CommandError if the WAL belongs to another member. */
 export async function examine(
   files: StoppedFiles,
   runWork: RunWork = async (_action, work) => runToEnd(work),
 ): Promise<Examination> {
-  const { fileSystem } = files;
+  const { fileSystem, isGo } = files;
   const { walDirectory: directory, snapDirectory } = files.layout;
   let lastAuthIndex = 0;
+  let version: VersionAt | null = null;
   const log = await runWork(
     "verifying the WAL",
     LogSurvey.read({ fileSystem, directory }, (entry) => {
+      if (isGo) version = versionSetBy(entry) ?? version;
       const field = decodedAuthField(entry);
       if (field === AuthField.ENABLE || field === AuthField.AUTHENTICATE)
         lastAuthIndex = entry.Index;
       else if (field === AuthField.DISABLE) lastAuthIndex = 0;
     }),
   );
-  const store = files.store && (await examineStore(runWork, files.store, log));
-  const members = knownMembers(files, store, log);
+  const go = isGo ? await examineGo(files, runWork, log, version) : null;
+  const own = files.store && (await examineStore(runWork, files.store, log));
+  const store = go?.database ?? own;
+  const members = go?.members ?? knownMembers(files, store, log);
   const { needed, obsolete } = log.corruptions();
   const applied = store?.applied ?? { index: 0, term: 0 };
   const damage = [
     ...needed.map(({ message }) =>
       log.metadata === null ? `${message}; ${CHECK_WAL_DIR}` : message,
     ),
-    store === null && files.format !== "go"
+    ...(go?.damage ?? []),
+    own === null && !isGo
       ? `there is no store in ${snapDirectory}`
-      : (store?.corruption?.message ?? null),
-    store?.corruption === null && needed.length === 0 ? mismatch(applied, log) : null,
+      : (own?.corruption?.message ?? null),
+    own?.corruption === null && needed.length === 0 ? mismatch(applied, log) : null,
     intentCorruption(files),
   ].filter((message) => message !== null);
   return {
-    identity: identify(files, store, log),
+    identity: identify(files, isGo ? withoutLaggingMembers(store, log) : store, log),
     members,
     log,
     store,
@@ -101,7 +97,16 @@ export async function examine(
     damage,
     suspicion: suspicionOf(files, log),
     harmless: obsolete.map(({ message }) => message),
+    conflict: own && databaseConflict(files, own),
+    go,
   };
+}
+
+/** The database of a member that is still catching up lists the log's members, but not yet this one. */
+function withoutLaggingMembers(store: StoreFacts | null, log: LogSurvey): StoreFacts | null {
+  const logged = log.confChanges.map(({ Data }) => raftpb.decodeConfChange(Data!).nodeId);
+  const isSameCluster = store?.membership.members.some(({ id }) => logged.includes(id));
+  return store && isSameCluster ? { ...store, isMembershipComplete: false } : store;
 }
 
 const parser = new EntryParser();

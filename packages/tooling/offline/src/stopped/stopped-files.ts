@@ -2,13 +2,13 @@
 
 import { shellWord } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
-import { isEmptyGoDatabase } from "@kvorum/member/files";
 import {
   type DataLayout,
   dataLayout,
   type FileSystem,
   NodeFileSystem,
   type OpenFile,
+  readIdentity,
   tryLockForReading,
   Wal,
 } from "@kvorum/storage";
@@ -23,6 +23,7 @@ export class StoppedFiles implements Disposable {
   readonly fileSystem: FileSystem;
   readonly layout: DataLayout;
   readonly hasSeparateWal: boolean;
+  readonly #opened: OpenFile[] = [];
   #store: OpenFile | null = null;
   #lock: { close(): void } | null = null;
 
@@ -46,11 +47,19 @@ export class StoppedFiles implements Disposable {
     return own === null ? null : "kvorum";
   }
 
-  /** Whether a Go database that may have records is next to Kvorum's store. Startup rejects that. */
-  get hasTwoStores(): boolean {
-    const { fileSystem, layout } = this;
-    if (this.format !== "kvorum" || fileSystem.status(layout.bboltFile) === null) return false;
-    return !isEmptyGoDatabase(fileSystem, layout.bboltFile);
+  /** Whether Go etcd wrote the directory. Without a store, only Kvorum's own files show that. */
+  get isGo(): boolean {
+    const { fileSystem, layout, format } = this;
+    if (format !== null) return format === "go";
+    const isOwn =
+      fileSystem.status(layout.lockFile) !== null || readIdentity(fileSystem, layout.path) !== null;
+    return !isOwn && this.hasWal;
+  }
+
+  /** Opens a file for reading until this object is disposed. */
+  open(path: string): OpenFile {
+    this.#opened.push(this.fileSystem.open(path, "read"));
+    return this.#opened.at(-1)!;
   }
 
   get hasWal(): boolean {
@@ -61,7 +70,7 @@ export class StoppedFiles implements Disposable {
   get store(): OpenFile | null {
     const { fileSystem, layout } = this;
     if (this.#store === null && fileSystem.status(layout.lmdbFile)?.sizeBytes)
-      this.#store = fileSystem.open(layout.lmdbFile, "read");
+      this.#store = this.open(layout.lmdbFile);
     return this.#store;
   }
 
@@ -73,7 +82,7 @@ export class StoppedFiles implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#store?.close();
+    for (const file of this.#opened) file.close();
     this.#lock?.close();
   }
 }

@@ -29,10 +29,9 @@ export async function examineDataDirectory(
   try {
     files.lock();
     if (!files.hasWal) return failed("empty", `There is no WAL in ${layout.walDirectory}`);
-    if (files.hasTwoStores)
-      return failed("two-stores", `Both ${layout.lmdbFile} and ${layout.bboltFile} exist`);
-    const { damage, identity, suspicion } = await examine(files);
+    const { damage, identity, suspicion, conflict } = await examine(files);
     if (damage[0] !== undefined) return failed("corrupt", damage[0]);
+    if (conflict !== null) return failed("two-stores", conflict);
     const store = files.format === "go" ? layout.bboltFile : layout.lmdbFile;
     return {
       ...evidence,
