@@ -17,6 +17,7 @@ import {
 import { type Member, memberIdText } from "@kvorum/store";
 import { databaseSources } from "../go/database-sources.ts";
 import { completeGoSource, releaseOf } from "../go/go-plan.ts";
+import { limitHeapGrowth } from "../go/heap-growth.ts";
 import { checkLastWrites } from "../go/log-comparison.ts";
 import { numbered } from "../recover/advice.ts";
 import { randomId } from "../recover/conversion.ts";
@@ -60,6 +61,7 @@ export const run = defineRun(async (session) => {
     using files = new StoppedFiles(path, setting(session, "wal-dir"));
     requireData(files, session);
     files.lock();
+    if (files.isGo) limitHeapGrowth();
     if (files.format === "go" && !files.hasWal) await requireGoStopped(files, session);
     if (out !== "") checkTarget(files, out, format);
     await repair(session, files, out, format);
