@@ -84,7 +84,7 @@ export async function examine(
     intentCorruption(files),
   ].filter((message) => message !== null);
   return {
-    identity: identify(files, isGo ? withoutLaggingMembers(store, log) : store, log),
+    identity: identify(files, go === null ? store : withoutStaleMembers(go, log), log),
     members,
     log,
     store,
@@ -102,8 +102,16 @@ export async function examine(
   };
 }
 
-/** The database of a member that is still catching up lists the log's members, but not yet this one. */
-function withoutLaggingMembers(store: StoreFacts | null, log: LogSurvey): StoreFacts | null {
+/** A Go member's database may not list the member yet, after a restore or while it catches up. */
+function withoutStaleMembers(
+  { database: store, snapshot, hasV2Store }: GoFindings,
+  log: LogSurvey,
+): StoreFacts | null {
+  // A restore by Go etcd 3.4 writes the new members only to a `.snap` file of term 1.
+  if (hasV2Store && snapshot?.term === 1 && store?.applied.index === snapshot.index) {
+    const members = [...store.membership.members, ...snapshot.tree.members];
+    return { ...store, membership: { ...store.membership, members } };
+  }
   const logged = log.confChanges.map(({ Data }) => raftpb.decodeConfChange(Data!).nodeId);
   const isSameCluster = store?.membership.members.some(({ id }) => logged.includes(id));
   return store && isSameCluster ? { ...store, isMembershipComplete: false } : store;
