@@ -93,6 +93,8 @@ test("the guards, the formats and the next steps", {
     env: { ...process.env, ETCDCTL_API: "3" },
     stdio: "pipe",
   });
+  // The restored database still lists only the former members.
+  assert.match((await repair(at("restored"))).stdout, /Start the member as it is/);
   await using restored = await startGo(history, at("restored"));
   using client = await connect(restored);
   const { state, revision } = await client.read();
@@ -103,7 +105,9 @@ test("the guards, the formats and the next steps", {
   assert.match((await repair(layout.path)).stdout, /pass it with --from-snapshot/);
   const unproved = ["--from-snapshot", dataLayout(at("foreign")).bboltFile];
   assert.match((await repair(layout.path, ...unproved)).stdout, /add: --trust-snapshot/);
-  assert.equal((await repair(layout.path, ...unproved, "--trust-snapshot")).exit, 0);
+  const trusted = await repair(layout.path, ...unproved, "--trust-snapshot");
+  assert.equal(trusted.exit, 0);
+  assert.match(trusted.stdout, /writes up to that index are lost/);
 
   const content = readFileSync(at("saved.db"));
   await restored.stop();

@@ -90,11 +90,16 @@ async function snapshotSource(
     members.list.some((member) => member.id === id),
   );
   const source = sourceOf(session, log, file, `Rebuild the database from ${path}`);
-  const isAccepted =
-    (comparison === "same" && sharesMember) || session.flags.bool("trust-snapshot");
+  const isProved = comparison === "same" && sharesMember;
+  const isAccepted = isProved || session.flags.bool("trust-snapshot");
   return {
     ...source,
     kind: "backup",
+    caveats: isProved
+      ? []
+      : [
+          `The log is not applied up to the snapshot's index, ${index}. If the snapshot is from before a restore or from another cluster, this member's writes up to that index are lost.`,
+        ],
     needsConsent: isAccepted
       ? undefined
       : `The snapshot leads to index ${source.reach.index}, but the readable log does not prove that it has this member's history. It may be from before a restore, or from another cluster. If it is this member's, add: --trust-snapshot`,

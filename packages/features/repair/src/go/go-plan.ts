@@ -38,6 +38,7 @@ export async function completeGoSource(
       ? ["Kvorum applies the log. It has no entry that Go etcd is known to apply differently."]
       : [...found, 'See "When members can disagree" on the migration page of the manual.'];
   const caveats = [
+    ...(source.caveats ?? []),
     ...(source.kind === "log" ? [] : [NO_CHECKSUMS]),
     ...(reach.index > index ? agreement : []),
   ];
