@@ -33,6 +33,7 @@ export const QUICK = [
   "features/limits/src/limits",
   "features/plain-api/src/keys",
   "features/pprof/src/pprof",
+  "features/repair/src/repair/run",
   "features/setup/src/local-cluster",
   "features/space/src/space",
   "testing/end-to-end/src/interop/grpc-js",
