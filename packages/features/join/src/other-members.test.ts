@@ -6,7 +6,8 @@ import { neededBytes, type Others, readOthers, requireNotBehind } from "./other-
 
 function statusOf(memberId: bigint, raftIndex: number, leader = 2n): etcdserverpb.StatusResponse {
   const header = { ...etcdserverpb.createResponseHeader(), clusterId: 7n, memberId };
-  return { ...etcdserverpb.createStatusResponse(), header, raftIndex, leader, dbSize: 1000 };
+  const sizes = { dbSize: 1000, dbSizeInUse: 300 };
+  return { ...etcdserverpb.createStatusResponse(), header, raftIndex, leader, ...sizes };
 }
 
 const others = (...statuses: etcdserverpb.StatusResponse[]): Others => ({
@@ -25,7 +26,7 @@ test("a replacement stops only if the others are shown to be behind", () => {
   );
 });
 
-test("a Go leader needs twice the space of a Kvorum leader", async () => {
+test("a Go leader's database needs space for a copy of the part in use", async () => {
   const needed = (kvorumUrl: string) =>
     neededBytes(
       {
@@ -37,7 +38,7 @@ test("a Go leader needs twice the space of a Kvorum leader", async () => {
       },
       others(statusOf(3n, 1), statusOf(2n, 1)),
     );
-  assert.deepEqual([await needed("2"), await needed("3")], [1000, 2000]);
+  assert.deepEqual([await needed("2"), await needed("3")], [1000, 1300]);
 });
 
 test("plain-text URLs of members are not called if --join uses TLS", async () => {

@@ -60,7 +60,7 @@ export function requireNotBehind(others: Others, index: number): void {
 
 /**
  * A Kvorum leader sends its store as it is. A Go leader sends a bbolt file, which takes space until a
- * store has been built from it.
+ * store has been built from its pages in use.
  */
 export async function neededBytes(
   api: Pick<ClusterApi, "metrics">,
@@ -71,5 +71,5 @@ export async function neededBytes(
   const metrics = await api.metrics(url).catch(() => null);
   const isKvorum =
     metrics?.values["availableBytes"] !== undefined || metrics?.values["lastIndex"] !== undefined;
-  return isKvorum ? status.dbSize : 2 * status.dbSize;
+  return isKvorum ? status.dbSize : status.dbSize + status.dbSizeInUse;
 }
