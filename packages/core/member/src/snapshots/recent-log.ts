@@ -1,6 +1,6 @@
 /**
- * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries is
- * never sent a snapshot. Those entries leave memory once they are a few seconds old and no follower is
+ * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries
+ * needs no snapshot. Those entries leave memory once they are a few seconds old and no follower is
  * known to lack them, and are then read from the WAL (wal-catch-up.ts).
  */
 

@@ -101,11 +101,25 @@ test("recent entries are kept in the WAL and served from it, however small the s
   const site = leader(0, 1e6);
   site.recentLog.start = { index: 0, term: 0 };
   assert.equal(site.sent(1), "1 after term 0");
-  const { purge, recentLog, sent, state } = leader(0, 1e6);
-  recentLog.start = { index: 400, term: null };
-  state.progress = [];
-  assert.ok(purge().length > 0);
-  assert.deepEqual([501, 401, 400].map(sent), ["501 after term 1", "401 after term 1", "snapshot"]);
+  for (const change of [{}, { progress: [], arePeersActive: false }]) {
+    const { purge, recentLog, sent, state } = leader(0, 1e6);
+    recentLog.start = { index: 400, term: null };
+    Object.assign(state, change);
+    assert.ok(purge().length > 0);
+    assert.deepEqual([501, 401, 400].map(sent), ["501 after term 1", "401 after term 1", "snapshot"]);
+  }
+});
+
+test("recent entries keep no extra segments while no member lags", () => {
+  for (const progress of [[], [{ id: 2n, match: 1000, recentActive: true }]]) {
+    const { fileSystem, lines, purge, recentLog, sent, state } = leader(0, 1e6);
+    recentLog.start = { index: 0, term: 0 };
+    state.progress = progress;
+    purge();
+    assert.ok(fileSystem.list(directory).filter((name) => name.endsWith(".wal")).length <= 2);
+    assert.equal(sent(1), "snapshot");
+    assert.deepEqual(lines, []);
+  }
 });
 
 test("a follower that received a slow snapshot continues from the WAL, beyond the limit", () => {

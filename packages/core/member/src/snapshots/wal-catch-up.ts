@@ -102,23 +102,22 @@ export class WalCatchUp implements LogArchive {
 
   /** The segments to keep for lagging members, in addition to those of `--max-wals`. */
   retentions(): LogRetention[] {
-    const { index } = this.#options.recentLog.start;
-    return [{ firstIndex: index, maxBytes: MAX_RETAINED_BYTES }, ...this.#followerRetentions()];
-  }
-
-  #followerRetentions(): LogRetention[] {
-    const { arePeersActiveSince, clock, progress } = this.#options;
+    const { arePeersActiveSince, clock, progress, recentLog } = this.#options;
+    const recentFrom = (index: number): LogRetention => ({
+      firstIndex: Math.max(index, recentLog.start.index),
+      maxBytes: MAX_RETAINED_BYTES,
+    });
     const maxBytes = this.#limitBytes;
     const members = progress();
     if (members.length === 0) {
       // This member may become the leader, but does not know how far its peers are.
       return arePeersActiveSince(clock.monotonicMs() - GRACE_MS)
         ? []
-        : [{ firstIndex: 0, maxBytes }];
+        : [{ firstIndex: 0, maxBytes }, recentFrom(0)];
     }
-    return members.map(({ id, match }) => {
+    return members.flatMap(({ id, match }) => {
       const start = this.#followers.get(id)?.start;
-      if (start === undefined) return { firstIndex: match, maxBytes };
+      if (start === undefined) return [{ firstIndex: match, maxBytes }, recentFrom(match)];
       return {
         firstIndex: Math.max(match, start.index),
         maxBytes: Math.max(maxBytes, MAX_RETAINED_BYTES),
@@ -142,16 +141,16 @@ export class WalCatchUp implements LogArchive {
   /** Starts a catch-up at entry `next`. Returns null if the follower needs a snapshot instead. */
   #admit(id: bigint, next: number): CatchUp | null {
     const { start } = this.#options.recentLog;
-    if (next > start.index) {
-      this.#announce(id, { "first-index": next });
-      return this.#start(id, next === start.index + 1 ? start : { index: next - 1, term: null });
-    }
-    // The log of a restored cluster does not contain the restored data, so it cannot fill an empty
-    // member.
-    if (next === 1) return null;
     try {
       const size = this.#options.disk.wal.sizeFrom(next - 1);
-      if (size === null || size.minBytes >= this.#limitBytes) return null;
+      if (size === null) return null;
+      if (next > start.index) {
+        this.#announce(id, { "first-index": next });
+        return this.#start(id, next === start.index + 1 ? start : { index: next - 1, term: null });
+      }
+      // The log of a restored cluster does not contain the restored data, so it cannot fill an empty
+      // member.
+      if (next === 1 || size.minBytes >= this.#limitBytes) return null;
       return this.#start(id, { index: next - 1, term: null }, size.maxBytes);
     } catch (error) {
       this.#report(id, error);
