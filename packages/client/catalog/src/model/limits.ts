@@ -50,10 +50,12 @@ export function memoryLimits(heapBytes = 4 * 2 ** 30) {
 }
 
 /**
- * Retained copies have limits of their own. They equal those of `memoryLimits`, except for this share
- * of the total: an instance has a listing as well as a definition, but only one copy.
+ * Retained copies have limits of their own. They equal those of `memoryLimits`, except for two.
+ * The total is smaller: an instance has a listing as well as a definition, but only one copy.
  */
 export const RETAINED_TOTAL_SHARE = 2 / 3;
+/** A node's copy is as large as the node, so the copies of live nodes alone must not cause evictions. */
+export const RETAINED_FOLDER_SHARE = 4 / 3;
 /** Above this share of a limit on retained copies, the members remove the oldest failed hosts. */
 export const RETAINED_EVICTION_SHARE = 7 / 8;
 

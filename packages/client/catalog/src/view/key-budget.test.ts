@@ -178,3 +178,14 @@ test("the oldest failed hosts of a crowded service are evicted before a copy is 
     [range(evicted.length).map((at) => `h${99 - at}`), false],
   );
 });
+
+test("a catalog that is full of live hosts keeps a few failed ones", () => {
+  const { view, set } = smallView(memoryLimits(8 * 2 ** 20));
+  for (const at of range(10))
+    for (const [key, value] of hostKeys(`failed-${at}`, { failedAtMs: 1 }).copies) set(key, value);
+  for (let at = 0; !view.isIncomplete; at++) {
+    const { originals, copies } = hostKeys(`live-${at}`, { service: `s${at % 10}` });
+    for (const [key, value] of [...originals, ...copies]) set(key, value);
+  }
+  assert.deepEqual(view.failedHostsToEvict(), []);
+});

@@ -9,7 +9,11 @@ import {
   retainedInstanceKey,
   retainedNodeKey,
 } from "../model/keys.ts";
-import { RETAINED_EVICTION_SHARE, RETAINED_TOTAL_SHARE } from "../model/limits.ts";
+import {
+  RETAINED_EVICTION_SHARE,
+  RETAINED_FOLDER_SHARE,
+  RETAINED_TOTAL_SHARE,
+} from "../model/limits.ts";
 import { KeyBudget, type MemoryLimits, ownerOf } from "./key-budget.ts";
 
 export interface FailedHost {
@@ -23,7 +27,11 @@ export function isRetainedCopy({ kind }: ParsedKey): boolean {
 
 export class RetainedBudget extends KeyBudget {
   constructor(limits: MemoryLimits) {
-    super({ ...limits, totalBytes: RETAINED_TOTAL_SHARE * limits.totalBytes });
+    super({
+      ...limits,
+      totalBytes: RETAINED_TOTAL_SHARE * limits.totalBytes,
+      folderBytes: RETAINED_FOLDER_SHARE * limits.folderBytes,
+    });
   }
 
   /**
