@@ -34,7 +34,10 @@ export async function announceLeave(
     while (isMarked && (await etcd.entry(retainedNodeKey(name), { signal })) !== null) {
       await pause(POLL_INTERVAL_MS, signal, systemTimers);
     }
-    if (marker !== lease.id) await etcd.revoke(marker, { signal });
+    if (marker === lease.id) return;
+    // The services must not outlive the node's checks, or those of a critical host would pass.
+    await lease.release({ signal });
+    await etcd.revoke(marker, { signal });
   } catch (error) {
     if (marker === lease.id) throw error;
     log(`the members will finish deregistering the node: ${(error as Error).message}`);
@@ -52,8 +55,8 @@ async function mark(
   for (;;) {
     const entry = await etcd.entry(key, { signal });
     if (entry?.lease !== leases.from) return false;
-    const { address, metadata } = decodeNode(entry.value);
-    const record: NodeRecord = { address, metadata, checks: [], isAgentless: true, hasLeft: true };
+    const { address, metadata, checks } = decodeNode(entry.value);
+    const record: NodeRecord = { address, metadata, checks, isAgentless: true, hasLeft: true };
     const put = { put: key, value: JSON.stringify(record), lease: leases.to };
     const spec = { if: [{ key, revision: entry.revision }], do: [put] };
     if ((await etcd.transaction(spec, { signal })).succeeded) return true;

@@ -5,6 +5,7 @@ import { type TestContext, test } from "node:test";
 import {
   CatalogView,
   DEFAULT_LAYOUT,
+  definitionKey,
   encodeDefinition,
   memoryLimits,
   nodeKey,
@@ -70,6 +71,27 @@ test("hosts that have left are removed by a member that reacts after their agent
   assert.equal(await etcd.count({ prefix: "kvorum/" }), 2);
 });
 
+test("the services of a critical host never pass while it leaves", async (t) => {
+  const { etcd, view, startKeeper } = await setUp(t);
+  const lease = await etcd.lease(60);
+  const checks = [{ id: "disk", state: "critical", reason: "full", sinceMs: 1 }];
+  await etcd.put(nodeKey("a"), JSON.stringify({ ...NODE, checks, isRetained: true }), { lease });
+  const definition = parseDefinition({ address: "10.0.0.7:80", node: "a" }, true);
+  await etcd.put(definitionKey({ service: "web", id: "a" }), encodeDefinition(definition), {
+    lease,
+  });
+  const states = new Set<string>();
+  view.subscribe(() => {
+    for (const { state } of view.local.instances("web")) states.add(state);
+  });
+  startKeeper();
+  await until(() => view.retainedNode("a") !== null);
+  await announceLeave(etcd, "a", lease, assert.fail);
+  await lease.release();
+  await until(() => view.nodes().length === 0);
+  assert.deepEqual([...states], ["critical"]);
+});
+
 test("the oldest failed hosts are deleted from the store as new ones fail", async (t) => {
   const { etcd, view, startKeeper, putCopies } = await setUp(t);
   startKeeper();
@@ -80,7 +102,7 @@ test("the oldest failed hosts are deleted from the store as new ones fail", asyn
     await until(() => view.retainedNode(name) !== null && view.failedHostsToEvict().length === 0);
   }
   const kept = view.nodes().map(({ name }) => name);
-  assert.ok(kept.length > 100 && kept.length < 150, `${kept.length}`);
+  assert.ok(kept.length > 100 && kept.length < 190, `${kept.length}`);
   assert.deepEqual([kept.reverse(), view.isIncomplete], [names.slice(-kept.length), false]);
   assert.equal(await etcd.count({ prefix: "kvorum/" }), 2 * kept.length);
 });

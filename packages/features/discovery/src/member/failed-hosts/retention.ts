@@ -57,7 +57,8 @@ export function retentionWrites(
     return [guarded({ put: key, value: JSON.stringify(wanted) })];
   }
   if (wanted !== null && wanted.failedAtMs > 0) return [];
-  const writes = (view.node(name)?.instances ?? []).flatMap((instance) => {
+  const instances = view.node(name)?.instances ?? [];
+  const writes = instances.flatMap((instance) => {
     const copy = wanted && copyOf(instance);
     const copyKey = retainedInstanceKey(instance);
     if (!needsWrite(view, copyKey, copy, instance.keys.retained?.value ?? null)) return [];
@@ -66,7 +67,8 @@ export function retentionWrites(
     return [guarded(operation, definitionKey(instance), copyKey)];
   });
   if (writes.length > 0 || wanted !== null) return writes;
-  if (node?.hasLeft)
+  // The node's checks apply until the agent's services are deleted.
+  if (node?.hasLeft && !instances.some(({ keys }) => keys.definition?.value.isCheckedByAgent))
     return [{ ...guarded({ delete: key }), do: [{ delete: key }, { delete: nodeKey(name) }] }];
   return stored === null ? [] : [guarded({ delete: key })];
 }
