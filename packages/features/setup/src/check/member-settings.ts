@@ -20,6 +20,7 @@ import { CONFIG_FILE, INSTALL_DIR, INVENTORY_FILE } from "../cluster/layout.ts";
 import { readBytes, readText } from "../files/pem-files.ts";
 
 const POD = /^kind: Pod\b/m;
+const MEMBER_POD = /etcd|kvorum|-(cert-file|config-file|(client|peer)-urls)\b/i;
 const VARIABLES = /^\s*(export )?ETCD_\w+=/m;
 
 type Note = (line: string) => void;
@@ -60,22 +61,27 @@ function unexpected(path: string, problem: string): Error {
 /** Reads the file if it has any setting of a member, so that no parser reports on another kind. */
 function settingsText(path: string): string {
   const bytes = readBytes(path);
-  if (bytes.includes("-----BEGIN ") || /\.(p12|pfx|der|cer|crt|key)$/.test(path)) {
-    throw unexpected(
+  const isCertificate = bytes.includes("-----BEGIN ") || /\.(p12|pfx|der|cer|crt|key)$/.test(path);
+  const reject = (problem: string) =>
+    unexpected(
       path,
-      "is a certificate or key, which is checked with the settings that use it",
+      isCertificate
+        ? "is a certificate or key, which is checked with the settings that use it"
+        : problem,
     );
-  }
   const text = parseOrFail(
     () => decodeTextFile(bytes),
-    (reason) => unexpected(path, `is unreadable: ${reason}`),
+    (reason) => reject(`is unreadable: ${reason}`),
   );
   // Keys such as `name` are common in other files, where they are usually nested.
   const keys = text.match(/^[a-z]+(?=\s*:)|(?<![\w-])[a-z]+(-[a-z]+)+(?=["']?\s*:)/gm) ?? [];
   const isSetting = (key: string) =>
     key.endsWith("-transport-security") || SettingsDraft.kindOf(key) !== null;
-  if (POD.test(text) || VARIABLES.test(text) || keys.some(isSetting)) return text;
-  throw unexpected(path, "has no settings of a member");
+  const hasSettings = POD.test(text)
+    ? MEMBER_POD.test(text)
+    : VARIABLES.test(text) || keys.some(isSetting);
+  if (hasSettings) return text;
+  throw reject("has no settings of a member");
 }
 
 function toConfig(draft: SettingsDraft): ServerConfig {

@@ -84,6 +84,13 @@ test("check says what it expects instead of parsing another kind of file", async
       /; expected etcd's configuration file/,
     );
   }
+  writeFileSync(
+    space.outside("pod.yml"),
+    "kind: Pod\nspec: {containers: [{command: [echo, foo]}]}",
+  );
+  await space.rejects(["cert", "check", space.outside("pod.yml")], /has no settings of a member/);
+  writeFileSync(space.outside("env"), `ETCD_NAME=a\nOTHER="${space.read("a/ca.crt")}"\n`);
+  assert.equal((await space.run(["cert", "check", space.outside("env")])).exit, 1);
   writeFileSync(space.outside("broken.yml"), "data-dir: [\n");
   await space.rejects(["cert", "check", space.outside("broken.yml")], /invalid configuration/);
 });
