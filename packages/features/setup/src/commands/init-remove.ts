@@ -7,7 +7,13 @@ import type { Session } from "@kvorum/feature-kit/command";
 import { ClusterDirectory, inventoryText } from "../cluster/cluster-directory.ts";
 import { withEndpoints } from "../cluster/folders.ts";
 import type { Inventory } from "../cluster/inventory.ts";
-import { ADMIN_FOLDER, INVENTORY_FILE, REPLACED_FOLDER } from "../cluster/layout.ts";
+import {
+  ADMIN_FOLDER,
+  INVENTORY_FILE,
+  JOIN_PASSWORD_FILE,
+  REPLACED_FOLDER,
+} from "../cluster/layout.ts";
+import { joinUser } from "../cluster/member-config.ts";
 import { FileBatch, firstUnused } from "../files/file-batch.ts";
 import { readText } from "../files/pem-files.ts";
 import { type Step, sh, stepLines } from "./steps.ts";
@@ -23,6 +29,8 @@ export function removeMembers(session: Session, out: string): void {
   if (members.length === 0) throw badArguments("--remove must leave at least one member");
   const { isLocal } = cluster.inventory;
 
+  const joined = removed.filter(({ name }) => existsSync(join(out, name, JOIN_PASSWORD_FILE)));
+
   using batch = new FileBatch();
   // The folder of a local member has its data, and the member may still be running.
   if (!isLocal) for (const name of names) retireFolder(batch, out, name);
@@ -37,6 +45,13 @@ export function removeMembers(session: Session, out: string): void {
       text: "Remove each member from the running cluster. An initial member belongs to it even if it never started:",
       commands: [
         sh`. ${join(out, ADMIN_FOLDER, "env")}`,
+        // The temporary user has the role root, and remains if the join was never completed.
+        ...joined
+          .map(joinUser)
+          .map(
+            (user) =>
+              sh`if etcdctl user list | grep -qxF ${user}; then etcdctl user delete ${user}; fi`,
+          ),
         ...names.map((name) => sh`kvorum member remove ${name} --apply`),
       ],
     },

@@ -197,6 +197,7 @@ test("--remove undoes a second init", async () => {
   await space.rejects(remove("b", "c"), /separated by commas/);
   const [removal] = await space.steps(...remove("b,c"));
   assert.match(removal!.text, /even if it never started/);
+  assert.match(removal!.commands.join("\n"), /user delete join-b.*user delete join-c/s);
   assert.deepEqual(state(), before);
   await space.init("b=db2");
 });
