@@ -33,7 +33,10 @@ export class ClusterDirectory {
     if (path === undefined) return null;
     // The deepest files are in clients/NAME.
     const candidates = [".", "..", "../..", "../../.."].map((up) => join(path, up));
-    return candidates.find((candidate) => ClusterDirectory.exists(candidate)) ?? null;
+    // Other tools also write a file with the inventory's name.
+    const isCluster = (one: string) =>
+      ClusterDirectory.exists(one) && existsSync(join(one, CA_FOLDER));
+    return candidates.find(isCluster) ?? null;
   }
 
   ca(side: "client" | "peer"): StoredCa {

@@ -3,6 +3,7 @@
 import { shellWord } from "@kvorum/base";
 import { badArguments, type FlagSet, invalidInput } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
+import type { Certificate } from "@kvorum/net";
 import { ClusterDirectory } from "../cluster/cluster-directory.ts";
 import { loadCa, type StoredCa } from "../files/ca-files.ts";
 import { expiryDate, type Validity } from "../x509/validity.ts";
@@ -42,6 +43,16 @@ export function checkCaValidity(session: Session, { ca, path }: StoredCa, signed
   const signer = ca.isRoot ? "" : ", with its issuer as --ca-cert";
   const advice = `renew it with "kvorum cert renew ${shellWord(path)}"${signer}`;
   if (notAfterMs < nowMs) throw invalidInput(`the CA ${path} expired on ${date}; ${advice}`);
+  // A bundle may have both an expired certificate of an issuer and its renewal.
+  const isExpired = (issuer: Certificate) => issuer.notAfterMs < nowMs;
+  const expired = ca.chain.find(({ subject }) =>
+    ca.chain.filter((one) => one.subject === subject).every(isExpired),
+  );
+  if (expired !== undefined) {
+    session.note(
+      `Warning: an issuer in ${path} expired on ${expiryDate(expired)}. Members and clients that trust only that certificate reject the new ones.`,
+    );
+  }
   if (notAfterMs < signed.notAfterMs) {
     session.note(`Warning: the CA expires on ${date}, before the new certificates; ${advice}.`);
   }

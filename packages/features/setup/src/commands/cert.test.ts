@@ -153,6 +153,8 @@ test("renew takes folders, and says what it expects instead of another file", as
   for (const file of ["a/server.key", "a/etcd.conf.yml", "admin/root.p12"]) {
     await space.rejects(["cert", "renew", space.path(file)], /; expected a PEM certificate/);
   }
+  fs.writeFileSync(space.path("admin/cluster.json"), "{}");
+  await space.steps("cert", "renew", space.path("admin/root.crt"));
   const ca = space.path("ca/ca.crt");
   await space.rejects(
     ["cert", "issue", "x", "--ca-cert", ca, "--ca-key", ca],
@@ -166,7 +168,7 @@ function intermediateCa(space: Workspace, rootExtensions: string): (file: string
     printf '${rootExtensions}' > root.ext
     echo basicConstraints=CA:true > lower.ext
     request root | openssl x509 -req -signkey root.key -extfile root.ext > root.pem
-    request lower | openssl x509 -req -CA root.pem -CAkey root.key -set_serial 7 -extfile lower.ext > lower.pem
+    request lower | openssl x509 -req -CA root.pem -CAkey root.key -set_serial 7 -days 500 -extfile lower.ext > lower.pem
     cat lower.pem root.pem > bundle.pem`;
   execFileSync("sh", ["-ec", script], { cwd: space.outside("."), stdio: "pipe" });
   space.nowMs = Date.now();
@@ -190,6 +192,7 @@ for (const [extensions, message] of [
     await space.steps(...issue, ...ca("lower.pem"));
     const renew = ["cert", "renew", space.outside("db/db.crt")];
     await space.rejects([...renew, ...ca("bundle.pem")], message);
+    await space.rejects([...renew, ...ca("bundle.pem")], /set --ca-cert to a file with only/);
     await space.steps(...renew, ...ca("lower.pem"));
   });
 }
@@ -207,4 +210,16 @@ test("a leaf is renewed after its root and intermediate CA have expired", {
   const verify = `verify -attime ${Math.floor(space.nowMs / 1000)} -CAfile root.renewed-1.pem -untrusted app/app.crt app/app.crt`;
   const output = execFileSync("openssl", verify.split(" "), { cwd: space.outside(".") });
   assert.equal(output.toString(), "app/app.crt: OK\n");
+});
+
+test("a valid intermediate CA renews with a warning if its bundled root has expired", {
+  skip: skipWithout("openssl"),
+}, async () => {
+  using space = new Workspace();
+  const ca = intermediateCa(space, "basicConstraints=CA:true")("bundle.pem");
+  await space.steps("cert", "issue", "app", `--out=${space.outside("app")}`, ...ca);
+  space.nowMs += 100 * DAY_MS;
+  const { exit, stderr } = await space.run(["cert", "renew", space.outside("app/app.crt"), ...ca]);
+  assert.equal(exit, 0, stderr);
+  assert.match(stderr, /an issuer in .*bundle.pem expired/);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { leafCertificate, matchesHost } from "@kvorum/net";
@@ -71,6 +71,29 @@ test("a host with another key installs nothing, until its certificate is adopted
   shell(`kvorum cert check ${HOST}; kvorum cert check cluster/m0`);
   const adopted = leafCertificate(shell(`cat ${HOST}/server.crt`));
   assert.ok(matchesHost(adopted, "db.example.com") && matchesHost(adopted, "lb.example.com"));
+});
+
+test("a host keeps a server certificate from another CA, and renews the rest", {
+  skip,
+}, async () => {
+  using space = new Workspace();
+  const { attempt, shell, stepsOf, installed } = hostWithNewName(space);
+  await space.init("m0=10.0.1.10");
+  const replace = (...files: string[]) => {
+    for (const file of files)
+      writeFileSync(space.outside(`${HOST}/${file}`), space.read(`m0/${file}`));
+  };
+  const isSame = (file: string, original: string) => shell(`cat ${HOST}/${file}`) === original;
+  replace("server.crt", "server.key", "ca.crt");
+  const steps = stepsOf("kvorum cert renew");
+  shell(steps);
+  assert.ok(isSame("peer.crt", shell("cat cluster/m0/peer.crt")));
+  for (const file of ["server.crt", "ca.crt"]) assert.ok(isSame(file, space.read(`m0/${file}`)));
+  shell(`rm ${HOST}/server.*; ${steps}`);
+  replace("peer.crt", "peer.key");
+  const before = installed();
+  assert.match(attempt(steps).stderr, /has no key of m0, so nothing was installed/);
+  assert.equal(installed(), before);
 });
 
 test("new names are saved in the cluster's directory", async () => {

@@ -70,7 +70,8 @@ printf '%s\\n' '[Service]' ${shellWord(setting)} > ${UNITS}/${UNIT_FILE}.d/backu
 }
 
 /**
- * Returns the script that installs a member's certificates, if they all match the host's keys.
+ * Returns the script that installs a member's certificates, unless one would replace a certificate
+ * of the same CA with another key. A port whose certificate is from another CA keeps its files.
  * @param directory - the cluster's directory, as the operator named it
  * @param files - the names of the certificate files
  */
@@ -87,11 +88,20 @@ export function renewalScript(
 set -eu
 from=$(dirname "$0") to=\${1:-${INSTALL_DIR}}
 
-replaced=
+matched= replaced= kept=
 for name in server peer; do
+  [ -e "$to/$name.key" ] || continue
   installed=$(openssl pkey -pubout -in "$to/$name.key")
   renewed=$(openssl x509 -pubkey -noout -in "$from/$name.crt")
-  [ "$installed" = "$renewed" ] && continue
+  [ "$installed" = "$renewed" ] && matched=yes && continue
+  installed=$(openssl x509 -issuer_hash -noout -in "$to/$name.crt")
+  renewed=$(openssl x509 -issuer_hash -noout -in "$from/$name.crt")
+  if [ "$installed" != "$renewed" ]; then
+    [ $name = peer ] && ca=peer-ca.crt || ca=ca.crt
+    echo "Keeping $to/$name.crt and $ca, because another CA issued $name.crt." >&2
+    kept="$kept $name.crt $ca"
+    continue
+  fi
   echo "Error: $to/$name.key is not the key of the renewed $name.crt of ${name}." >&2
   install -m 644 "$to/$name.crt" "$from/${name}-$name.pem"
   replaced="$replaced ${name}-$name.pem"
@@ -105,9 +115,16 @@ if [ -n "$replaced" ]; then
   } >&2
   exit 1
 fi
+if [ -z "$matched" ]; then
+  echo "Error: $to has no key of ${name}, so nothing was installed." >&2
+  exit 1
+fi
 
 # The member may read a file at any time, so each one is replaced atomically, and only if all are complete.
-set -- ${files.map(shellWord).join(" ")}
+set --
+for file in ${files.map(shellWord).join(" ")}; do
+  case "$kept " in *" $file "*) ;; *) set -- "$@" "$file" ;; esac
+done
 for file; do install -m 644 "$from/$file" "$to/.$file.new"; done
 sync "$to"/.*.new
 for file; do mv "$to/.$file.new" "$to/$file"; done

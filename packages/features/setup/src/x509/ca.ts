@@ -133,10 +133,15 @@ export class Ca implements Identity {
 
   /**
    * Fails unless a member that trusts only the top of `chain` accepts the certificate in one of the
-   * roles. Each CA in the chain can be expired, or restrict names, usages and the path length.
+   * roles. Each CA in the chain can restrict names, usages and the path length. An expired issuer is
+   * omitted, because members may trust the CA below it, or a renewal that is not in the bundle.
    */
   #verify(certificate: Certificate, roles: readonly Role[], validity: Validity): void {
-    const { chain } = this;
+    const nowMs = issuedAtMs(validity);
+    const { chain } = new Ca(
+      this,
+      this.chain.filter(({ notAfterMs }) => notAfterMs >= nowMs),
+    );
     const tops = chain.filter(
       (ca) => isSelfSigned(ca) || !chain.some((other) => isIssuer(other, ca)),
     );
@@ -146,7 +151,7 @@ export class Ca implements Identity {
     const problems = new Set<string>();
     for (const role of roles) {
       try {
-        verifyChain([certificate, ...chain], { trusted, role, nowMs: issuedAtMs(validity) });
+        verifyChain([certificate, ...chain], { trusted, role, nowMs });
         return;
       } catch (error) {
         if (!(error instanceof CertificateError)) throw error;
@@ -156,8 +161,12 @@ export class Ca implements Identity {
     const [issuer, anchor] = [this.certificate, anchors[0]!].map((ca) =>
       quoteText(decode(ca).subject),
     );
+    const remedy =
+      chain.length > 1
+        ? `. If all members and clients trust ${issuer} itself, set --ca-cert to a file with only that certificate`
+        : "";
     throw invalidInput(
-      `the CA ${issuer} cannot issue this certificate, because a member that trusts ${anchor} would reject it: ${[...problems].join("; ")}`,
+      `the CA ${issuer} cannot issue this certificate, because a member that trusts ${anchor} would reject it: ${[...problems].join("; ")}${remedy}`,
     );
   }
 
