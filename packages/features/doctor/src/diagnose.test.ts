@@ -281,6 +281,8 @@ test("several clusters with one ID are critical, but a missed membership change 
       "critical: Several clusters have the same cluster ID",
     ),
   );
+  const proxy = { id: "9", expectedId: null, members: [{ ...alone, id: "0" }] };
+  assert.doesNotMatch(summaries(proxy).join(), /Several clusters/);
   assert.deepEqual(summaries({ members: list.slice(0, 2) }), [
     "warning: The members have different member lists",
   ]);

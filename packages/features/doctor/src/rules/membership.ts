@@ -101,8 +101,9 @@ function checkDataDirectory(
  * only missed a membership change, the other or itself is still in one of their lists.
  */
 function splitMembers(evidence: Evidence): MemberEvidence[] {
-  const members = reached(evidence).filter(({ id, members }) => id !== null && members !== null);
-  const lists = (a: MemberEvidence, b: MemberEvidence) => a.members!.some(({ id }) => id === b.id);
+  const lists = (a: MemberEvidence, b: MemberEvidence) => a.members?.some(({ id }) => id === b.id);
+  // A gRPC proxy reports a member's ID, but lists only proxies.
+  const members = reached(evidence).filter((member) => lists(member, member));
   return members.filter((a) => members.some((b) => a.id !== b.id && !lists(a, b) && !lists(b, a)));
 }
 
