@@ -8,6 +8,7 @@ import { LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage
 import { RequestField, wrapRequest } from "@kvorum/store";
 import { applyEntry } from "../testing/history.ts";
 import { surveyKeys } from "./key-survey.ts";
+import { readWrites } from "./replay-limit.ts";
 import { mainOf, type StoredRecord } from "./revisions.ts";
 import { salvage } from "./salvage.ts";
 
@@ -31,7 +32,10 @@ const branch = (key: string, revision: bigint): Request => [
 ];
 
 /** Request `i`, counted from 1, has index `i` and revision `i + 1`. */
-function run(requests: readonly Request[], { lost = [0], logFrom = 1, applied = requests.length }) {
+function run(
+  requests: readonly Request[],
+  { lost = [0], logFrom = 1, applied = requests.length, maxOperations = Infinity },
+) {
   const entries = requests.map(
     ([field, body], i): raftpb.Entry => ({
       Index: i + 1,
@@ -71,6 +75,7 @@ function run(requests: readonly Request[], { lost = [0], logFrom = 1, applied = 
   const task = {
     records,
     compacted: 0,
+    maxOperations,
     isAuthEnabled: false,
     isAppliedExact: true,
     applied: { index: applied, term: 2 },
@@ -83,7 +88,11 @@ function run(requests: readonly Request[], { lost = [0], logFrom = 1, applied = 
     }),
   );
   const added = result.added.map(({ value }) => mvccpb.decodeKeyValue(value));
-  return { ...result, added: added.map(({ key, version }) => `${bytesToUtf8(key)} v${version}`) };
+  return {
+    ...result,
+    entries,
+    added: added.map(({ key, version }) => `${bytesToUtf8(key)} v${version}`),
+  };
 }
 
 test("lost revisions are reproduced, even if the log starts with one", () => {
@@ -128,4 +137,14 @@ test("a transaction that compares a lost key is not guessed, but its keys are na
     [[...pending.skipped], pending.lastIndex, pending.uncertainKeys],
     [[5], 9, ['"then"', '"else"']],
   );
+});
+
+test("only the end of a long log is held in memory", () => {
+  const requests = [..."abcdefgh"].map((key) => put(key));
+  const { added, gaps, isShortened, entries } = run(requests, { lost: [3, 8], maxOperations: 4 });
+  assert.deepEqual([added, gaps, isShortened], [["g v1"], [{ after: 2, before: 4 }], true]);
+  // The entries that the store lacks are always applied.
+  assert.equal(run(requests, { applied: 2, maxOperations: 1 }).proved.index, 8);
+  assert.equal(runToEnd(readWrites(entries, 8))?.length, 8);
+  assert.equal(runToEnd(readWrites(entries, 7)), null);
 });

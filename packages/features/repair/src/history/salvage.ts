@@ -24,6 +24,8 @@ export interface Salvage {
   readonly uncertainKeys: readonly string[];
   /** Whether changes to users, roles, alarms or v2 keys can be missing or applied twice. */
   readonly mayRepeat: boolean;
+  /** Whether a larger heap would allow the use of earlier entries. */
+  readonly isShortened: boolean;
 }
 
 export function* salvage(task: SalvageTask): Generator<number, Salvage> {
@@ -65,6 +67,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
     gaps,
     index,
     lastIndex,
+    isShortened: window.isShortened,
     skipped: new Set([...included, ...tail.skipped]),
     proved: gaps.length === 0 && isContinued ? tail.proved : (known ?? { index: null, revision }),
     uncertainKeys: [...new Set(uncertain.flatMap(([, write]) => describeKeys(write)))],

@@ -4,6 +4,7 @@ import type { StoreFacts, StoreRecords } from "@kvorum/offline";
 import type { LogSurvey } from "@kvorum/storage";
 import type { KeySurvey } from "./key-survey.ts";
 import { type Effect, effectOf, isWrite, type Write } from "./log-writes.ts";
+import { maxReplayedOperations, operationsOf } from "./replay-limit.ts";
 
 export interface SalvageTask extends Pick<StoreFacts, "applied" | "isAppliedExact"> {
   readonly records: StoreRecords;
@@ -11,12 +12,16 @@ export interface SalvageTask extends Pick<StoreFacts, "applied" | "isAppliedExac
   readonly compacted: number;
   readonly isAuthEnabled: boolean;
   readonly log: LogSurvey;
+  /** Earlier writes are ignored, like purged ones. By default, it depends on the heap limit. */
+  readonly maxOperations?: number | undefined;
 }
 
 /** The consecutive entries around the applied index. */
 export interface Window {
   readonly first: number;
   readonly last: number;
+  /** Whether the log has earlier entries, which did not fit in memory. */
+  readonly isShortened: boolean;
   /** The last of them that the store can include. */
   readonly lastStored: number;
   readonly writes: ReadonlyMap<number, Write>;
@@ -28,24 +33,33 @@ export function* readWindow({
   log,
   applied,
   isAppliedExact,
+  maxOperations = maxReplayedOperations(),
 }: SalvageTask): Generator<number, Window> {
   const { spans } = log;
   const around = spans.findLast(({ first }) => first <= applied.index + 1);
   const span = isAppliedExact ? around : (spans.find(({ last }) => last > applied.index) ?? around);
-  const { first = 1, last: end = 0 } = span ?? {};
+  const { first: start = 1, last: end = 0 } = span ?? {};
   // Entries that the store has passed may have been replaced, unless they were committed.
   const last =
     end < applied.index
       ? Math.min(end, log.committedIndex)
-      : log.reach({ index: Math.max(applied.index, first - 1), term: applied.term }).index;
+      : log.reach({ index: Math.max(applied.index, start - 1), term: applied.term }).index;
   const effects = new Map<number, Effect>();
   const writes = new Map<number, Write>();
-  for (const entry of log.entries(first, last)) {
+  let [first, operationsCount] = [start, 0];
+  for (const entry of log.entries(start, last)) {
     const effect = effectOf(entry);
     if (isWrite(effect)) writes.set(entry.Index, effect);
     else if (effect !== null) effects.set(entry.Index, effect);
-    yield (entry.Index - first) / (last - first + 1);
+    if (isWrite(effect)) operationsCount += operationsOf(effect);
+    for (; operationsCount > maxOperations && !(isAppliedExact && first > applied.index); first++) {
+      const dropped = writes.get(first);
+      if (dropped !== undefined) operationsCount -= operationsOf(dropped);
+      writes.delete(first);
+      effects.delete(first);
+    }
+    yield (entry.Index - start) / (last - start + 1);
   }
   const lastStored = isAppliedExact ? Math.min(last, applied.index) : last;
-  return { first, last, lastStored, effects, writes };
+  return { first, last, isShortened: first > start, lastStored, effects, writes };
 }

@@ -56,7 +56,7 @@ export function describeProof({ index, revision }: Proved): string {
   const end =
     index === null
       ? `revision ${revision}, whose index is unknown`
-      : `index ${index}, revision ${revision}`;
+      : `index ${index}${revision === null ? "" : `, revision ${revision}`}`;
   return `The keys are proved complete up to ${end}. Any later write is possibly lost.`;
 }
 

@@ -173,7 +173,7 @@ async function repair(
   const keptIndex = choice.reach.index;
   const proved = choice.proved ?? {
     index: keptIndex,
-    revision: (await preview(session, choice, log)).revision,
+    revision: (await preview(session, choice, log))?.revision ?? null,
   };
   const unfit = go?.hasV2Store === false ? [] : formatLosses(format);
   const losses = describeLosses(found, { ...choice, losses: [...choice.losses, ...unfit] });

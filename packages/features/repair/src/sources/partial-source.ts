@@ -27,6 +27,8 @@ import { writeStore } from "./write-store.ts";
 
 const CONSENT =
   "To see what the store's readable records would save, add --keep-readable. Old values and deleted keys can then return.";
+const LARGER_HEAP =
+  "Only the end of the log fits in memory. With a higher --max-old-space-size in NODE_OPTIONS, more revisions may be reproduced.";
 
 /**
  * Returns null if the records hold nothing that `intact` lacks.
@@ -93,6 +95,7 @@ export async function partialSource(
     needsConsent: isAccepted ? undefined : CONSENT,
     proved: result.proved,
     uncertainKeys,
+    caveats: result.isShortened && gaps.length > 0 ? [LARGER_HEAP] : [],
     skipped: result.skipped,
     read: (body) => body(completed),
     write: (directory) => writeStore(session, directory, recordsOf, sizeBytes),
@@ -117,6 +120,7 @@ async function merge(
     )
       missing.set(revisionName(record), record);
   });
+  if (source === null) return null;
   for (const record of missing.size === 0 ? [] : records.read("key"))
     missing.delete(revisionName(record));
   const added = [...missing.values()];

@@ -3,32 +3,30 @@
 import type { Session } from "@kvorum/feature-kit/command";
 import type { StoreRecords } from "@kvorum/offline";
 import type { LogSurvey } from "@kvorum/storage";
-import { effectOf, isWrite, type Write } from "../history/log-writes.ts";
+import type { Write } from "../history/log-writes.ts";
 import { MemoryReplay } from "../history/memory-replay.ts";
+import { readWrites } from "../history/replay-limit.ts";
 import { compactedRevision, type StoredRecord } from "../history/revisions.ts";
 import { runWork } from "../recover/long-work.ts";
 import type { Source } from "./source.ts";
 
 /**
  * @param visit - receives the revision records of the source and of the log.
- * @returns the final revision, and the one up to which the source lacks overwritten records.
+ * @returns the final revision, and the one up to which the source lacks overwritten records. Null if
+ * the log is too long to replay in memory.
  */
-export function preview(
+export async function preview(
   session: Session,
   source: Source,
   log: LogSurvey,
   visit?: (record: StoredRecord) => void,
-): Promise<{ readonly revision: number; readonly compacted: number }> {
+): Promise<{ readonly revision: number; readonly compacted: number } | null> {
   const [first, last] = [source.index + 1, source.reach.index];
-  function* replayLog(records: StoreRecords) {
+  const writes = await runWork(session, "reading the log", readWrites(log.entries(first, last)));
+  if (writes === null) return null;
+  function* replayLog(records: StoreRecords, writes: readonly Write[]) {
     for (const record of visit === undefined ? [] : records.read("key")) {
       visit!(record);
-      yield 0;
-    }
-    const writes: Write[] = [];
-    for (const entry of log.entries(first, last)) {
-      const effect = effectOf(entry);
-      if (isWrite(effect)) writes.push(effect);
       yield 0;
     }
     const replay = yield* MemoryReplay.load(records, writes, {
@@ -41,5 +39,7 @@ export function preview(
     }
     return { revision: replay.revision, compacted: compactedRevision(records) };
   }
-  return source.read((records) => runWork(session, "replaying the log", replayLog(records)));
+  return await source.read((records) =>
+    runWork(session, "replaying the log", replayLog(records, writes)),
+  );
 }

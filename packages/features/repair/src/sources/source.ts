@@ -21,10 +21,10 @@ export interface SourceFacts {
   readonly caveats?: readonly string[];
 }
 
-/** The end of the history that is proved complete. The index is null if it is unknown. */
+/** The end of the history that is proved complete. One of its figures can be unknown. */
 export interface Proved {
   readonly index: number | null;
-  readonly revision: number;
+  readonly revision: number | null;
 }
 
 export interface Source extends SourceFacts {
