@@ -115,7 +115,13 @@ async function compareWithLog(
     if (!spans.some((span) => span.first <= last && first <= span.last)) continue;
     const segment = await orObjectError(archive.segment(name));
     if (segment instanceof ObjectError) continue;
-    const entries = (await entriesOf(segment, archive.identities))
+    // The header's anchor needs no private key.
+    const named = segment.header.anchor;
+    if (named !== null && named.index > (anchor?.index ?? 0) && isComparable(named.index, null)) {
+      anchor = named;
+      continue;
+    }
+    const entries = (await entriesOf(segment, archive.identities).catch(noneIfUnreadable))
       .filter(({ index, term }) => index > (anchor?.index ?? 0) && isComparable(index, term))
       .map(({ index, term, type, data }) => ({ Index: index, Term: term, Type: type, Data: data }));
     anchor = anchorOf(entries) ?? anchor;
@@ -123,6 +129,12 @@ async function compareWithLog(
   if (!anchor) return null;
   const { index, sha256 } = anchor;
   return { index, isSame: anchorOf([...log.entries(index, index)])?.sha256 === sha256 };
+}
+
+/** A segment that cannot be decrypted proves nothing, and the repair may not need it. */
+function noneIfUnreadable(error: unknown): never[] {
+  if (error instanceof BackupError) return [];
+  throw error;
 }
 
 async function termAt(archive: Archive, chain: UsableChain, index: number): Promise<number> {

@@ -108,6 +108,7 @@ export async function writeChain(
   random: SeededRandom,
   { entries }: History,
   archive: string,
+  segmentRecipients: readonly string[] = [],
 ): Promise<{ readonly name: string; readonly lastIndex: number }> {
   const timeMs = 1_800_000_000_000 + 1000 * random.below(100_000);
   const chain = chainName(timeMs, "0123abcd");
@@ -160,7 +161,7 @@ export async function writeChain(
       fullIndex: index,
       applySettings: { minLeaseTtlSeconds: 2, maxLearners: 1 },
     };
-    const { name, chunks } = await encodeSegment(fields, redact(batch), []);
+    const { name, chunks } = await encodeSegment(fields, redact(batch), segmentRecipients);
     save(name, Buffer.concat(chunks));
   }
   return { name: chain, lastIndex };
