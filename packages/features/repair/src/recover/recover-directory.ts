@@ -5,7 +5,7 @@ import { shellWord } from "@kvorum/base";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Block, Session } from "@kvorum/feature-kit/command";
 import { planRecovery, type RecoveryIntent, type Survivor } from "@kvorum/member";
-import { StoppedFiles } from "@kvorum/offline";
+import { RunningMemberError, StoppedFiles } from "@kvorum/offline";
 import { memberIdText, parseMemberId } from "@kvorum/store";
 import { compareArchive, numbered, RISKS, stepsAfterRecovery } from "./advice.ts";
 import { randomId } from "./conversion.ts";
@@ -15,7 +15,7 @@ import { peerTable, probePeers } from "./peers.ts";
 import { StoppedMember } from "./stopped-member.ts";
 
 const NEEDS_IMPORT =
-  "this is the data of a Go member; start Kvorum's etcd once with that member's flags to import it, stop it, and run this command again";
+  "this is the data of a Go member; start Kvorum's etcd once with that member's flags to import it, stop it, and run this command again. Afterwards, Kvorum's 'etcdutl hand-back' returns the recovered member to Go etcd. If the data is damaged, run 'kvorum repair' instead";
 
 export async function recoverDirectory(session: Session): Promise<void> {
   const { flags } = session;
@@ -42,7 +42,11 @@ export async function recoverDirectory(session: Session): Promise<void> {
   if (wantedId !== null && storedId !== null && wantedId !== storedId)
     return skip(`${path} belongs to member ${memberIdText(storedId)}`);
   if (!member.needsImport) await requireIntact(session, path);
-  const survivor = await member.read();
+  const survivor = await member.read().catch(async (error: unknown) => {
+    if (member.needsImport && !(error instanceof RunningMemberError))
+      await requireIntact(session, path);
+    throw error;
+  });
   if (wantedId !== null && wantedId !== survivor.memberId) {
     return skip(`${path} belongs to member ${memberIdText(survivor.memberId)}`);
   }

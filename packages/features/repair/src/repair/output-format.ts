@@ -98,5 +98,5 @@ export function stepsForGo(
 /** The first step after the data of a Go member was written in Kvorum's format. */
 export function returnToGo(origin: Release | null, out: string): string {
   const version = origin?.text ?? "X.Y";
-  return `Only Kvorum can read this directory. To return to Go etcd ${version}, run: etcdutl hand-back --data-dir ${shellWord(out)} --output-dir NEW_DIRECTORY --target-version ${version}`;
+  return `Only Kvorum can read this directory, and only its etcdutl converts it. To return to Go etcd ${version}, run: etcdutl hand-back --data-dir ${shellWord(out)} --output-dir NEW_DIRECTORY --target-version ${version}`;
 }

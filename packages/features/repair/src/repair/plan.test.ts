@@ -45,7 +45,7 @@ function text(...args: Parameters<typeof plan>): string {
 
 test("a replacement loses nothing only if another voter is shown to have the commit index", () => {
   assert.match(text(quorum(at(90), at(100))), /^replace: .*have a quorum.*loses nothing/);
-  assert.match(text(quorum(null, at(100))), /^replace: .*loses nothing/);
+  assert.match(text(quorum(null, at(100))), /^replace: .*loses nothing, unless they were restored/);
   assert.match(text(quorum(null, at(90))), /^replace: .*it is unknown/);
   assert.match(text(quorum(at(80), at(90))), /^stop-others: .*index 90.*index 100/);
   assert.match(text(quorum(at(80), at(90)), [source(50)]), /^replace: .*writes after index 90/);
@@ -110,5 +110,6 @@ test("an older copy is replaced only by a quorum that is not behind it", () => {
 test("a Go member is replaced without --join", () => {
   const steps = JSON.stringify(plan(quorum(null, null), [], { isGo: true }));
   assert.match(steps, /member remove 1.*member add a /);
-  assert.doesNotMatch(steps, /--join/);
+  assert.doesNotMatch(steps, /--join|kvorum init/);
+  assert.match(JSON.stringify(plan([], [], { isGo: true })), /etcdctl snapshot restore/);
 });

@@ -37,6 +37,8 @@ export type Plan<Source> =
     };
 
 const PASS_SNAPSHOT = "If you have a snapshot file, pass it with --from-snapshot.";
+const GO_CONFIG_FILE_STEP =
+  "If the member uses --config-file, put these settings in that file, because it ignores all others.";
 const RESTART =
   "Start every other member that can start. If they form a quorum, run this command again.";
 
@@ -134,6 +136,7 @@ function planWithOthers(
   const rejoin = evidence.isGo
     ? `Move this member's data and WAL away, run "etcdctl --endpoints ${endpoints} member add ${shellWord(local.name)} --peer-urls ${shellWord(local.peerUrls.join())}", and start it with the settings that this prints.`
     : `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`;
+  const configFile = evidence.isGo ? GO_CONFIG_FILE_STEP : CONFIG_FILE_STEP;
   const partly =
     further.length === 0
       ? []
@@ -153,7 +156,7 @@ function planWithOthers(
         ...partly,
         `Otherwise stop ${best!.name}, and run on its host: kvorum recover --data-dir DIRECTORY`,
         rejoin,
-        CONFIG_FILE_STEP,
+        configFile,
       ],
     };
   }
@@ -162,7 +165,9 @@ function planWithOthers(
   else if (committed.index === 0)
     outcome = "and too little of this member's data is readable to compare it with theirs";
   else if (last !== null && !isBehind(last, committed))
-    outcome = "so replacing this member loses nothing";
+    // Restores and repeated bootstraps reuse the cluster ID, the terms and the indexes.
+    outcome =
+      "so replacing this member loses nothing, unless they were restored or have lost their data since it stopped";
   return {
     kind: "replace",
     reason: `the other members have a quorum, ${outcome}`,
@@ -170,7 +175,7 @@ function planWithOthers(
       ...partly,
       `Run: etcdctl --endpoints ${endpoints} member remove ${memberIdText(local.id)}`,
       rejoin,
-      CONFIG_FILE_STEP,
+      configFile,
     ],
   };
 }
@@ -226,9 +231,10 @@ function planSalvage<Source extends SourceFacts>(
   ];
   if (source !== null)
     return { kind: "salvage", source, options, hasOtherVoters: mayHaveOtherVoters(evidence) };
+  const restore = `'etcdutl snapshot restore'${evidence.isGo ? " (in etcd 3.4, 'etcdctl snapshot restore')" : ""}`;
   return {
     kind: "none",
     reason: "the store is not intact, and the log does not reach back far enough to rebuild it",
-    steps: [...options, "If you have a snapshot file, restore it with 'etcdutl snapshot restore'."],
+    steps: [...options, `If you have a snapshot file, restore it with ${restore}.`],
   };
 }

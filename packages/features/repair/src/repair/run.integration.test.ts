@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { SeededRandom } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
-import { LmdbBackend } from "@kvorum/storage";
-import { kvorumServer, MemberProcess } from "@kvorum/testkit";
+import { dataLayout, LmdbBackend } from "@kvorum/storage";
+import { kvorumServer, MemberProcess, TemporaryDirectory } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
+import { randomHistory } from "../testing/history.ts";
+import { writeChain, writeMember } from "../testing/member-files.ts";
 
 test("repair rejects a cluster version that startup rejects", async () => {
   await using member = await MemberProcess.start({ command: kvorumServer()! });
@@ -28,4 +31,33 @@ test("repair reports a database of Go etcd next to the store", async () => {
   const { exit, stderr } = await runKvorum(["repair", "--data-dir", member.dataDirectory]);
   assert.match(stderr, /the Go etcd database.*to continue with the newer one: mv /);
   assert.equal(exit, 1);
+
+  rmSync(join(member.dataDirectory, "member/snap/kvorum.mdb"));
+  const recovery = await runKvorum(["recover", "--data-dir", member.dataDirectory]);
+  assert.match(recovery.stderr, /db is empty.*run: kvorum repair/s);
+});
+
+test("an encrypted archive that the repair does not need requires no private key", async () => {
+  using directory = TemporaryDirectory.create({ name: "repair" });
+  const [layout, archive] = [
+    dataLayout(join(directory.path, "m")),
+    join(directory.path, "archive"),
+  ];
+  const random = new SeededRandom(1);
+  const history = randomHistory(random, ["http://127.0.0.1:1"]);
+  const recipient = "age15cct6e443s7gfwrfvcvlkz8w96w8gun6gugl370etamke5t9eq7smzdm68";
+  await writeChain(random, history, archive, [recipient]);
+  await writeChain(random, randomHistory(random, ["http://127.0.0.1:1"]), archive, [recipient]);
+  const member = { memberId: history.memberIds[0]!, lastIndex: history.entries.length };
+  await writeMember(random, history, layout, member);
+  writeFileSync(join(layout.snapDirectory, "kvorum.recovery"), "corrupt");
+  const { exit, stdout, stderr } = await runKvorum([
+    "repair",
+    "--data-dir",
+    layout.path,
+    "--from",
+    archive,
+  ]);
+  assert.equal(exit, 0, stderr);
+  assert.match(stdout, /Keep the store/);
 });
