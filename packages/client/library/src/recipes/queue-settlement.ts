@@ -6,6 +6,7 @@
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { allowManyListeners } from "@kvorum/client";
+import { followSignal } from "../follow-signal.ts";
 import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
@@ -24,6 +25,8 @@ export class Settlement {
   /** A call has succeeded or is being retried, or the claim was lost. */
   #isSettled = false;
   #isFinished = false;
+  /** The signal that the caller has read, which must not change afterwards. */
+  #signal: AbortSignal | null = null;
 
   /** @param release - deletes the claim if it is still held. */
   constructor(lease: Lease, timers: Timers, release: (call: CallOptions) => Promise<unknown>) {
@@ -38,8 +41,10 @@ export class Settlement {
 
   /** Aborted when the lease is lost or released, or when the claim is released after a dropped call. */
   get signal(): AbortSignal {
-    // Once the claim is finished, nothing notifies the listeners of its signal.
-    return this.#isFinished && !this.#lost.signal.aborted ? this.#lease.signal : this.#lost.signal;
+    // Once the claim is finished, only the lease can abort the signal.
+    this.#signal ??=
+      this.#isFinished && !this.#lost.signal.aborted ? this.#lease.signal : this.#lost.signal;
+    return this.#signal;
   }
 
   async run<Result>(
@@ -82,9 +87,14 @@ export class Settlement {
 
   /** The lease outlives many claims, so it must not keep a listener for each of them. */
   #finish(): void {
+    if (this.#isFinished) return;
     this.#isSettled = true;
     this.#isFinished = true;
     this.#expiry?.cancel();
     this.#lease.signal.removeEventListener("abort", this.#checkLease);
+    if (this.#signal === null) return;
+    // Work that started before ack() or nack() may continue until the worker stops.
+    if (this.#lease.isAlive) followSignal(this.#lease.signal, this.#lost);
+    else this.#lost.abort(this.#lease.signal.reason);
   }
 }

@@ -199,6 +199,20 @@ test("Queue: work that starts after ack() is notified when the worker's lease en
   assert.ok(isNotified);
 });
 
+test("Queue: work that started before ack() is notified when the worker's lease ends", async () => {
+  const { items, a, b } = await holdTwo();
+  const { signal } = b;
+  const notified: string[] = [];
+  const removed = () => notified.push("removed");
+  a.signal.addEventListener("abort", () => notified.push("before"));
+  a.signal.addEventListener("abort", removed);
+  await Promise.all([a.ack(), b.nack()]);
+  a.signal.removeEventListener("abort", removed);
+  signal.addEventListener("abort", () => notified.push("after"));
+  await items.return();
+  assert.deepEqual(notified.sort(), ["after", "before"]);
+});
+
 test("Queue: an item's signal accepts many listeners without a warning", async () => {
   const { items, a } = await holdTwo();
   assert.equal(getMaxListeners(a.signal), Number.POSITIVE_INFINITY);
