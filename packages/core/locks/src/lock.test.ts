@@ -208,3 +208,31 @@ test("a holder blocks even if its transaction also created unrelated keys", asyn
   }
   assert.equal(await tryLock(store.calls(), { name, leaseId: 1n }), null);
 });
+
+test("unrelated keys that are named like decimal lease IDs are not read one by one", async () => {
+  const { store } = setUp();
+  const addTimestamps = (from: bigint) => {
+    for (let i = 0n; i < 500n; i++) store.put(`jobs/${from + i}`, "", 9n);
+  };
+  addTimestamps(1_700_000_000_000_000_000n);
+  for (let i = 0; i < 500; i++) store.put(`jobs/${`${i}`.padStart(20, "0")}`);
+  const calls = store.calls();
+  let readsCount = 0;
+  const range: typeof calls.range = (request) => {
+    readsCount++;
+    return calls.range(request);
+  };
+  assert.ok(await tryLock({ ...calls, range }, { name, leaseId: 1n }));
+  assert.ok(readsCount < 10, `${readsCount} reads`);
+
+  store.expireLease(1n);
+  store.put("jobs/7587869753155678981", "", 7587869753155678981n);
+  addTimestamps(1_800_000_000_000_000_000n);
+  const txn: typeof calls.txn = (request) =>
+    request.compare!.length > 1
+      ? Promise.reject(new Error("too many operations"))
+      : calls.txn(request);
+  for (const each of [calls, { ...calls, txn }]) {
+    assert.equal(await tryLock(each, { name, leaseId: 1n }), null);
+  }
+});

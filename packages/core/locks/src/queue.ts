@@ -55,14 +55,18 @@ export function waiterNames(lease: bigint): string[] {
 }
 
 /** Matches every result of `waiterNames`. */
-const WAITER_NAME = /^-?(?:[0-9a-f]{1,16}|\d{1,20})$/;
+const WAITER_NAME = /^-?(?:[0-9a-f]{1,16}|[1-9]\d{0,19})$/;
+
+function suffixOf(name: Uint8Array, key: Uint8Array): string {
+  return bytesToLatin1(key.subarray(name.length + 1));
+}
 
 /**
  * Whether a key under the prefix is a waiter key, which is named after the lease that it is attached
  * to. Other keys are unrelated and do not block any waiter.
  */
 export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
-  return lease !== 0n && waiterNames(lease).includes(bytesToLatin1(key.subarray(name.length + 1)));
+  return lease !== 0n && waiterNames(lease).includes(suffixOf(name, key));
 }
 
 export interface FoundWaiter {
@@ -99,7 +103,8 @@ export async function findWaiter(
     });
     first ??= response;
     const { header } = first;
-    for (const listed of response.kvs) {
+    const page = response === first ? first.kvs : await skipNumberedKeys(calls, name, response.kvs);
+    for (const listed of page) {
       const kv = response === first ? listed : await readCandidate(calls, name, listed);
       if (kv !== null && isWaiter(name, kv)) return { kv, header };
     }
@@ -111,13 +116,45 @@ export async function findWaiter(
   }
 }
 
+/** A decimal number that is too long to be a lease ID in hexadecimal. */
+const LONG_NUMBER = /^[1-9]\d{16,19}$/;
+/** Below the default of --max-txn-ops. */
+const MAX_COMPARED_KEYS = 100;
+
+/**
+ * Removes unrelated keys that are named like a decimal lease ID, such as timestamps in nanoseconds.
+ * Their leases are compared in batches, because reading each key would take a round trip.
+ */
+async function skipNumberedKeys(
+  calls: RecipeCalls,
+  name: Uint8Array,
+  page: readonly mvccpb.KeyValue[],
+): Promise<mvccpb.KeyValue[]> {
+  const remaining = new Set(page);
+  const numbered = page.filter(({ key }) => LONG_NUMBER.test(suffixOf(name, key)));
+  while (numbered.length > 1) {
+    const batch = numbered.splice(0, MAX_COMPARED_KEYS);
+    const compare = batch.map(({ key }) => ({
+      key,
+      target: pb.CompareTarget.LEASE,
+      result: pb.CompareResult.NOT_EQUAL,
+      lease: BigInt.asIntN(64, BigInt(suffixOf(name, key))),
+    }));
+    // The server may allow fewer comparisons. The individual reads report any other error.
+    const response = await calls.txn({ compare }).catch(() => null);
+    if (response === null) break;
+    if (response.succeeded) for (const kv of batch) remaining.delete(kv);
+  }
+  return [...remaining];
+}
+
 /** Reads a key whose name could be a lease ID, because a keys-only response omits the lease. */
 async function readCandidate(
   calls: RecipeCalls,
   name: Uint8Array,
   { key, createRevision }: mvccpb.KeyValue,
 ): Promise<mvccpb.KeyValue | null> {
-  if (!WAITER_NAME.test(bytesToLatin1(key.subarray(name.length + 1)))) return null;
+  if (!WAITER_NAME.test(suffixOf(name, key))) return null;
   const [kv] = (await calls.range({ key })).kvs;
   return kv?.createRevision === createRevision ? kv : null;
 }

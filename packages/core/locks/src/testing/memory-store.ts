@@ -103,10 +103,11 @@ export class MemoryStore {
     return { ...pb.createDeleteRangeResponse(), header: this.#header };
   }
 
-  /** Every comparison is treated as an equality test on the create or mod revision. */
+  /** A comparison tests a revision for equality, or a lease for inequality. */
   #txn({ compare = [], success = [], failure = [] }: Init<pb.TxnRequest>): pb.TxnResponse {
-    const succeeded = compare.every(({ key, target, createRevision, modRevision }) => {
+    const succeeded = compare.every(({ key, target, createRevision, modRevision, lease }) => {
       const kv = this.get(text(key));
+      if (target === pb.CompareTarget.LEASE) return (kv?.lease ?? 0n) !== lease;
       return target === pb.CompareTarget.MOD
         ? BigInt(kv?.modRevision ?? 0) === modRevision
         : BigInt(kv?.createRevision ?? 0) === createRevision;
