@@ -76,6 +76,14 @@ test("members() returns members sorted, with exact 64-bit IDs and the cluster ID
   );
 });
 
+test("a request succeeds if the host does not have the source address, as behind NAT", async (t) => {
+  const { urls } = await start(t, { members: () => memberList });
+  const options = { timers: realTimers, clusterId: () => CLUSTER_ID, tls: null };
+  const requests = new HttpPeerRequests({ ...options, localAddress: "192.0.2.1" });
+  t.after(() => requests.close());
+  assert.equal((await requests.members(urls, LIMITS)).clusterId, CLUSTER_ID);
+});
+
 test("members() rejects a response that is not a valid membership", async (t) => {
   const bodies = ["", "{}", "[1]", '[{"id":1.5}]', '[{"id":-1}]', '[{"id":1,"peerURLs":[2]}]'];
   for (const body of bodies) {
