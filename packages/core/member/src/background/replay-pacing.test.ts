@@ -74,6 +74,17 @@ for (const role of ["leader", "follower"]) {
   });
 }
 
+test("a member that keeps up with many small writes waits before its file reaches the quota", () => {
+  const { backend, backlog, apply, compact } = setUp();
+  compact(0);
+  do {
+    backend.sizeBytes = backend.sizeInUseBytes += backend.pendingBytes;
+    backend.pendingBytes = 0;
+    backlog.unappliedCount = 1;
+  } while (apply(6000) === 0);
+  assert.equal(Math.round(backend.sizeBytes / MIB), 30);
+});
+
 test("a replay leaves a margin, although its backlog would just fit", () => {
   const { apply, compact } = setUp();
   compact(30);

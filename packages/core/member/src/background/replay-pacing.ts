@@ -4,7 +4,8 @@
  *
  * A replay leaves a margin, because the file never shrinks. If the backlog might not fit, applying
  * waits until the pending compaction has freed enough pages. A member that has caught up since that
- * compaction needs no margin, and waits only if its backlog exceeds the free space.
+ * compaction leaves only a page for each entry that it has applied while compactions were pending,
+ * because the file also holds partly filled pages and freed pages that are not yet reusable.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -19,6 +20,9 @@ const RECORD_OVERHEAD_BYTES = 64;
 const PAGE_FACTOR = 2;
 /** The share of the free space that a replay may fill while a compaction is pending. */
 const FREE_SPACE_SHARE = 0.5;
+const PAGE_BYTES = 4096;
+/** Limits the margin of a member that has caught up. */
+const MAX_MARGIN_QUOTA_SHARE = 1 / 16;
 /** LMDB reuses the pages that a commit has freed only after two further commits. */
 const COMMITS_UNTIL_REUSE = 3;
 const POLL_MS = 2;
@@ -51,6 +55,8 @@ export class ReplayPacing {
   #hasCaughtUp = false;
   /** The store's compact revision when the member last had no backlog. */
   #caughtUpCompactRevision = -1;
+  /** The entries that were applied since there was last no pending compaction. */
+  #overlappingCount = 0;
   #suspensions = 0;
   #isStopped = false;
 
@@ -70,6 +76,7 @@ export class ReplayPacing {
       this.#hasCaughtUp = backlog.unappliedCount <= 1 && backlog.queuedBytes <= entryBytes;
       this.#bytes += RECORD_OVERHEAD_BYTES + entryBytes;
       this.#count++;
+      this.#overlappingCount = store.isCompactionDue ? this.#overlappingCount + 1 : 0;
       return true;
     }
     compactions.isUrgent = true;
@@ -105,6 +112,8 @@ export class ReplayPacing {
     let neededBytes = entryBytes + PAGE_FACTOR * (replayedBytes + backend.pendingBytes);
     if (store.compactRevision === this.#caughtUpCompactRevision) {
       neededBytes = Math.min(neededBytes, backlogBytes + backend.pendingBytes);
+      const maxMarginBytes = MAX_MARGIN_QUOTA_SHARE * store.quotaBytes;
+      neededBytes += Math.min(PAGE_BYTES * this.#overlappingCount, maxMarginBytes);
     }
     const limitBytes = store.quotaBytes - neededBytes;
     // The size of the file is cheaper to read.
