@@ -106,7 +106,11 @@ test("recent entries are kept in the WAL and served from it, however small the s
     recentLog.start = { index: 400, term: null };
     Object.assign(state, change);
     assert.ok(purge().length > 0);
-    assert.deepEqual([501, 401, 400].map(sent), ["501 after term 1", "401 after term 1", "snapshot"]);
+    assert.deepEqual([501, 401, 400].map(sent), [
+      "501 after term 1",
+      "401 after term 1",
+      "snapshot",
+    ]);
   }
 });
 
