@@ -6,10 +6,10 @@ import { writeZeros } from "./zero-fill.ts";
 test("zeros are written in small aligned chunks, because each becomes one folio", () => {
   const writes: number[][] = [];
   const write = (offset: number, _: Uint8Array, length: number) => writes.push([offset, length]);
-  writeZeros({ write } as unknown as OpenFile, 100, 20_000);
+  writeZeros({ write } as unknown as OpenFile, 100, 10_000);
   assert.deepEqual(writes, [
-    [100, 8092],
-    [8192, 8192],
-    [16_384, 3616],
+    [100, 3996],
+    [4096, 4096],
+    [8192, 1808],
   ]);
 });

@@ -6,7 +6,7 @@
 
 import type { OpenFile } from "../file-system.ts";
 
-export const ZEROS: Uint8Array = new Uint8Array(8 << 10);
+export const ZEROS: Uint8Array = new Uint8Array(4 << 10);
 
 /** Zeroes the bytes from `start` up to `end`. */
 export function writeZeros(file: OpenFile, start: number, end: number): void {
