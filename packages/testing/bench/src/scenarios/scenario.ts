@@ -17,7 +17,7 @@ import { LoadError } from "../load-run.ts";
 import { benchFlags } from "../server-flags.ts";
 import { BusyLoops } from "./busy-loops.ts";
 
-export type FigureUnit = "/s" | "ms" | "µs" | "MB" | "MB/s" | "ms/s" | "%" | "count";
+export type FigureUnit = "/s" | "s" | "ms" | "µs" | "MB" | "MB/s" | "ms/s" | "%" | "count";
 
 export interface Figure {
   readonly name: string;

@@ -65,7 +65,7 @@ export const controlPlaneScenario: Scenario = {
     startControllers(site, api);
     await runWorkload(site, api);
     return [
-      { name: "CPU", value: usage().cpuMs, unit: "ms", better: "less" },
+      { name: "CPU", value: usage().cpuMs / 1000, unit: "s", better: "less" },
       { name: "peak anonymous memory", value: peakBytes / 1e6, unit: "MB", better: "less" },
       { name: "bytes written", value: writtenBytes(pid) / 1e6, unit: "MB", better: "less" },
     ];
