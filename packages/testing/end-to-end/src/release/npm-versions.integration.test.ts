@@ -16,16 +16,18 @@ function documented(prefix: string, page = "docs/start/installation.md"): string
   return spans.find((span) => span.startsWith(prefix)) ?? assert.fail(`${page} lacks ${prefix}`);
 }
 
-function skipGit(version: string): string | false {
-  if (!existsSync(join(repositoryRoot, ".git"))) return "this is not a Git checkout";
-  const isWanted = version === NEWEST || process.env["KVORUM_SLOW_PEERS"] === "1";
-  return isWanted ? skipWithout("git") : "set KVORUM_SLOW_PEERS=1";
+function skipVersion(version: string): string | false {
+  if (version === NEWEST)
+    return Number.parseInt(process.versions.node, 10) < 22 && "needs Node.js 22";
+  return process.env["KVORUM_SLOW_PEERS"] !== "1" && "set KVORUM_SLOW_PEERS=1";
 }
 
-for (const version of VERSIONS) {
-  const isTooNew = version === NEWEST && Number.parseInt(process.versions.node, 10) < 22;
+const skipGit = existsSync(join(repositoryRoot, ".git"))
+  ? skipWithout("git")
+  : "this is not a Git checkout";
 
-  test(`npm ${version}`, { skip: isTooNew && "needs Node.js 22" }, async (t) => {
+for (const version of VERSIONS) {
+  test(`npm ${version}`, { skip: skipVersion(version) }, async (t) => {
     using directory = TemporaryDirectory.create({ name: "npm-version" });
     const project = (name: string): string => {
       const folder = join(directory.path, name);
@@ -59,7 +61,7 @@ for (const version of VERSIONS) {
       assert.equal(shell(`node -p 'require("kvorum-client").Etcd.name'`, out), "Etcd\n");
     });
 
-    await t.test("packs and installs a Git URL", { skip: skipGit(version) }, () => {
+    await t.test("packs and installs a Git URL", { skip: skipGit }, () => {
       const folder = project("git");
       run(
         "git",
