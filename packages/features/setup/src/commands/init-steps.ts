@@ -94,14 +94,14 @@ function startSteps(out: string, inventory: Inventory, members: readonly Member[
     { text: lines.join("\n"), commands: [] },
     ...credentials,
     {
-      text: "Copy each member's folder to its host. SSH must log you in as a user with sudo; see User in ssh_config(5):",
+      text: "Copy each member's folder to its host. SSH must log you in as root or as a user with sudo; see User in ssh_config(5):",
       commands: members.map((member) => upload(out, member, ["."])),
     },
     {
       text: `Install the folders in ${layout.INSTALL_DIR}, and start the members. They log to journalctl -u etcd:`,
       // A member is not ready until it has a quorum.
       commands: [
-        runUploaded(members, layout.INSTALL_SCRIPT, "sudo systemctl enable --now --no-block etcd"),
+        runUploaded(members, layout.INSTALL_SCRIPT, "systemctl enable --now --no-block etcd"),
       ],
     },
   ];

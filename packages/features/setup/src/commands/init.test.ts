@@ -157,7 +157,7 @@ test("the steps name the ports, do not block, and bring the release's unit", asy
   assert.match(steps[0]!.text, /4001 for the other members, and 4000/);
   assert.match(
     steps.flatMap(({ commands }) => commands).join(),
-    /sudo systemctl enable --now --no-block/,
+    /sudo\) systemctl enable --now --no-block/,
   );
   assert.match(steps.at(-1)!.text, /checklist.*add backup-url/s);
   const unit = readFileSync(`${repositoryRoot}/deploy/archive/etcd.service`, "utf8");

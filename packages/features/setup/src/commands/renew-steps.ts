@@ -77,7 +77,7 @@ function clusterSteps(
       ),
     },
     {
-      text: "Copy the certificates to the hosts. SSH must log you in as a user with sudo:",
+      text: "Copy the certificates to the hosts. SSH must log you in as root or as a user with sudo:",
       commands: hosts.map((member) =>
         upload(cluster.path, member, [RENEWAL_SCRIPT, ...certificateNames(cluster, member)]),
       ),

@@ -5,6 +5,9 @@ import { shellWord } from "@kvorum/base";
 import type { Member } from "../cluster/inventory.ts";
 import { UPLOAD_DIR } from "../cluster/layout.ts";
 
+/** A host on which SSH logs in as root may have no sudo. */
+const SUDO = "$(command -v sudo)";
+
 export interface Step {
   readonly text: string;
   readonly commands: readonly string[];
@@ -26,11 +29,15 @@ export function upload(
 }
 
 /**
- * Returns the command that runs an uploaded script with sudo on each host, and then `next`. It is
+ * Returns the command that runs an uploaded script and then `next` as root on each host. It is
  * one line, because ssh would consume any further lines that are pasted with it.
  */
 export function runUploaded(members: readonly Member[], script: string, ...next: string[]): string {
-  const remote = [`sudo sh ${UPLOAD_DIR}/${script}`, `rm -r ${UPLOAD_DIR}`, ...next].join(" && ");
+  const remote = [
+    `${SUDO} sh ${UPLOAD_DIR}/${script}`,
+    `rm -r ${UPLOAD_DIR}`,
+    ...next.map((command) => `${SUDO} ${command}`),
+  ].join(" && ");
   const hosts = members.map(({ host }) => shellWord(host)).join(" ");
   return `for host in ${hosts}; do ssh -t "$host" ${shellWord(remote)}; done`;
 }
