@@ -200,7 +200,7 @@ export class MembershipChanges implements Membership {
 
   /**
    * Calls `settled` once the changes that other members have acknowledged also survive a crash of
-   * this member. They have taken effect, so a failure is reported as an unknown outcome.
+   * this member, or with the error of the read index.
    */
   syncAcknowledged(settled: ChangeSettled): void {
     const { ids, reads } = this.#options;
@@ -209,7 +209,7 @@ export class MembershipChanges implements Membership {
     this.#syncing.add(id);
     reads.afterReadIndex((error) => {
       if (error === null) this.#settleWhenDurable(id);
-      else this.#settle(id, error.code === "Stopped" ? error : new RequestError("Timeout"));
+      else this.#settle(id, error);
     });
   }
 

@@ -1,20 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import type { RequestError } from "@kvorum/proto";
+import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import { Counter, Labelled } from "@kvorum/telemetry";
-import type { Membership } from "../common/interfaces.ts";
-import { FakePeerRequests } from "../testing/fakes.ts";
 import type { ChangeSettled } from "./membership-changes.ts";
 import { Promotions, type PromotionsOptions } from "./promotions.ts";
 
 const REQUEST_TIMEOUT_MS = 7000;
 
-function promotions() {
+function promotions(isLeader = true) {
   const time = new FakeTime();
   const waiting = new Set<ChangeSettled>();
-  const membership: Pick<Membership, "isStrict" | "list" | "propose"> = {
+  const membership: Partial<PromotionsOptions["membership"]> = {
+    syncAcknowledged: (settled) => void waiting.add(settled),
     isStrict: false,
     list: () => [],
     propose: (_change, settled) => {
@@ -27,13 +26,13 @@ function promotions() {
     localId: 1n,
     membership: membership as PromotionsOptions["membership"],
     node: { status: () => ({ progress }) } as unknown as RawNode,
-    requests: new FakePeerRequests(),
+    requests: { promote: () => Promise.resolve([]) },
     way: {
       clock: time,
       timers: time,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      isLeader: () => true,
-      leaderUrls: () => null,
+      isLeader: () => isLeader,
+      leaderUrls: () => ["http://leader:2380"],
       committedIndex: () => 10,
       appliedIndex: () => 10,
     },
@@ -68,3 +67,20 @@ test("an applied promotion leaks no timer", async () => {
   assert.deepEqual(await outcome, []);
   assert.equal(time.waitingCount, 0);
 });
+
+for (const code of [null, "LeaderChanged"] as const) {
+  const cause = code === null ? "lags" : "gets no read index";
+  test(`a follower that ${cause} reports the leader's promotion after a second`, async () => {
+    const { part, time, waiting } = promotions(false);
+    let isDone = false;
+    void part.promote(2n, () => Promise.resolve("")).then(() => (isDone = true));
+    await new Promise(setImmediate);
+    if (code !== null) for (const settled of waiting) settled(new RequestError(code));
+    time.advance(999);
+    await new Promise(setImmediate);
+    assert.equal(isDone, false);
+    time.advance(1);
+    await new Promise(setImmediate);
+    assert.equal(isDone, true);
+  });
+}

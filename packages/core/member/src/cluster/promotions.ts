@@ -15,6 +15,8 @@ import type { MembershipChanges } from "./membership-changes.ts";
 
 /** Fraction of the leader's log that a learner must have before it can be promoted. */
 const READY_SHARE = 0.9;
+/** How long a follower delays the leader's response, so that the promotion is durable locally too. */
+const MAX_SYNC_WAIT_MS = 1000;
 
 export interface PromotionsOptions {
   readonly localId: bigint;
@@ -39,7 +41,7 @@ export class Promotions {
     id: bigint,
     credentials: () => Promise<string>,
   ): Promise<readonly etcdserverpb.Member[]> {
-    const { membership, requests } = this.#options;
+    const { requests } = this.#options;
     const { members, isForwarded } = await this.#forwarding.forward({
       here: async () => ({ members: await this.#judge(id), isForwarded: false }),
       there: async (urls, limits) => ({
@@ -48,14 +50,26 @@ export class Promotions {
       }),
       isWanted: () => true,
     });
-    if (!isForwarded) return members;
-    const error = await new Promise((resolve) => membership.syncAcknowledged(resolve));
-    if (error !== null) throw error;
+    if (isForwarded) await this.#waitForSync();
     return members;
   }
 
   stop(): void {
     this.#forwarding.stop();
+  }
+
+  /** The promotion has taken effect, so a follower that lags must not report a failure. */
+  #waitForSync(): Promise<void> {
+    const { membership, way } = this.#options;
+    return new Promise((resolve, reject) => {
+      const limit = way.timers.after(MAX_SYNC_WAIT_MS, resolve);
+      membership.syncAcknowledged((error) => {
+        if (error !== null && error.code !== "Stopped") return;
+        limit.cancel();
+        if (error === null) resolve();
+        else reject(error);
+      });
+    });
   }
 
   async #judge(id: bigint): Promise<readonly etcdserverpb.Member[]> {

@@ -10,6 +10,9 @@ export interface MembershipChange {
   readonly id: bigint;
 }
 
+/** After this time, a follower acknowledges a forwarded promotion that it has not yet synced. */
+const PROMOTION_SYNC_WAIT_MS = 1000;
+
 const textOf = ({ kind, id }: MembershipChange): string => `${id.toString(16)} was ${kind}`;
 
 export class AcknowledgedChanges {
@@ -22,7 +25,8 @@ export class AcknowledgedChanges {
     this.#violation = violation;
   }
 
-  acknowledged(by: SimulatedMember, change: MembershipChange): void {
+  acknowledged(by: SimulatedMember, change: MembershipChange, durationMs: number): void {
+    if (change.kind === "promoted" && durationMs >= PROMOTION_SYNC_WAIT_MS) return;
     // The guarantee covers only a member that stays in the cluster.
     if (change.kind === "removed" && change.id === by.id) return;
     if (by.member?.store.members.isRemoved(by.id)) return;

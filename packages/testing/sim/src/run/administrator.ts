@@ -38,7 +38,8 @@ export class Administrator {
   /** The operator's credentials, or null if it does not authenticate. */
   credentials: Credentials | null = null;
   /** Called when a member's successful response to a membership change arrives. */
-  acknowledged: (by: SimulatedMember, change: MembershipChange) => void = () => {};
+  acknowledged: (by: SimulatedMember, change: MembershipChange, durationMs: number) => void =
+    () => {};
   /** Breaks the clients' watch streams. */
   moveWatches: () => void = () => {};
 
@@ -228,6 +229,7 @@ export class Administrator {
       return;
     }
     const name = path.slice(path.lastIndexOf("/") + 1);
+    const sentMs = this.#scheduler.nowMs;
     let isOpen = true;
     const end = (response: Uint8Array | null, error: string | null): void => {
       if (!isOpen) return;
@@ -251,7 +253,7 @@ export class Administrator {
       {
         responded: (message) => {
           const change = changeOf(name, request, message);
-          if (change !== null) this.acknowledged(member, change);
+          if (change !== null) this.acknowledged(member, change, this.#scheduler.nowMs - sentMs);
           end(message, null);
         },
         failed: ({ message }) => end(null, message),

@@ -168,8 +168,8 @@ class Run {
       for (const client of this.#clients) client.watches.move();
     };
     const crashes = new SeededRandom(plan.seed + 0xacc);
-    this.#administrator.acknowledged = (member, change) => {
-      this.#changes.acknowledged(member, change);
+    this.#administrator.acknowledged = (member, change, durationMs) => {
+      this.#changes.acknowledged(member, change, durationMs);
       if (scheduler.nowMs < plan.durationMs && crashes.chance(1, 2))
         this.#crashAfter(member, change, crashes);
     };
