@@ -18,11 +18,12 @@ test("followSignal retains only the signals that have listeners", async () => {
   const listen = (signal: AbortSignal) => signal.addEventListener("abort", () => notifiedCount++);
   listen(follow());
   const reachable = follow();
-  const [late, unused] = Array.from({ length: 200 }, () => new WeakRef(follow()));
-  listen(late!.deref()!);
+  const others = Array.from({ length: 2000 }, () => new WeakRef(follow()));
+  listen(others[0]!.deref()!);
   await settled();
   collectGarbage();
-  assert.equal(unused!.deref(), undefined);
+  const retainedCount = others.filter((reference) => reference.deref() !== undefined).length;
+  assert.ok(retainedCount < 110, `${retainedCount} signals`);
   source.abort("stopped");
   assert.deepEqual([notifiedCount, reachable.reason], [2, "stopped"]);
 });

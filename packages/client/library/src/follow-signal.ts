@@ -5,40 +5,44 @@ import { getEventListeners } from "node:events";
 const MIN_SWEEP_SIZE = 100;
 
 class Followers {
-  /** The value is null if the controller may be garbage-collected. */
-  readonly #controllers = new Map<WeakRef<AbortController>, AbortController | null>();
+  readonly #all = new Set<WeakRef<AbortController>>();
+  readonly #registry = new FinalizationRegistry<WeakRef<AbortController>>((reference) =>
+    this.#all.delete(reference),
+  );
+  /** The controllers whose signals may have listeners, and must not be garbage-collected. */
+  readonly #retained = new Set<AbortController>();
   #sweepSize = MIN_SWEEP_SIZE;
 
   constructor(source: AbortSignal) {
     source.addEventListener("abort", () => {
-      for (const reference of this.#controllers.keys()) reference.deref()?.abort(source.reason);
-      this.#controllers.clear();
+      for (const reference of this.#all) reference.deref()?.abort(source.reason);
+      this.#all.clear();
+      this.#retained.clear();
     });
   }
 
   add(controller: AbortController): void {
-    if (this.#controllers.size >= this.#sweepSize) this.#sweep();
+    if (this.#retained.size >= this.#sweepSize) this.#sweep();
     const reference = new WeakRef(controller);
-    const retain = () => this.#controllers.set(reference, controller);
-    retain();
+    this.#all.add(reference);
+    this.#registry.register(controller, reference);
+    this.#retained.add(controller);
     const { signal } = controller;
     Object.defineProperty(signal, "addEventListener", {
       value: (...args: Parameters<EventTarget["addEventListener"]>): void => {
-        if (!signal.aborted) retain();
+        if (!signal.aborted) this.#retained.add(controller);
         EventTarget.prototype.addEventListener.apply(signal, args);
       },
     });
   }
 
   #sweep(): void {
-    for (const reference of this.#controllers.keys()) {
-      const signal = reference.deref()?.signal;
-      if (signal === undefined) this.#controllers.delete(reference);
-      else if (getEventListeners(signal, "abort").length === 0) {
-        this.#controllers.set(reference, null);
+    for (const controller of this.#retained) {
+      if (getEventListeners(controller.signal, "abort").length === 0) {
+        this.#retained.delete(controller);
       }
     }
-    this.#sweepSize = MIN_SWEEP_SIZE + 2 * this.#controllers.size;
+    this.#sweepSize = MIN_SWEEP_SIZE + 2 * this.#retained.size;
   }
 }
 
