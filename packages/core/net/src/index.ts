@@ -15,6 +15,7 @@ export { CachingResolver } from "./resolver/caching-resolver.ts";
 export { listedNamesOfAddress, queryNamesOfAddress } from "./resolver/names-of-address.ts";
 export { lookUpSrv, type SrvLookupOptions } from "./resolver/srv-lookup.ts";
 export { namesBeyondHostsFile } from "./resolver/system-names.ts";
+export { usableSource } from "./source-address.ts";
 export { Alert, fatalAlertRecord, remoteAlertText, serverTrafficSecret } from "./tls/alerts.ts";
 export { checkHost, connectTls, type TlsSettings, type TlsTarget } from "./tls/connect.ts";
 export { secureContextOptions, type TlsProtocol } from "./tls/context.ts";

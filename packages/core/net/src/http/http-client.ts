@@ -13,6 +13,7 @@ import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import type { Writable } from "node:stream";
 import type { TimerHandle } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
+import { usableSource } from "../source-address.ts";
 import { connectTls, type TlsSettings, type TlsTarget } from "../tls/connect.ts";
 
 export interface HttpClientOptions {
@@ -224,10 +225,11 @@ export class HttpClient {
 
   /** TLS sessions are not resumed, because a session would outlive a renewed certificate. */
   #createAgent(isSecure: boolean, options: AgentOptions, tunnel?: Socket): Agent {
-    const { tls, lookup, dial, localAddress = null } = this.#options;
-    const source = localAddress === null ? {} : { localAddress, family: isIP(localAddress) };
+    const { tls, lookup, dial } = this.#options;
     const agent = new Agent(options);
     agent.createConnection = ({ host, port, socketPath, timeout }, onCreated) => {
+      const localAddress = usableSource(this.#options.localAddress ?? null);
+      const source = localAddress === null ? {} : { localAddress, family: isIP(localAddress) };
       const address =
         socketPath === undefined
           ? {

@@ -32,8 +32,6 @@ export interface PeerRequest {
 
 export class PeerConnections {
   readonly #client: HttpClient;
-  /** Used if the host does not have the source address, as behind NAT. */
-  readonly #unbound: HttpClient;
 
   /** @param names - the host name resolver, or null to use Node's resolver */
   constructor(
@@ -46,7 +44,6 @@ export class PeerConnections {
       maxFreeSockets: MAX_IDLE_CONNECTIONS_PER_ADDRESS,
     };
     this.#client = new HttpClient({ tls, lookup: names?.lookup, localAddress, pool });
-    this.#unbound = new HttpClient({ tls, lookup: names?.lookup, pool });
   }
 
   /**
@@ -54,12 +51,8 @@ export class PeerConnections {
    * the error includes the abort reason.
    */
   async send(url: string, request: PeerRequest, signal: AbortSignal): Promise<HttpResponse> {
-    const options = { maxBodyBytes: MAX_RESPONSE_BYTES, ...request, signal };
     try {
-      return await this.#client.send(url, options).catch((error: NodeJS.ErrnoException) => {
-        if (error.syscall !== "bind") throw error;
-        return this.#unbound.send(url, options);
-      });
+      return await this.#client.send(url, { maxBodyBytes: MAX_RESPONSE_BYTES, ...request, signal });
     } catch (error) {
       const cause: unknown = signal.aborted ? signal.reason : error;
       throw new PeerRequestError(`${request.method} ${url}${request.path}: ${messageOf(cause)}`);
@@ -68,6 +61,5 @@ export class PeerConnections {
 
   close(): void {
     this.#client.close();
-    this.#unbound.close();
   }
 }

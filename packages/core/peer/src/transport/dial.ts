@@ -1,7 +1,7 @@
 /** Opens connections to peers, with separate timeouts for connecting and for the TLS handshake. */
 
 import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
-import { connectTls, type TlsTarget } from "@kvorum/net";
+import { connectTls, type TlsTarget, usableSource } from "@kvorum/net";
 import type { TransportContext } from "./transport-context.ts";
 
 /**
@@ -15,7 +15,8 @@ export function dial(
   isTls: boolean,
   onReady: () => void,
 ): Socket {
-  const { names, timers, tls, localAddress } = context;
+  const { names, timers, tls } = context;
+  const localAddress = usableSource(context.localAddress);
   const { host } = target;
   if (isTls && tls === null) throw new Error("no TLS is configured for peers");
   const route = {

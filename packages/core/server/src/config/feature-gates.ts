@@ -46,7 +46,7 @@ export const featureGates = {
   SetMemberLocalAddr: {
     stage: "ALPHA",
     enabled: false,
-    help: "Connect to peers from the IP address in --initial-advertise-peer-urls.",
+    help: "Connect to peers from the IP address in --initial-advertise-peer-urls, if the host has it.",
   },
   StopGRPCServiceOnDefrag: {
     stage: "ALPHA",

@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import type { NetworkInterfaceInfo } from "node:os";
+import { test } from "node:test";
+import { usableSource } from "./source-address.ts";
+
+const host =
+  (...addresses: string[]) =>
+  () => ({ eth0: addresses.map((address) => ({ address }) as NetworkInterfaceInfo) });
+
+test("a source address is used only if the host has it", () => {
+  const interfaces = host("10.0.1.10", "2001:db8::1");
+  for (const address of ["10.0.1.10", "2001:DB8:0::1", "127.0.0.2"])
+    assert.equal(usableSource(address, interfaces), address);
+  assert.equal(usableSource("203.0.113.20", interfaces), null);
+  assert.equal(usableSource(null, interfaces), null);
+});
+
+test("a source address is used if the host's addresses are unknown", () => {
+  assert.equal(usableSource("10.0.1.10", host()), "10.0.1.10");
+});
