@@ -5,7 +5,8 @@
  *
  * The fill keeps pace with the log (see limits.ts). Each advance() call allows more slices to be
  * written, and only one slice is in flight at a time. A slice is not started if it would take more
- * than half of the free disk space.
+ * than half of the free disk space. Each slice is synced before the next one is written, because the
+ * log's own syncs wait for whatever the disk is flushing.
  *
  * Under bulk writes the fill is suspended, because it would double the I/O to save a negligible part
  * of each sync. When they stop, a segment that was not filled is replaced early.
@@ -19,9 +20,6 @@ import type { FileSystem, OpenFile } from "../file-system.ts";
 import { reservableBytes } from "../free-space.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
 import { writeZeros, ZEROS } from "./zero-fill.ts";
-
-/** Sync after this many slices, to spread out the I/O. */
-const SLICES_PER_SYNC = 8;
 
 /** The moving average of the batch size above which the fill is suspended. */
 const BULK_BATCH_BYTES = 256 << 10;
@@ -37,7 +35,7 @@ export class SegmentPreparer {
   #number = 0;
   #file: OpenFile | null = null;
   #filledBytes = 0;
-  #unsyncedSlices = 0;
+  #hasUnsyncedSlice = false;
   #allowedBytes = 0;
   #roomBytes = 0;
   #isBusy = false;
@@ -99,7 +97,7 @@ export class SegmentPreparer {
     this.#wasSuspended = false;
     this.#file = null;
     this.#filledBytes = 0;
-    this.#unsyncedSlices = 0;
+    this.#hasUnsyncedSlice = false;
     this.#allowedBytes = 0;
     this.#isComplete = false;
     this.#hasFailed = false;
@@ -129,7 +127,7 @@ export class SegmentPreparer {
   }
 
   #step(): void {
-    if (this.#filledBytes >= this.#roomBytes && this.#unsyncedSlices === 0) {
+    if (this.#filledBytes >= this.#roomBytes && !this.#hasUnsyncedSlice) {
       this.#isComplete = true;
       return;
     }
@@ -146,11 +144,10 @@ export class SegmentPreparer {
     }
     const file = this.#file;
     this.#isBusy = true;
-    const isFilled = this.#filledBytes >= this.#roomBytes;
-    if (isFilled || this.#unsyncedSlices >= SLICES_PER_SYNC) {
+    if (this.#hasUnsyncedSlice) {
       file.syncAsync((error) => {
         if (!this.#settled(file, error)) return;
-        this.#unsyncedSlices = 0;
+        this.#hasUnsyncedSlice = false;
         this.#step();
       });
       return;
@@ -167,7 +164,7 @@ export class SegmentPreparer {
     file.writeAsync(lastOffset, last, (error) => {
       if (!this.#settled(file, error)) return;
       this.#filledBytes += slice;
-      this.#unsyncedSlices++;
+      this.#hasUnsyncedSlice = true;
       this.#step();
     });
   }
