@@ -23,7 +23,7 @@ const CHECKS = {
     ),
     variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
   },
-  // CI runs the installation commands only with the newest npm.
+  // CI builds a Git URL only with the newest npm.
   install: {
     args: tests(
       "testing/end-to-end/src/release/npm-package",

@@ -16,18 +16,16 @@ function documented(prefix: string, page = "docs/start/installation.md"): string
   return spans.find((span) => span.startsWith(prefix)) ?? assert.fail(`${page} lacks ${prefix}`);
 }
 
-function skipVersion(version: string): string | false {
-  if (version === NEWEST)
-    return Number.parseInt(process.versions.node, 10) < 22 && "needs Node.js 22";
-  return process.env["KVORUM_SLOW_PEERS"] !== "1" && "set KVORUM_SLOW_PEERS=1";
+function skipGit(version: string): string | false {
+  if (!existsSync(join(repositoryRoot, ".git"))) return "this is not a Git checkout";
+  const isWanted = version === NEWEST || process.env["KVORUM_SLOW_PEERS"] === "1";
+  return isWanted ? skipWithout("git") : "set KVORUM_SLOW_PEERS=1";
 }
 
-const skipGit = existsSync(join(repositoryRoot, ".git"))
-  ? skipWithout("git")
-  : "this is not a Git checkout";
-
 for (const version of VERSIONS) {
-  test(`npm ${version}`, { skip: skipVersion(version) }, async (t) => {
+  const isTooNew = version === NEWEST && Number.parseInt(process.versions.node, 10) < 22;
+
+  test(`npm ${version}`, { skip: isTooNew && "needs Node.js 22" }, async (t) => {
     using directory = TemporaryDirectory.create({ name: "npm-version" });
     const project = (name: string): string => {
       const folder = join(directory.path, name);
@@ -61,7 +59,7 @@ for (const version of VERSIONS) {
       assert.equal(shell(`node -p 'require("kvorum-client").Etcd.name'`, out), "Etcd\n");
     });
 
-    await t.test("packs and installs a Git URL", { skip: skipGit }, () => {
+    await t.test("packs and installs a Git URL", { skip: skipGit(version) }, () => {
       const folder = project("git");
       run(
         "git",
