@@ -1,7 +1,7 @@
 /**
  * Decides which applied entries stay in memory. A follower within `snapshotCatchUpEntries` entries
  * needs no snapshot. Those entries leave memory once they are a few seconds old and no follower is
- * known to lack them, and are then read from the WAL (wal-catch-up.ts).
+ * known to lack them, and are then read from the WAL (wal-catch-up.ts) unless it has been purged.
  */
 
 import type { raftpb } from "@kvorum/proto";
