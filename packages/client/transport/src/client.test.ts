@@ -79,6 +79,17 @@ test("Client.unary() uses endpoints round-robin", async () => {
   assert.deepEqual([...counts.values()], [2, 2, 2]);
 });
 
+test("Client.unary() marks only the attempts that follow a redirect as retries", async () => {
+  let left = 2;
+  const { client, calls } = scripted(() => (left-- > 0 ? known("Redirected") : putResponse), {
+    endpoints: ["a:1", "b:1"],
+  });
+  await client.unary(kv.put, {});
+  await client.unary(kv.put, {});
+  const marks = calls.map(({ metadata }) => new Map(metadata).get("kvorum-retry"));
+  assert.deepEqual(marks, [undefined, "true", "true", undefined]);
+});
+
 test("the first call of a client goes to a random endpoint", async () => {
   const endpoints = ["a:1", "b:1", "c:1"];
   for (const [index, endpoint] of endpoints.entries()) {

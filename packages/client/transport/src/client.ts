@@ -15,7 +15,14 @@
  */
 
 import type { Clock, Random, Timers } from "@kvorum/base";
-import { DecodeError, errorTable, GrpcStatus, type Init, REDIRECT_METADATA } from "@kvorum/proto";
+import {
+  DecodeError,
+  errorTable,
+  GrpcStatus,
+  type Init,
+  REDIRECT_METADATA,
+  RETRY_METADATA,
+} from "@kvorum/proto";
 import { CallFailure, type CallMetadata, type Connect } from "./channel.ts";
 import { connectionError } from "./connection-error.ts";
 import { addressText, type Endpoint, parseEndpoint } from "./endpoint.ts";
@@ -422,7 +429,7 @@ export class Client {
         const leftMs = this.#remaining(deadlineMs);
         const send: Send = (channel) =>
           channel.unary(method.path, bytes, {
-            metadata: this.#metadata(options, redirectsCount < MAX_REDIRECTS),
+            metadata: this.#metadata(options, redirectsCount < MAX_REDIRECTS, redirectsCount > 0),
             timeoutMs: this.#remaining(deadlineMs) ?? options.responseTimeoutMs ?? null,
             signal: options.signal ?? null,
           });
@@ -514,10 +521,11 @@ export class Client {
     });
   }
 
-  #metadata(options: CallOptions, followsRedirects = false): CallMetadata {
+  #metadata(options: CallOptions, followsRedirects = false, isRetry = false): CallMetadata {
     const metadata: [string, string][] = [["client-api-version", CLIENT_API_VERSION]];
     if (options.requireLeader === true) metadata.push(["hasleader", "true"]);
     if (followsRedirects && this.#endpoints.length > 1) metadata.push([REDIRECT_METADATA, "true"]);
+    if (isRetry) metadata.push([RETRY_METADATA, "true"]);
     const token = options.token ?? this.#token;
     if (token !== null && token !== "") metadata.push(["token", token]);
     return metadata;

@@ -30,6 +30,8 @@ interface ErrorEntry {
 
 /** A client sets this metadata to `true` if it retries on another member after Redirected. */
 export const REDIRECT_METADATA = "kvorum-redirect";
+/** A client sets this metadata to `true` on the attempts of a call that follow a redirect. */
+export const RETRY_METADATA = "kvorum-retry";
 
 export const errorTable = {
   EmptyKey: {

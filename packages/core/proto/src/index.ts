@@ -10,6 +10,7 @@ export {
   GrpcStatus,
   grpcStatusName,
   REDIRECT_METADATA,
+  RETRY_METADATA,
   RequestError,
 } from "./errors.ts";
 export * as authpb from "./gen/authpb.ts";

@@ -100,10 +100,11 @@ export function delayMs({ state, stepMs }: MemberFacts, ageMs = 0): number {
 }
 
 /**
- * How soon an identical call must arrive to be taken for a retry. A client that has opted in claims
- * to have another endpoint, so a member that is behind allows it only a round trip.
+ * How soon an identical call must arrive to be taken for a retry.
+ * @param mayLeave - whether the client claims to have another endpoint, and has not marked this call
+ * as a retry. A member that is behind then allows only a round trip.
  */
-export function retryWindowMs({ state, stepMs }: MemberFacts, keptMs: number, hasOptedIn: boolean) {
-  if (state === "behind" && hasOptedIn) return keptMs + stepMs;
+export function retryWindowMs({ state, stepMs }: MemberFacts, keptMs: number, mayLeave: boolean) {
+  if (state === "behind" && mayLeave) return keptMs + stepMs;
   return DELAYS_PER_CYCLE * keptMs + TOLERANCE_MS;
 }

@@ -6,7 +6,7 @@
 import { type Clock, EMPTY_BYTES, type Random, type TimerHandle, type Timers } from "@kvorum/base";
 import type { CallContext, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import type { IsolationState, IsolationView, RedirectFilter, RequestOrigin } from "@kvorum/member";
-import { errorTable, isGoClient, REDIRECT_METADATA } from "@kvorum/proto";
+import { errorTable, isGoClient, REDIRECT_METADATA, RETRY_METADATA } from "@kvorum/proto";
 import type { Action, CallKind } from "./redirect-policy.ts";
 import { decide, delayMs, RETURNING_AGE, retryWindowMs } from "./redirect-policy.ts";
 import { type Attempts, callId, ReturningCalls } from "./returning-calls.ts";
@@ -104,8 +104,9 @@ export class Redirects {
     const ageMs = this.#returning.ageOf(id, nowMs);
     const { verb, afterMs } = this.actionFor(call, kind, { ageMs });
     if (verb === "serve") return false;
-    const hasOptedIn = kind !== "watch" && callerOf(call).hasOptedIn;
-    const windowMs = retryWindowMs(this.#member, afterMs ?? this.#stepMs, hasOptedIn);
+    const isRetry = call.metadata(RETRY_METADATA) === "true";
+    const mayLeave = kind !== "watch" && callerOf(call).hasOptedIn && !isRetry;
+    const windowMs = retryWindowMs(this.#member, afterMs ?? this.#stepMs, mayLeave);
     const attempts = { sinceMs: nowMs - ageMs, untilMs: nowMs + windowMs };
     this.#returning.record(id, attempts);
     if (verb === "admit") this.#admitted.set(call, attempts);

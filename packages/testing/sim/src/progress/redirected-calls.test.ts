@@ -176,6 +176,14 @@ test("a member that is behind serves a client that opts in, but reaches no other
   assertAtMost(await s.measure(client, ...READ), LAG_MS + 700);
 });
 
+test("a member that is behind serves a distant client that opts in and marks its retries", async () => {
+  const s = await startImpaired();
+  const metadata = { ...OPTED_IN, "kvorum-retry": "true" };
+  const client = Object.assign(await s.connect([s.victim]), { metadata, backoffMs: 300 });
+  await s.fallBehind();
+  assertAtMost(await s.measure(client, ...READ), LAG_MS + 1000);
+});
+
 test("a client with all endpoints is redirected while another client's identical call returns", async () => {
   const s = await startImpaired();
   const [single, client] = [await s.connect([s.victim]), await s.connect(s.all)];
