@@ -1,7 +1,7 @@
 /** Runs a fault on one deployment while its applications work. */
 
 import assert from "node:assert/strict";
-import { pause, until } from "@kvorum/testkit";
+import { messageOf, pause, until } from "@kvorum/testkit";
 import type { Outcome, Outcomes } from "./application.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Cell } from "./faults.ts";
@@ -11,6 +11,7 @@ const CALL_INTERVAL_MS = 500;
 const SILENCE_MS = 5000;
 /** How long blocked locks get to clear after the impaired member has recovered. */
 const SETTLE_MS = 8000;
+const LOG_TAIL_LENGTH = 8000;
 
 /** Rejects if a write was applied twice, or if a watch had a gap or a repeated event. */
 export async function measure({ fault }: Cell, deployment: Deployment): Promise<Outcomes> {
@@ -29,6 +30,9 @@ export async function measure({ fault }: Cell, deployment: Deployment): Promise<
   await Promise.all([running.finally(() => clearInterval(load)), releaseLocks(deployment)]);
   await eventually("recovery", async () => {
     assert.match(await (await fetch(`${victim.clientUrl}/health`)).text(), /"true"/);
+  }).catch((error) => {
+    console.error(`The impaired member's log ends with:\n${victim.output.slice(-LOG_TAIL_LENGTH)}`);
+    throw error;
   });
 
   const untilMs = performance.now() + SETTLE_MS;
@@ -57,12 +61,16 @@ async function releaseLocks({ applications, holder }: Deployment): Promise<void>
 }
 
 async function eventually(what: string, attempt: () => Promise<unknown>): Promise<void> {
-  await until(
-    () =>
-      attempt().then(
-        () => true,
-        () => false,
-      ),
-    { what, intervalMs: 250 },
-  );
+  let cause: unknown;
+  const succeeds = () =>
+    attempt().then(
+      () => true,
+      (error) => {
+        cause = error;
+        return false;
+      },
+    );
+  await until(succeeds, { what, intervalMs: 250 }).catch((error) => {
+    throw new Error(messageOf(error), { cause });
+  });
 }
