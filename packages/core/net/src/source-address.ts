@@ -1,17 +1,48 @@
 /** Decides whether a connection can be bound to a configured source address. */
 
+import { isIP } from "node:net";
 import { hostInterfaces } from "@kvorum/base/host";
 import { canonicalIp } from "./x509/general-names.ts";
 
 /**
- * Returns null if the host does not have the address, as behind NAT, so that the kernel chooses one.
- * Call it for each connection, because an address can be assigned later.
+ * Returns null, so that the kernel chooses the source, if the host does not have the address, as
+ * behind NAT, or if `destination` is an IP address of the other family. Call it for each connection,
+ * because an address can be assigned later.
  */
-export function usableSource(address: string | null, interfaces = hostInterfaces): string | null {
-  // The loopback interface has all of 127.0.0.0/8, but lists only one address.
-  if (address === null || address.startsWith("127.")) return address;
-  const assigned = Object.values(interfaces()).flatMap((list) => list ?? []);
-  const isAssigned = assigned.some((one) => canonicalIp(one.address) === canonicalIp(address));
+export function usableSource(
+  address: string | null,
+  destination = "",
+  interfaces = hostInterfaces,
+): string | null {
+  if (address === null) return null;
+  if (isIP(destination) !== 0 && isIP(destination) !== isIP(address)) return null;
+  const listed = Object.values(interfaces()).flatMap((list) => list ?? []);
+  const isListed = listed.some((one) => canonicalIp(one.address) === canonicalIp(address));
   // The list is empty if the process may not read it.
-  return isAssigned || assigned.length === 0 ? address : null;
+  return isListed || listed.length === 0 || isLocal(address) ? address : null;
+}
+
+/**
+ * The list of interfaces omits those without a carrier, and local subnets such as 127.0.0.0/8. This
+ * check connects a UDP socket from the address to itself, which sends nothing. A bind alone would
+ * succeed for any address under `ip_nonlocal_bind`.
+ */
+function isLocal(address: string): boolean {
+  const family = isIP(address);
+  const socket = process.getBuiltinModule("node:dgram").createSocket({
+    type: family === 6 ? "udp6" : "udp4",
+    // With a synchronous lookup, bind() and connect() are synchronous too.
+    lookup: (_name, _options, found) => found(null, address, family),
+  });
+  // After an error the socket is not connected, so remoteAddress() throws.
+  socket.on("error", () => {});
+  try {
+    socket.bind({ address, exclusive: true }, () => socket.connect(socket.address().port, address));
+    socket.remoteAddress();
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.close();
+  }
 }

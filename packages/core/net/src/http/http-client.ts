@@ -228,7 +228,7 @@ export class HttpClient {
     const { tls, lookup, dial } = this.#options;
     const agent = new Agent(options);
     agent.createConnection = ({ host, port, socketPath, timeout }, onCreated) => {
-      const localAddress = usableSource(this.#options.localAddress ?? null);
+      const localAddress = usableSource(this.#options.localAddress ?? null, host ?? "");
       const source = localAddress === null ? {} : { localAddress, family: isIP(localAddress) };
       const address =
         socketPath === undefined

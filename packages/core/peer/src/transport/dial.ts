@@ -16,8 +16,8 @@ export function dial(
   onReady: () => void,
 ): Socket {
   const { names, timers, tls } = context;
-  const localAddress = usableSource(context.localAddress);
   const { host } = target;
+  const localAddress = usableSource(context.localAddress, host);
   if (isTls && tls === null) throw new Error("no TLS is configured for peers");
   const route = {
     ...target,
