@@ -236,3 +236,16 @@ test("unrelated keys that are named like decimal lease IDs are not read one by o
     assert.equal(await tryLock(each, { name, leaseId: 1n }), null);
   }
 });
+
+test("a holder among numbered keys blocks although a lagging member has not seen it", async () => {
+  const { store } = setUp();
+  const lagging = setUp().store.calls();
+  store.put("jobs/1700000000000000000");
+  store.put("jobs/7587869753155678981", "", 7587869753155678981n);
+  store.put("jobs/1800000000000000000");
+  const calls = store.calls();
+  // A transaction without operations is serializable, so any member serves it from its own state.
+  const txn: typeof calls.txn = (request) =>
+    (request.success?.length || request.failure?.length ? calls : lagging).txn(request);
+  assert.equal(await tryLock({ ...calls, txn }, { name, leaseId: 1n }), null);
+});

@@ -140,8 +140,10 @@ async function skipNumberedKeys(
       result: pb.CompareResult.NOT_EQUAL,
       lease: BigInt.asIntN(64, BigInt(suffixOf(name, key))),
     }));
+    // Without a linearizable read, a lagging member could compare a holder's key before it exists.
+    const success = [{ requestRange: { key: batch[0]!.key, countOnly: true } }];
     // The server may allow fewer comparisons. The individual reads report any other error.
-    const response = await calls.txn({ compare }).catch(() => null);
+    const response = await calls.txn({ compare, success }).catch(() => null);
     if (response === null) break;
     if (response.succeeded) for (const kv of batch) remaining.delete(kv);
   }
