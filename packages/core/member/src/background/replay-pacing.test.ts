@@ -85,6 +85,17 @@ test("a member that keeps up with many small writes waits before its file reache
   assert.equal(Math.round(backend.sizeBytes / MIB), 30);
 });
 
+test("a member that keeps up with many large writes leaves space for the next one", () => {
+  const { backend, backlog, apply, compact } = setUp();
+  compact(0);
+  do {
+    backend.sizeBytes = backend.sizeInUseBytes += backend.pendingBytes;
+    backend.pendingBytes = 0;
+    backlog.unappliedCount = 1;
+  } while (apply(0.48 * MIB) === 0);
+  assert.ok(backend.sizeBytes + 0.48 * MIB < 32 * MIB, "the next write would raise NOSPACE");
+});
+
 test("a replay leaves a margin, although its backlog would just fit", () => {
   const { apply, compact } = setUp();
   compact(30);

@@ -5,7 +5,9 @@
  * A replay leaves a margin, because the file never shrinks. If the backlog might not fit, applying
  * waits until the pending compaction has freed enough pages. A member that has caught up since that
  * compaction leaves only a page for each entry that it has applied while compactions were pending,
- * because the file also holds partly filled pages and freed pages that are not yet reusable.
+ * because the file also holds partly filled pages and freed pages that are not yet reusable. After
+ * the first few entries it also leaves space for further ones, because a write raises NOSPACE if it
+ * does not fit between the file's size and the quota.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -21,6 +23,8 @@ const PAGE_FACTOR = 2;
 /** The share of the free space that a replay may fill while a compaction is pending. */
 const FREE_SPACE_SHARE = 0.5;
 const PAGE_BYTES = 4096;
+/** After this many entries during a compaction, further ones of the same size are expected. */
+const FEW_ENTRIES = 3;
 /** Limits the margin of a member that has caught up. */
 const MAX_MARGIN_QUOTA_SHARE = 1 / 16;
 /** LMDB reuses the pages that a commit has freed only after two further commits. */
@@ -113,7 +117,9 @@ export class ReplayPacing {
     if (store.compactRevision === this.#caughtUpCompactRevision) {
       neededBytes = Math.min(neededBytes, backlogBytes + backend.pendingBytes);
       const maxMarginBytes = MAX_MARGIN_QUOTA_SHARE * store.quotaBytes;
-      neededBytes += Math.min(PAGE_BYTES * this.#overlappingCount, maxMarginBytes);
+      const count = this.#overlappingCount;
+      const marginBytes = PAGE_BYTES * count + entryBytes * Math.max(0, count - FEW_ENTRIES);
+      neededBytes += Math.min(marginBytes, maxMarginBytes);
     }
     const limitBytes = store.quotaBytes - neededBytes;
     // The size of the file is cheaper to read.
