@@ -96,6 +96,15 @@ test("a host keeps a server certificate from another CA, and renews the rest", {
   assert.equal(installed(), before);
 });
 
+test("a host whose keys are in another directory renews its certificates", { skip }, () => {
+  using space = new Workspace();
+  const { shell, stepsOf } = hostWithNewName(space);
+  shell(`rm ${HOST}/*.key; cp cluster/m0/server.crt ${HOST}`);
+  shell(stepsOf("kvorum cert renew"));
+  assert.equal(shell(`cat ${HOST}/peer.crt`), shell("cat cluster/m0/peer.crt"));
+  assert.equal(shell(`cat ${HOST}/server.crt`), shell("cat cluster/m0/server.crt"));
+});
+
 test("new names are saved in the cluster's directory", async () => {
   using space = new Workspace();
   await space.init("a=db1", "b=db2");

@@ -90,8 +90,14 @@ from=$(dirname "$0") to=\${1:-${INSTALL_DIR}}
 
 matched= replaced= kept=
 for name in server peer; do
-  [ -e "$to/$name.key" ] || continue
-  installed=$(openssl pkey -pubout -in "$to/$name.key")
+  if [ -e "$to/$name.key" ]; then
+    installed=$(openssl pkey -pubout -in "$to/$name.key")
+  elif [ ! -e "$to/server.key" ] && [ ! -e "$to/peer.key" ] && [ -e "$to/$name.crt" ]; then
+    # The member's settings may name keys in another directory.
+    installed=$(openssl x509 -pubkey -noout -in "$to/$name.crt")
+  else
+    continue
+  fi
   renewed=$(openssl x509 -pubkey -noout -in "$from/$name.crt")
   [ "$installed" = "$renewed" ] && matched=yes && continue
   installed=$(openssl x509 -issuer_hash -noout -in "$to/$name.crt")
