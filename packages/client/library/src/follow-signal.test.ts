@@ -18,7 +18,9 @@ test("followSignal retains only the signals that have listeners", async () => {
   const listen = (signal: AbortSignal) => signal.addEventListener("abort", () => notifiedCount++);
   listen(follow());
   const reachable = follow();
+  const dependent = AbortSignal.any([follow()]);
   const others = Array.from({ length: 2000 }, () => new WeakRef(follow()));
+  for (const reference of others) AbortSignal.any([reference.deref()!]);
   listen(others[0]!.deref()!);
   await settled();
   collectGarbage();
@@ -26,4 +28,5 @@ test("followSignal retains only the signals that have listeners", async () => {
   assert.ok(retainedCount < 110, `${retainedCount} signals`);
   source.abort("stopped");
   assert.deepEqual([notifiedCount, reachable.reason], [2, "stopped"]);
+  assert.equal(dependent.reason, "stopped");
 });

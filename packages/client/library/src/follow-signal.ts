@@ -4,6 +4,18 @@ import { getEventListeners } from "node:events";
 
 const MIN_SWEEP_SIZE = 100;
 
+/** Keeps controllers reachable from the signals that AbortSignal.any() has derived from theirs. */
+const controllersByDependent = new WeakMap<AbortSignal, AbortController[]>();
+
+/** AbortSignal.any() adds no listener, and Node.js has no public API for its dependent signals. */
+function dependentsOf(signal: AbortSignal): AbortSignal[] {
+  const key = Object.getOwnPropertySymbols(signal).find(
+    ({ description }) => description === "kDependantSignals",
+  );
+  const references: Iterable<WeakRef<AbortSignal>> = (key && Reflect.get(signal, key)) ?? [];
+  return Array.from(references).flatMap((reference) => reference.deref?.() ?? []);
+}
+
 class Followers {
   readonly #all = new Set<WeakRef<AbortController>>();
   readonly #registry = new FinalizationRegistry<WeakRef<AbortController>>((reference) =>
@@ -38,8 +50,11 @@ class Followers {
 
   #sweep(): void {
     for (const controller of this.#retained) {
-      if (getEventListeners(controller.signal, "abort").length === 0) {
-        this.#retained.delete(controller);
+      if (getEventListeners(controller.signal, "abort").length > 0) continue;
+      this.#retained.delete(controller);
+      for (const dependent of dependentsOf(controller.signal)) {
+        const others = controllersByDependent.get(dependent) ?? [];
+        controllersByDependent.set(dependent, [...others, controller]);
       }
     }
     this.#sweepSize = MIN_SWEEP_SIZE + 2 * this.#retained.size;
