@@ -1,13 +1,13 @@
 /** Bounds the part of the log that a plan replays in memory. A WAL can hold millions of writes. */
 
-import { getHeapStatistics } from "node:v8";
 import type { raftpb } from "@kvorum/proto";
+import { processHeap } from "@kvorum/server-core/extension";
 import { effectOf, isWrite, type Write } from "./log-writes.ts";
 
 const HEAP_BYTES_PER_OPERATION = 2048;
 
 export const maxReplayedOperations = (): number =>
-  getHeapStatistics().heap_size_limit / HEAP_BYTES_PER_OPERATION;
+  processHeap().limitBytes / HEAP_BYTES_PER_OPERATION;
 
 export const operationsOf = ({ puts, deleted, read }: Write): number =>
   Math.max(1, puts.length + deleted.length + read.length);
