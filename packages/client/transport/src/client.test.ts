@@ -87,7 +87,7 @@ test("Client.unary() marks only the attempts that follow a redirect as retries",
   await client.unary(kv.put, {});
   await client.unary(kv.put, {});
   const marks = calls.map(({ metadata }) => new Map(metadata).get("kvorum-retry"));
-  assert.deepEqual(marks, [undefined, "true", "true", undefined]);
+  assert.deepEqual(marks, ["false", "true", "true", "false"]);
 });
 
 test("the first call of a client goes to a random endpoint", async () => {

@@ -524,8 +524,8 @@ export class Client {
   #metadata(options: CallOptions, followsRedirects = false, isRetry = false): CallMetadata {
     const metadata: [string, string][] = [["client-api-version", CLIENT_API_VERSION]];
     if (options.requireLeader === true) metadata.push(["hasleader", "true"]);
-    if (followsRedirects && this.#endpoints.length > 1) metadata.push([REDIRECT_METADATA, "true"]);
-    if (isRetry) metadata.push([RETRY_METADATA, "true"]);
+    if (followsRedirects && this.#endpoints.length > 1)
+      metadata.push([REDIRECT_METADATA, "true"], [RETRY_METADATA, String(isRetry)]);
     const token = options.token ?? this.#token;
     if (token !== null && token !== "") metadata.push(["token", token]);
     return metadata;

@@ -30,7 +30,7 @@ interface ErrorEntry {
 
 /** A client sets this metadata to `true` if it retries on another member after Redirected. */
 export const REDIRECT_METADATA = "kvorum-redirect";
-/** A client sets this metadata to `true` on the attempts of a call that follow a redirect. */
+/** `true` on the attempts of a call that follow a redirect, and `false` on the first one. */
 export const RETRY_METADATA = "kvorum-retry";
 
 export const errorTable = {

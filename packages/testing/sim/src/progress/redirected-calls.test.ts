@@ -176,12 +176,25 @@ test("a member that is behind serves a client that opts in, but reaches no other
   assertAtMost(await s.measure(client, ...READ), LAG_MS + 700);
 });
 
-test("a member that is behind serves a distant client that opts in and marks its retries", async () => {
+for (const [name, extra] of [
+  ["marks its retries", { "kvorum-retry": "true" }],
+  ["is Kvorum's client 0.5.0", { "user-agent": "kvorum" }],
+] as const) {
+  test(`a member that is behind serves a distant client that opts in and ${name}`, async () => {
+    const s = await startImpaired();
+    const metadata = { ...OPTED_IN, ...extra };
+    const client = Object.assign(await s.connect([s.victim]), { metadata, backoffMs: 300 });
+    await s.fallBehind();
+    assertAtMost(await s.measure(client, ...READ), LAG_MS + 1000);
+  });
+}
+
+test("Kvorum's client is always redirected while it polls one key", async () => {
   const s = await startImpaired();
-  const metadata = { ...OPTED_IN, "kvorum-retry": "true" };
-  const client = Object.assign(await s.connect([s.victim]), { metadata, backoffMs: 300 });
+  const client = await s.connect(s.all.slice(0, 3));
+  client.metadata = { ...OPTED_IN, "user-agent": "kvorum", "kvorum-retry": "false" };
   await s.fallBehind();
-  assertAtMost(await s.measure(client, ...READ), LAG_MS + 1000);
+  assertAtMost(await poll(s, client, () => [...READ, Infinity]), PROMPT_MS);
 });
 
 test("a client with all endpoints is redirected while another client's identical call returns", async () => {
