@@ -1,20 +1,12 @@
 /** Ties many short-lived abort controllers to one long-lived signal, without retaining all of them. */
 
 import { getEventListeners } from "node:events";
+import { dependentsOf } from "@kvorum/base/node-internals";
 
 const MIN_SWEEP_SIZE = 100;
 
 /** Keeps controllers reachable from the signals that AbortSignal.any() has derived from theirs. */
 const controllersByDependent = new WeakMap<AbortSignal, AbortController[]>();
-
-/** AbortSignal.any() adds no listener, and Node.js has no public API for its dependent signals. */
-function dependentsOf(signal: AbortSignal): AbortSignal[] {
-  const key = Object.getOwnPropertySymbols(signal).find(
-    ({ description }) => description === "kDependantSignals",
-  );
-  const references: Iterable<WeakRef<AbortSignal>> = (key && Reflect.get(signal, key)) ?? [];
-  return Array.from(references).flatMap((reference) => reference.deref?.() ?? []);
-}
 
 class Followers {
   readonly #all = new Set<WeakRef<AbortController>>();
