@@ -101,8 +101,8 @@ export function delayMs({ state, stepMs }: MemberFacts, ageMs = 0): number {
 
 /**
  * How soon an identical call must arrive to be taken for a retry.
- * @param mayLeave - whether the client claims to have another endpoint, and this call is not
- * suspected to be a retry. A member that is behind then allows only a round trip.
+ * @param mayLeave - whether the client claims to have another endpoint, and has marked this call
+ * as a first attempt. A member that is behind then allows only a round trip.
  */
 export function retryWindowMs({ state, stepMs }: MemberFacts, keptMs: number, mayLeave: boolean) {
   if (state === "behind" && mayLeave) return keptMs + stepMs;

@@ -104,7 +104,7 @@ export class Redirects {
     const ageMs = this.#returning.ageOf(id, nowMs);
     const { verb, afterMs } = this.actionFor(call, kind, { ageMs });
     if (verb === "serve") return false;
-    const mayLeave = kind !== "watch" && callerOf(call).hasOptedIn && !mayBeRetry(call);
+    const mayLeave = kind !== "watch" && callerOf(call).hasOptedIn && isFirstAttempt(call);
     const windowMs = retryWindowMs(this.#member, afterMs ?? this.#stepMs, mayLeave);
     const attempts = { sinceMs: nowMs - ageMs, untilMs: nowMs + windowMs };
     this.#returning.record(id, attempts);
@@ -249,8 +249,7 @@ export function callerOf(call: RequestOrigin) {
   return { hasOptedIn, followsRedirects, requiresLeader: call.metadata("hasleader") === "true" };
 }
 
-/** Kvorum's client up to 0.5.0 does not mark its retries, so any of its calls may be one. */
-function mayBeRetry(call: RequestOrigin): boolean {
-  const mark = call.metadata(RETRY_METADATA);
-  return mark === undefined ? call.metadata("user-agent") === "kvorum" : mark === "true";
+/** Any call without this mark may be a retry. */
+function isFirstAttempt(call: RequestOrigin): boolean {
+  return call.metadata(RETRY_METADATA) === "false";
 }

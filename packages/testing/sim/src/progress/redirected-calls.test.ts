@@ -159,10 +159,10 @@ test("a client that writes large values with a common prefix is always redirecte
 });
 
 for (const deadline of ["no", "a shared"]) {
-  test(`a client that opts in and polls one key with ${deadline} deadline is always redirected`, async () => {
+  test(`a client that marks first attempts and polls one key with ${deadline} deadline is always redirected`, async () => {
     const s = await startImpaired();
     const client = await s.connect(s.all.slice(0, 3));
-    client.metadata = OPTED_IN;
+    client.metadata = { ...OPTED_IN, "kvorum-retry": "false" };
     await s.fallBehind();
     const deadlineMs = deadline === "no" ? Infinity : s.now() + TIMEOUT_MS;
     assertAtMost(await poll(s, client, () => [...READ, deadlineMs - s.now()]), PROMPT_MS);
@@ -178,7 +178,7 @@ test("a member that is behind serves a client that opts in, but reaches no other
 
 for (const [name, extra] of [
   ["marks its retries", { "kvorum-retry": "true" }],
-  ["is Kvorum's client 0.5.0", { "user-agent": "kvorum" }],
+  ["does not mark its retries", {}],
 ] as const) {
   test(`a member that is behind serves a distant client that opts in and ${name}`, async () => {
     const s = await startImpaired();
@@ -188,14 +188,6 @@ for (const [name, extra] of [
     assertAtMost(await s.measure(client, ...READ), LAG_MS + 1000);
   });
 }
-
-test("Kvorum's client is always redirected while it polls one key", async () => {
-  const s = await startImpaired();
-  const client = await s.connect(s.all.slice(0, 3));
-  client.metadata = { ...OPTED_IN, "user-agent": "kvorum", "kvorum-retry": "false" };
-  await s.fallBehind();
-  assertAtMost(await poll(s, client, () => [...READ, Infinity]), PROMPT_MS);
-});
 
 test("a client with all endpoints is redirected while another client's identical call returns", async () => {
   const s = await startImpaired();
