@@ -33,7 +33,12 @@ async function listen(t: TestContext, server: Server): Promise<number> {
 
 async function setUp(
   t: TestContext,
-  { server = createHttp2Server() as Server, status = 200, environment = {} } = {},
+  {
+    server = createHttp2Server() as Server,
+    status = 200,
+    environment = {},
+    callTimeoutMs = 0,
+  } = {},
 ) {
   const port = await listen(t, server);
   const requests: string[] = [];
@@ -54,7 +59,11 @@ async function setUp(
   });
   const HTTPS_PROXY = `http://u:p@127.0.0.1:${await listen(t, proxy)}`;
   const warnings: string[] = [];
-  const open = withProxyFallback({ HTTPS_PROXY, ...environment }, (text) => warnings.push(text));
+  const open = withProxyFallback(
+    { HTTPS_PROXY, ...environment },
+    (text) => warnings.push(text),
+    callTimeoutMs,
+  );
   const dial = async (lookup: LookupFunction, options = {}) => {
     const channel = await open({ host: HOST, port, lookup, connectTimeoutMs: 60_000, ...options });
     await new Promise(setImmediate);
@@ -72,6 +81,12 @@ test("the proxy is used only if the direct connection fails or is slow", async (
   // Without a timeout, the proxy is tried after half of the default one.
   await dial(LOOKUPS.hangs, { connectTimeoutMs: 0 });
   assert.deepEqual(requests, Array(2).fill(`${HOST}:PORT Basic ${btoa("u:p")}`));
+});
+
+test("the proxy is tried after half of the call's timeout if that is the shorter one", async (t) => {
+  const { dial, requests } = await setUp(t, { callTimeoutMs: 20 });
+  await dial(LOOKUPS.hangs, { connectTimeoutMs: 24 * 3_600_000 });
+  assert.equal(requests.length, 1);
 });
 
 test("an unresponsive proxy does not prevent further direct attempts", async (t) => {

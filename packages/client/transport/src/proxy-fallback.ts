@@ -17,10 +17,16 @@ import { DEFAULT_DIAL_TIMEOUT_MS } from "./limits.ts";
 
 const REDIAL_INTERVAL_MS = 250;
 
-/** @param warn - called once if a connection needs the proxy and HTTPS_PROXY is unusable. */
+/**
+ * The direct attempt runs alone for half of the connection's timeout or of `callTimeoutMs`,
+ * whichever is shorter.
+ * @param warn - called once if a connection needs the proxy and HTTPS_PROXY is unusable.
+ * @param callTimeoutMs - how long a call waits for the connection; 0 for no limit.
+ */
 export function withProxyFallback(
   environment: Readonly<Record<string, string | undefined>>,
   warn: (message: string) => void,
+  callTimeoutMs = 0,
 ): OpenChannel {
   let hasWarned = false;
   const proxyOf = (authority: string): HttpProxy | null => {
@@ -41,7 +47,8 @@ export function withProxyFallback(
     const attempts = new AbortController();
     const { signal } = attempts;
     const direct = GrpcChannel.connect({ ...options, signal });
-    const halfMs = (connectTimeoutMs || DEFAULT_DIAL_TIMEOUT_MS) / 2;
+    const dialMs = connectTimeoutMs || DEFAULT_DIAL_TIMEOUT_MS;
+    const halfMs = (callTimeoutMs > 0 ? Math.min(dialMs, callTimeoutMs) : dialMs) / 2;
     const proxy = (await succeedsWithin(direct, halfMs)) ? null : proxyOf(authority);
     if (proxy === null) return await direct;
     const tunneled = connectThrough(proxy, authority, { ...options, signal });

@@ -65,8 +65,10 @@ export class Session {
     this.commandTimeoutMs = flags.durationMs("command-timeout");
     this.tls = connection.tls;
     this.#connection = connection;
-    this.#openChannel = withProxyFallback(terminal.env, (message) =>
-      terminal.writeError(`Warning: ${message}; connecting directly\n`),
+    this.#openChannel = withProxyFallback(
+      terminal.env,
+      (message) => terminal.writeError(`Warning: ${message}; connecting directly\n`),
+      this.commandTimeoutMs,
     );
   }
 
