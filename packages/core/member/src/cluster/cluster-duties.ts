@@ -148,6 +148,7 @@ export class ClusterDuties {
   }
 
   start(): void {
+    this.publication.start();
     this.#versions.start();
     this.#corruption.start();
   }

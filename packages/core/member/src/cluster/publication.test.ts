@@ -51,7 +51,7 @@ function publication() {
 test("a member publishes its name and URLs once, when there is a leader and it is in the member list", async () => {
   const { part, state, proposed, told, applied } = publication();
   state.hasLeader = false;
-  part.check();
+  part.start();
   state.hasLeader = true;
   state.members = [];
   part.check();
@@ -74,9 +74,19 @@ test("a member publishes its name and URLs once, when there is a leader and it i
   assert.equal(proposed.length, 1);
 });
 
+test("nothing is published before start(), although the leader is known", async () => {
+  const { part, proposed } = publication();
+  part.check();
+  await settled();
+  assert.equal(proposed.length, 0);
+  part.start();
+  await settled();
+  assert.equal(proposed.length, 1);
+});
+
 test("a failed proposal is retried after a delay", async () => {
   const { part, time, lines, proposed } = publication();
-  part.check();
+  part.start();
   await settled();
   proposed[0]!.waiter.failed(new RequestError("Timeout"));
   assert.match(lines.at(-1)!, /^warn: failed to publish local member/);
@@ -93,7 +103,7 @@ test("a snapshot that contains the member's attributes completes publication", a
   state.members = [known];
   part.storeReplaced();
   assert.equal(told.published, 0, "nothing was proposed yet");
-  part.check();
+  part.start();
   await settled();
   for (const other of [
     { ...known, name: "b" },
@@ -132,7 +142,7 @@ test("only a leader proposes the cluster version, only while it is due, and it r
 
 test("nothing is proposed after stop()", async () => {
   const { part, time, proposed, versions } = publication();
-  part.check();
+  part.start();
   part.proposeVersion({ version: "3.7.0", isDue: () => true, written: () => {} });
   part.stop();
   await settled();
@@ -141,7 +151,7 @@ test("nothing is proposed after stop()", async () => {
   assert.deepEqual([proposed.length, versions.length], [0, 0]);
 
   const late = publication();
-  late.part.check();
+  late.part.start();
   await settled();
   late.proposed[0]!.waiter.failed(new RequestError("Timeout"));
   late.part.stop();

@@ -45,7 +45,7 @@ export interface PublicationOptions {
 
 export class Publication {
   readonly #options: PublicationOptions;
-  #state: "due" | "under way" | "done" = "due";
+  #state: "not started" | "due" | "under way" | "done" = "not started";
   #retry: TimerHandle | null = null;
   readonly #stopping = new AbortController();
 
@@ -55,6 +55,15 @@ export class Publication {
 
   get isDone(): boolean {
     return this.#state === "done";
+  }
+
+  /**
+   * Call once the peers have been added to the transport. A leader may be known earlier, during the
+   * initial corruption check, but adding it as a peer discards the messages in flight to it.
+   */
+  start(): void {
+    this.#state = "due";
+    this.check();
   }
 
   /**
