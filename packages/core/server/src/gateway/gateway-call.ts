@@ -32,7 +32,7 @@ import { JsonMappingError, jsonToProto } from "./json-to-proto.ts";
 import type { GatewayLimits } from "./limits.ts";
 import { escapeForStream, protoToJson } from "./proto-to-json.ts";
 import { errorBody, errorLine, headerText, httpStatusOf } from "./status-response.ts";
-import { TextOutput } from "./text-output.ts";
+import { asOneChunk, type TextChunk, TextOutput } from "./text-output.ts";
 
 export interface CallOptions {
   readonly exchange: HttpExchange;
@@ -291,10 +291,17 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const hasCapacity = this.#output.write(
       sizeBytes <= LARGE_MESSAGE_BYTES
         ? `{"result":${escapeForStream(protoToJson(response, joined(head, body)))}}\n`
-        : lineChunks(jsonChunks(response, concatBytes([head, body]))),
+        : this.#longLine(concatBytes([head, body])),
     );
     this.#isHandlerWaiting = !hasCapacity;
     return hasCapacity;
+  }
+
+  #longLine(message: Uint8Array): Iterable<TextChunk> {
+    const { exchange, limits, method } = this.#options;
+    const chunks = lineChunks(jsonChunks(method.response, message));
+    if (this.path !== WATCH_PATH || exchange.isConversation) return chunks;
+    return asOneChunk(chunks, limits.maxWatchChunkBytes);
   }
 
   end(): void {
@@ -580,6 +587,7 @@ class MessageTooLargeError extends Error {
   }
 }
 
+const WATCH_PATH = "/etcdserverpb.Watch/Watch";
 /** Messages larger than this are converted to JSON in chunks. */
 const LARGE_MESSAGE_BYTES = 256 * 1024;
 /** Yield to the event loop after this many stream messages or body bytes. */

@@ -347,7 +347,20 @@ test("a large response is sent in chunks and matches the unchunked encoding", as
   assert.equal(result.body, json);
 });
 
-test("a large event is sent in chunks, followed in order by later events and the end of the stream", async () => {
+test("a large watch message is one HTTP chunk", async () => {
+  const events = Array(400).fill({ kv: { value: new Uint8Array(1000) } });
+  onWatch = (call) => {
+    call.send(etcdserverpb.encodeWatchResponse({ events }));
+    call.end();
+  };
+  const connection = harness.open(`${chunkedHead("/v3/watch")}${chunk("{}")}0\r\n\r\n`);
+  await connection.until(/\r\n0\r\n\r\n$/);
+  connection.socket.destroy();
+  const [, firstChunk] = connection.text.split("\r\n\r\n")[1]!.split("\r\n");
+  assert.equal(JSON.parse(firstChunk!).result.events.length, events.length);
+});
+
+test("a large event is encoded incrementally, followed in order by later events and the end of the stream", async () => {
   const long = { events: [{ kv: { value: new Uint8Array(1_000_000).fill(7) } }] };
   const messages = [long, { watchId: 1n }, long, { watchId: 2n }].map((response) =>
     etcdserverpb.encodeWatchResponse(response),

@@ -7,6 +7,9 @@
 import type { Scheduler } from "@kvorum/base";
 import type { HttpExchange } from "../http/exchange.ts";
 
+/** A string, or its UTF-8 bytes. An empty string writes nothing, and lets other work run. */
+export type TextChunk = string | Uint8Array;
+
 export interface TextOutputOptions {
   readonly exchange: Pick<HttpExchange, "write" | "end">;
   readonly scheduler: Scheduler;
@@ -22,7 +25,7 @@ export interface TextOutputOptions {
 export class TextOutput {
   readonly #options: TextOutputOptions;
   /** Queued output that has not been completely written yet. */
-  readonly #waiting: Iterator<string, unknown>[] = [];
+  readonly #waiting: Iterator<TextChunk, unknown>[] = [];
   #isFull = false;
   #isInWrite = false;
   #isEnding = false;
@@ -36,7 +39,7 @@ export class TextOutput {
    * Writes a short string, or the chunks of a long one. Returns false if the caller should wait for
    * `onIdle`. If the caller writes more before `onIdle` is called, that output is queued.
    */
-  write(text: string | Iterable<string>): boolean {
+  write(text: string | Iterable<TextChunk>): boolean {
     const mayWrite = this.#waiting.length === 0 && !this.#isFull;
     if (mayWrite && typeof text === "string") return this.#writeNow(text);
     this.#waiting.push((typeof text === "string" ? [text] : text)[Symbol.iterator]());
@@ -81,7 +84,7 @@ export class TextOutput {
     else if (!this.#isStopped) this.#options.onIdle();
   }
 
-  #writeNow(text: string): boolean {
+  #writeNow(text: TextChunk): boolean {
     if (this.#options.exchange.write(text)) return true;
     this.#isFull = true;
     this.#options.onFull();
@@ -93,4 +96,21 @@ export class TextOutput {
     this.#isStopped = true;
     this.#options.exchange.end();
   }
+}
+
+/**
+ * Joins the chunks into one, while still generating them one step at a time. If they exceed
+ * `maxBytes`, they are passed on separately.
+ */
+export function* asOneChunk(chunks: Iterable<string>, maxBytes: number): Generator<TextChunk> {
+  const held: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for (const chunk of chunks) {
+    const bytes = Buffer.from(chunk, "utf8");
+    if (bytes.length > 0) held.push(bytes);
+    sizeBytes += bytes.length;
+    if (sizeBytes <= maxBytes) yield "";
+    else while (held.length > 0) yield held.shift()!;
+  }
+  if (held.length > 0) yield Buffer.concat(held.splice(0));
 }
