@@ -517,6 +517,31 @@ test("an unread chunked response or server stream is canceled; a slow one and a 
   assert.deepEqual(canceled, ["chunked", "stream"]);
 });
 
+test("shutdown waits for a slow reader and for an unread response, but not for an unread watch", () => {
+  const routes = new GrpcRoutes();
+  const part = new Uint8Array(200_000);
+  routes.unary("/test.Slow/Range", (_request, call) => call.respond(part));
+  routes.bidiStream("/test.Slow/Watch", (call) => {
+    call.send(part);
+    call.end();
+  });
+  for (const hasRange of [false, true]) {
+    const harness = peer({ routes });
+    harness.send(settings([4, 0]));
+    harness.open(1, "/test.Slow/Watch");
+    if (hasRange) harness.request(3, "/test.Slow/Range");
+    harness.advance(3_000);
+    harness.connection.isLeaving = true;
+    for (let i = 0; i < 5; i++) {
+      harness.send(windowUpdate(1, 5_000));
+      harness.advance(DEFAULT_LIMITS.closeTimeoutMs / 2);
+    }
+    assert.equal(harness.connection.isEnded, false);
+    harness.advance(2 * DEFAULT_LIMITS.closeTimeoutMs);
+    assert.equal(harness.connection.isEnded, !hasRange);
+  }
+});
+
 test("slow read: a socket that accepts no data for a minute is closed", () => {
   const harness = peer({ isStuck: true });
   harness.request(1, UNARY, new Uint8Array(1_000));

@@ -430,6 +430,8 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     this.credit.review();
     this.#giveUpSilent();
     this.#resetUnread(nowMs);
+    if (this.isLeaving && this.#hasOnlyUnreadStreams(nowMs))
+      this.end(ErrorCode.NO_ERROR, "shutdown", false);
     if (!this.isEnded) this.#role.onTick(nowMs);
   }
 
@@ -473,6 +475,19 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
         stream.onAborted(ErrorCode.CANCEL, "response stalled");
       }
     }
+  }
+
+  /**
+   * Whether all remaining streams are finished bidirectional streams, such as watches, that the peer
+   * has stopped reading. Clients resume those after a disconnect, but not after a canceled stream.
+   */
+  #hasOnlyUnreadStreams(nowMs: number): boolean {
+    for (const { outbox, resetsWhenUnread } of this.streams.open.values()) {
+      if (outbox === null || outbox.ending === null || resetsWhenUnread) return false;
+      const progressMs = Math.max(outbox.progressMs, this.writer.progressMs);
+      if (nowMs - progressMs < this.limits.closeTimeoutMs) return false;
+    }
+    return this.streams.size > 0;
   }
 
   /** Counts a useless but harmless frame. Too many of them close the connection. */
