@@ -11,7 +11,13 @@ import { ApplyQueue } from "./apply-queue.ts";
  * Creates a queue whose entries take one step to apply, or as many as `stepsOf` specifies. Each
  * entry's request ID is its index.
  */
-function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: number } = {}) {
+function make(
+  options: {
+    stepsOf?: ReadonlyMap<number, number>;
+    appliedIndex?: number;
+    releasesAt?: number;
+  } = {},
+) {
   const log: string[] = [];
   const time = new FakeTime();
   let begun = { index: 0, stepsLeft: 0 };
@@ -33,6 +39,9 @@ function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: n
       setConfState: ({ voters }) => void log.push(`voters ${voters}`),
       watchHub: {
         hold: () => void log.push("hold"),
+        get shouldRelease() {
+          return log.at(-1) === `settled ${options.releasesAt}`;
+        },
         release: () => void log.push("release"),
       } as WatchHub,
     },
@@ -90,6 +99,13 @@ test("entries are applied in order, then their waiters are settled, then raft is
     "release",
   ]);
   assert.deepEqual([queue.appliedIndex, queue.settledIndex], [6, 6]);
+});
+
+test("a slice ends when the watch hub holds too many responses", () => {
+  const { queue, taken } = make({ releasesAt: 5 });
+  queue.add(committed(5, 6));
+  const steps = taken().filter((line) => /^(applied|release)/.test(line));
+  assert.deepEqual(steps, ["applied 5", "release", "applied 6", "release"]);
 });
 
 test("a conf change is applied to raft and its result is stored before its waiter is notified", () => {

@@ -126,7 +126,8 @@ export class ApplyQueue implements ApplyBacklog {
     this.queuedBytes += payloadSizeBytes(message.entries);
     if (this.#waiting.length > 1) return;
     if (this.#isFirstRun) {
-      this.#apply(Number.POSITIVE_INFINITY);
+      let hasMore = true;
+      while (hasMore) hasMore = this.#apply(Number.POSITIVE_INFINITY);
       return;
     }
     this.#isAdding = true;
@@ -178,7 +179,7 @@ export class ApplyQueue implements ApplyBacklog {
       }
       const entry = entries[this.#position]!;
       const shouldYield = this.#slice.shouldYieldBefore(entry.Data?.length ?? 0);
-      if (shouldYield) break;
+      if (shouldYield || watchHub.shouldRelease) break;
       this.isPaused = !this.#isEntryStarted && !this.#events.admit(entry, this);
       if (this.isPaused || !this.#applyEntry(entry, nowMs)) break;
     }

@@ -14,8 +14,13 @@ export const SWEEP_INTERVAL_MS = 5000;
 /** Minimum number of tracked streams at which adding a stream can trigger an early sweep. */
 const MIN_SWEPT = 64;
 
+interface StreamHooks {
+  readonly ended: () => void;
+  readonly prepare: (() => void) | undefined;
+}
+
 export class LongLivedStreams {
-  readonly #open = new Map<StreamCall, () => void>();
+  readonly #open = new Map<StreamCall, StreamHooks>();
   readonly #timers: Timers;
   #timer: TimerHandle | null = null;
   #sweepAt = MIN_SWEPT;
@@ -31,14 +36,17 @@ export class LongLivedStreams {
     return this.#open.size;
   }
 
-  /** Tracks a stream. `ended` is called if `stop` closes the stream. */
-  add(call: StreamCall, ended: () => void): void {
+  /**
+   * Tracks a stream. If `stop` closes it, `prepare` is called first and may send last messages, and
+   * `ended` is called afterwards.
+   */
+  add(call: StreamCall, ended: () => void, prepare?: () => void): void {
     if (this.#isStopped) {
-      end(call, ended);
+      end(call, { ended, prepare });
       return;
     }
     if (this.#open.size >= this.#sweepAt) this.#sweep();
-    this.#open.set(call, ended);
+    this.#open.set(call, { ended, prepare });
     this.#arm();
   }
 
@@ -46,7 +54,7 @@ export class LongLivedStreams {
   stop(): void {
     this.#isStopped = true;
     this.close();
-    for (const [call, ended] of this.#open) if (call.isOpen) end(call, ended);
+    for (const [call, hooks] of this.#open) if (call.isOpen) end(call, hooks);
     this.#open.clear();
   }
 
@@ -76,7 +84,8 @@ export class LongLivedStreams {
   }
 }
 
-function end(call: StreamCall, ended: () => void): void {
+function end(call: StreamCall, { ended, prepare }: StreamHooks): void {
+  prepare?.();
   const { status, message } = new RequestError("Stopped");
   call.fail(status, message);
   ended();

@@ -115,7 +115,7 @@ export function registerWatch(
       },
     });
     options.leaderMonitor.guard(call, end);
-    options.longLived.add(call, end);
+    options.longLived.add(call, end, () => stream.sendLastProgress());
   });
   return gauge;
 }
@@ -473,7 +473,8 @@ class StreamWatcher implements WatchSink {
     this.isIdle = false;
     this.resumeRevision = batch.revision + 1;
     const startMs = stream.timing.samplesWatchEvents() ? stream.nowMs : null;
-    this.#send(batch);
+    if (batch.parts === undefined) this.#send(batch);
+    else for (const part of batch.parts) this.#send(part);
     if (startMs !== null) stream.timing.watchEvents(batch.eventsCount, stream.nowMs - startMs);
     return true;
   }

@@ -1,6 +1,6 @@
 /**
- * Coalesces the events of consecutive revisions for the watchers of one view, so that each watcher
- * gets one response instead of one per revision.
+ * Collects the events of consecutive revisions for the watchers of one view, so that each watcher
+ * gets one delivery, which its sink accepts or rejects as a whole.
  */
 
 import { HELD_BYTES } from "./watch-limits.ts";
@@ -25,18 +25,20 @@ export class HeldEvents {
     return true;
   }
 
-  /** Returns all held events as one batch. */
+  /** Returns all held events as one batch, with a part for each revision. */
   joined(): WatchBatch {
     const last = this.#batches[this.#batches.length - 1]!;
     if (this.#batches.length === 1) return last;
     const events = new Uint8Array(this.#sizeBytes);
     let offset = 0;
     let eventsCount = 0;
-    for (const batch of this.#batches) {
-      events.set(batch.events, offset);
+    const parts = this.#batches.map((batch) => {
+      const start = offset;
+      events.set(batch.events, start);
       offset += batch.events.length;
       eventsCount += batch.eventsCount;
-    }
-    return { revision: last.revision, headerRevision: last.headerRevision, events, eventsCount };
+      return { ...batch, events: events.subarray(start, offset) };
+    });
+    return { ...last, events, eventsCount, parts };
   }
 }

@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { type ModelChange, ModelHistory, ModelSink } from "../testing/model-history.ts";
+import {
+  decodeBatch,
+  eventText,
+  type ModelChange,
+  ModelHistory,
+  ModelSink,
+} from "../testing/model-history.ts";
 import { WatchHub, type WatchOptions } from "./watch-hub.ts";
-import { CATCH_UP_WATCHERS, HELD_BYTES, REJECTED_BYTES } from "./watch-limits.ts";
+import { CATCH_UP_WATCHERS, HELD_BYTES, HELD_RESPONSES, REJECTED_BYTES } from "./watch-limits.ts";
 import { watchRejection } from "./watch-request.ts";
 import type { Watcher } from "./watcher.ts";
 
@@ -77,6 +83,40 @@ test("revisions from one event-loop iteration are delivered in one size-limited 
   for (let n = 0; n < 3; n++) f.write(["a", "x".repeat(HELD_BYTES / 2)]);
   f.hub.release();
   assert.equal(f.sink.batchesOf(watcher).length, 1 + 3);
+});
+
+test("a batch of held revisions has a part for each, also when it is offered again", () => {
+  const f = new Fixture();
+  const watcher = f.watchPrefix("a");
+  f.sink.room = 0;
+  f.hub.hold();
+  f.write(["a1", "1"]);
+  f.write(["a2", "1"], ["a3", "1"]);
+  f.hub.release();
+  f.sink.room = Infinity;
+  f.catchUp();
+  const parts = f.sink.batchesOf(watcher).flatMap((batch) => batch.parts ?? []);
+  assert.deepEqual(
+    parts.map((part) => [part.headerRevision, decodeBatch(part).map(eventText)]),
+    [
+      [2, ["PUT a1@2=1"]],
+      [3, ["PUT a2@3=1", "PUT a3@3=1"]],
+    ],
+  );
+});
+
+test("the hub requests a release once many responses are held", () => {
+  const f = new Fixture();
+  for (let n = 0; n < 1024; n++) f.watch("a");
+  f.hub.hold();
+  for (let n = 0; n < HELD_RESPONSES / 1024; n++) {
+    assert.equal(f.hub.shouldRelease, false);
+    f.write(["a", "1"]);
+  }
+  assert.equal(f.hub.shouldRelease, true);
+  f.hub.release();
+  f.hub.hold();
+  assert.deepEqual([f.hub.shouldRelease, f.hub.slowWatchersCount], [false, 0]);
 });
 
 test("publish() delivers only to watchers whose key, range or open range matches", () => {

@@ -11,8 +11,8 @@
  * been offered everything below it. Sinks are called only from `publish` and `catchUp`, never from
  * `watch`, so the created response always comes first.
  *
- * Between `hold` and `release`, the events of consecutive revisions are coalesced per view and
- * delivered as one batch.
+ * Between `hold` and `release`, the events of consecutive revisions are collected per view and
+ * delivered as one batch, with a part for each revision.
  *
  * A revision with many changes arrives in parts (`gather`), which are only scanned to find the
  * affected views. Once the revision is complete, the watchers of those views read it from the
@@ -32,6 +32,7 @@ import {
   CATCH_UP_SCANNED_EVENTS,
   CATCH_UP_STEP_EVENTS,
   CATCH_UP_WATCHERS,
+  HELD_RESPONSES,
   REJECTED_BYTES,
   TURN_WATCHERS,
 } from "./watch-limits.ts";
@@ -138,6 +139,8 @@ export class WatchHub implements RevisionSink {
   #turnWatchersLeft = 0;
   readonly #turnWatchers: number;
   #isHolding = false;
+  /** Number of responses that the revisions published since `hold` need. */
+  #heldResponses = 0;
   /** Events not yet delivered to each view's synced watchers. */
   readonly #held = new Map<WatchView, HeldEvents>();
 
@@ -255,7 +258,13 @@ export class WatchHub implements RevisionSink {
    */
   hold(): void {
     this.#isHolding = true;
+    this.#heldResponses = 0;
     this.#turnWatchersLeft = this.#turnWatchers;
+  }
+
+  /** Whether so many responses are held that the caller should `release` them and yield. */
+  get shouldRelease(): boolean {
+    return this.#heldResponses >= HELD_RESPONSES;
   }
 
   /** Delivers the events published since `hold`. */
@@ -428,6 +437,7 @@ export class WatchHub implements RevisionSink {
       this.#deliver(view, batch, batch.revision);
       return;
     }
+    this.#heldResponses += Math.min(view.members!.length, this.#turnWatchers);
     const held = this.#held.get(view);
     if (held?.add(batch) === true) return;
     if (held !== undefined) this.#deliver(view, held.joined(), held.firstRevision);
@@ -471,7 +481,7 @@ export class WatchHub implements RevisionSink {
 
   #settleLeavers(): void {
     // Live events are allocated from slabs. Copy a rejected batch, so that it does not keep a whole
-    // slab alive while it waits for a retry.
+    // slab alive while it waits for a retry. A batch with parts is a copy already.
     let shared: WatchBatch | null = null;
     let own: WatchBatch | null = null;
     for (const { watcher, rejected, firstRevision } of this.#leavers) {
@@ -484,7 +494,7 @@ export class WatchHub implements RevisionSink {
       }
       if (own === null || rejected !== shared) {
         shared = rejected;
-        own = { ...rejected, events: rejected.events.slice() };
+        own = rejected.parts ? rejected : { ...rejected, events: rejected.events.slice() };
       }
       this.#block(watcher, { batch: own, firstRevision });
     }

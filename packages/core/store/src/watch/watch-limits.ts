@@ -4,10 +4,16 @@
  */
 
 /**
- * Maximum bytes of events coalesced into one response when the store applies faster than it
- * publishes. Far below a gRPC client's default limit of 4 MiB.
+ * Maximum bytes of events in one delivery of several revisions. A sink accepts a delivery as a
+ * whole, so it may exceed its output limit by this much, plus the response headers.
  */
 export const HELD_BYTES = 65_536;
+
+/**
+ * Number of responses, one for each watcher and revision, after which the caller of `hold` should
+ * release them and yield. Sending them takes a few milliseconds.
+ */
+export const HELD_RESPONSES = 16_384;
 
 /**
  * Maximum number of watchers served during apply. Each takes about 2 microseconds. Any further

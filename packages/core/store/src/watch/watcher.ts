@@ -65,7 +65,7 @@ export const WatcherState = {
 } as const;
 
 /**
- * The events of one response. Contains whole revisions and is shared by all watchers that see the
+ * The events of one delivery. Contains whole revisions and is shared by all watchers that see the
  * same events.
  */
 export interface WatchBatch {
@@ -76,6 +76,11 @@ export interface WatchBatch {
   /** The events, encoded as field 11 of etcdserverpb.WatchResponse, one after the other. */
   readonly events: Uint8Array;
   readonly eventsCount: number;
+  /**
+   * The revisions of a live batch that has several, as views of `events`. Each is sent in a separate
+   * response, because some clients read only the first event of a response.
+   */
+  readonly parts?: readonly WatchBatch[];
 }
 
 /**

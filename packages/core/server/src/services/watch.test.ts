@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8ToBytes } from "@kvorum/base";
+import { etcdserverpb as pb } from "@kvorum/proto";
+import { RequestField } from "@kvorum/store";
+import { type CallRecord, ServedMemberAlone } from "../testing/served-member-alone.ts";
+
+function watch(member: ServedMemberAlone, key: string, options = {}): Promise<CallRecord> {
+  const request = pb.encodeWatchRequest({ createRequest: { key: utf8ToBytes(key), ...options } });
+  return member.call("/etcdserverpb.Watch/Watch", request);
+}
+
+function put(member: ServedMemberAlone, key: string): void {
+  member.apply(RequestField.PUT, pb.encodePutRequest({ key: utf8ToBytes(key) }), null);
+}
+
+/** The header revision and the event revisions of each response after the first. */
+function received({ messages }: CallRecord): number[][] {
+  return messages.slice(1).map((message) => {
+    const { header, events } = pb.decodeWatchResponse(message);
+    return [header!.revision, ...events.map(({ kv }) => kv!.modRevision)];
+  });
+}
+
+test("100 watchers get each of 100 simultaneous writes in a separate response", async () => {
+  const member = new ServedMemberAlone();
+  const calls = await Promise.all(Array.from({ length: 100 }, () => watch(member, "a")));
+  const hub = member.store.watchHub;
+  hub.hold();
+  for (let n = 0; n < 100; n++) put(member, "a");
+  hub.release();
+  assert.equal(hub.slowWatchersCount, 0);
+  const expected = Array.from({ length: 100 }, (_, n) => [n + 2, n + 2]);
+  for (const call of calls) assert.deepEqual(received(call), expected);
+});
+
+test("at shutdown, a synced watcher gets progress if it wants it or would resume at a compacted revision", async () => {
+  const member = new ServedMemberAlone();
+  const idle = await watch(member, "idle");
+  const busy = await watch(member, "busy");
+  const wanting = await watch(member, "busy", { progressNotify: true });
+  for (const key of ["other", "other", "busy"]) put(member, key);
+  const behind = await watch(member, "other", { startRevision: 2, progressNotify: true });
+  member.apply(RequestField.COMPACTION, pb.encodeCompactionRequest({ revision: 4 }), null);
+  put(member, "other");
+  member.services.endStreams();
+  assert.deepEqual(received(idle), [[5]]);
+  assert.deepEqual(received(busy), [[4, 4]]);
+  assert.deepEqual(received(wanting), [[4, 4], [5]]);
+  assert.deepEqual(received(behind), []);
+  assert.equal(idle.errorText, "etcdserver: server stopped");
+});
