@@ -13,6 +13,8 @@ test("ResponseHeaders.field() encodes the header field of a response", () => {
     [0, 2],
     [2 ** 40, 2 ** 33],
     [7, 0],
+    [7, 1],
+    [7 + 2 ** 20, 1],
   ] as const) {
     const response = etcdserverpb.decodePutResponse(headers.field(revision, term));
     assert.deepEqual(response.header, {

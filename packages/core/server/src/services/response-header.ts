@@ -1,22 +1,27 @@
 /**
  * Encodes a response's `header` field (number 1) as bytes to prepend to the response body. The
- * cluster and member IDs never change and are encoded once. The last header is cached, because most
- * responses in one event-loop iteration have the same revision and term.
+ * cluster and member IDs never change and are encoded once. The headers of recent revisions are
+ * cached, because each watcher gets a response for each revision of an event-loop iteration.
  */
 
+import { EMPTY_BYTES } from "@kvorum/base";
 import { bigintSize, int64Size, Writer } from "@kvorum/proto";
 
 const HEADER_TAG = 0x0a;
 const REVISION_TAG = 0x18;
 const TERM_TAG = 0x20;
+const CACHED_REVISIONS = 256;
 
 export class ResponseHeaders {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly #ids: Uint8Array;
-  #revision = -1;
-  #term = -1;
-  #bytes: Uint8Array = new Uint8Array(0);
+  /** Indexed by the revision modulo the length. */
+  readonly #cache = Array.from({ length: CACHED_REVISIONS }, () => ({
+    revision: -1,
+    term: -1,
+    bytes: EMPTY_BYTES,
+  }));
 
   constructor(ids: { clusterId: bigint; memberId: bigint }) {
     this.clusterId = ids.clusterId;
@@ -34,7 +39,8 @@ export class ResponseHeaders {
    * and must not be modified.
    */
   field(revision: number, term: number): Uint8Array {
-    if (revision === this.#revision && term === this.#term) return this.#bytes;
+    const cached = this.#cache[revision & (CACHED_REVISIONS - 1)]!;
+    if (revision === cached.revision && term === cached.term) return cached.bytes;
     const revisionSize = revision === 0 ? 0 : 1 + int64Size(revision);
     const termSize = term === 0 ? 0 : 1 + int64Size(term);
     const length = this.#ids.length + revisionSize + termSize;
@@ -51,9 +57,9 @@ export class ResponseHeaders {
       writer.byte(TERM_TAG);
       writer.int64(term);
     }
-    this.#revision = revision;
-    this.#term = term;
-    this.#bytes = writer.finish();
-    return this.#bytes;
+    cached.revision = revision;
+    cached.term = term;
+    cached.bytes = writer.finish();
+    return cached.bytes;
   }
 }

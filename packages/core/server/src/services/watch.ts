@@ -524,6 +524,8 @@ function encodeIdField(id: bigint): Uint8Array {
 }
 
 const scratch = new Uint8Array(HEAD_BYTES_MAX);
+/** A view of `scratch` for each length, because creating one costs more than the copy. */
+const scratchViews = Array.from({ length: HEAD_BYTES_MAX + 1 }, (_, n) => scratch.subarray(0, n));
 
 /** Concatenates the parts. The result is valid until the next call. */
 function joinHead(header: Uint8Array, id: Uint8Array, flag: Uint8Array): Uint8Array {
@@ -532,6 +534,6 @@ function joinHead(header: Uint8Array, id: Uint8Array, flag: Uint8Array): Uint8Ar
   scratch.set(header);
   scratch.set(id, length);
   length += id.length;
-  scratch.set(flag, length);
-  return scratch.subarray(0, length + flag.length);
+  if (flag.length > 0) scratch.set(flag, length);
+  return scratchViews[length + flag.length]!;
 }
