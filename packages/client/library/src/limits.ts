@@ -88,6 +88,12 @@ export const DEFAULT_MAX_RETRY_DELAY_SECONDS = 300;
  */
 export const IMMEDIATE_ATTEMPTS = 3;
 
+/**
+ * The number of a worker's most recently settled items whose `signal` is still aborted when the
+ * worker stops. Each signal takes about 1 kB.
+ */
+export const MAX_SETTLED_SIGNALS = 1_000;
+
 /** The number of characters of an error message that are stored with a queue item. */
 export const MAX_STORED_ERROR_LENGTH = 1_000;
 

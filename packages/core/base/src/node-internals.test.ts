@@ -11,7 +11,6 @@ import { setImmediate } from "node:timers/promises";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import {
   allowHttpHalfOpen,
-  dependentsOf,
   descriptorOf,
   latin1Slice,
   overrideHttpClose,
@@ -109,14 +108,4 @@ test("overrideHttpClose() replaces the close that follows the last response", as
   const { client } = await connection(t, server);
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   assert.match(await text(client), /response, then closed by the hook$/);
-});
-
-test("dependentsOf() returns the signals of AbortSignal.any()", () => {
-  const { signal } = new AbortController();
-  assert.deepEqual(dependentsOf(signal), []);
-  const derived = AbortSignal.any([signal]);
-  assert.deepEqual(
-    dependentsOf(signal).map((one) => one === derived),
-    [true],
-  );
 });

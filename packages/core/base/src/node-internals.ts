@@ -119,12 +119,3 @@ export function allowHttpHalfOpen(server: HttpServer): void {
 export function overrideHttpClose(socket: Socket, close: () => void): void {
   socket.destroySoon = close;
 }
-
-/** Returns the signals that AbortSignal.any() has derived from `signal`. They add no listener to it. */
-export function dependentsOf(signal: AbortSignal): AbortSignal[] {
-  const key = Object.getOwnPropertySymbols(signal).find(
-    ({ description }) => description === "kDependantSignals",
-  );
-  const references: Iterable<WeakRef<AbortSignal>> = (key && Reflect.get(signal, key)) ?? [];
-  return Array.from(references).flatMap((reference) => reference.deref?.() ?? []);
-}

@@ -6,19 +6,24 @@
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { allowManyListeners } from "@kvorum/client";
-import { followSignal } from "../follow-signal.ts";
 import { type Lease, LeaseLostError } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import { pollingAbortController } from "../polling-abort-controller.ts";
 import { CleanupRunner, didNotHappen } from "../retry-cleanup.ts";
+import { abortWithLease } from "./settled-signals.ts";
+
+/** Declared outside the class, so that a signal that outlives its item references only the lease. */
+function itemController(lease: Lease): AbortController {
+  return pollingAbortController(() => lease.isAlive);
+}
 
 export class Settlement {
   readonly #lease: Lease;
   readonly #timers: Timers;
   readonly #release: (call: CallOptions) => Promise<unknown>;
   readonly #cleanup: CleanupRunner;
-  readonly #lost = pollingAbortController(() => this.#checkLease());
+  readonly #lost: AbortController;
   #expiry: TimerHandle | null = null;
   #runningCount = 0;
   #wasDropped = false;
@@ -34,6 +39,7 @@ export class Settlement {
     this.#timers = timers;
     this.#release = release;
     this.#cleanup = new CleanupRunner(lease.signal, timers, { isCancelable: true });
+    this.#lost = itemController(lease);
     allowManyListeners(this.#lost.signal);
     lease.signal.addEventListener("abort", this.#checkLease);
     this.#checkLease();
@@ -94,7 +100,7 @@ export class Settlement {
     this.#lease.signal.removeEventListener("abort", this.#checkLease);
     if (this.#signal === null) return;
     // Work that started before ack() or nack() may continue until the worker stops.
-    if (this.#lease.isAlive) followSignal(this.#lease.signal, this.#lost);
+    if (this.#lease.isAlive) abortWithLease(this.#lease, this.#lost);
     else this.#lost.abort(this.#lease.signal.reason);
   }
 }

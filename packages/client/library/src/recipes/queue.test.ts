@@ -1,8 +1,11 @@
 import assert from "node:assert/strict";
 import { getMaxListeners } from "node:events";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
+import { LeaseLostError } from "../lease.ts";
 import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { Queue, type QueueItem } from "./queue.ts";
@@ -217,4 +220,62 @@ test("Queue: an item's signal accepts many listeners without a warning", async (
   const { items, a } = await holdTwo();
   assert.equal(getMaxListeners(a.signal), Number.POSITIVE_INFINITY);
   await items.return();
+});
+
+test("Queue: an item's signal notices a lease that expired during a process pause", async (t) => {
+  const { etcd, items, a, b } = await holdTwo();
+  const signals = [a.signal, b.signal];
+  await b.ack();
+  const resumedMs = etcd.time.monotonicMs() + 6_000;
+  t.mock.method(etcd.time, "monotonicMs", () => resumedMs);
+  assert.throws(() => signals[0]!.throwIfAborted(), LeaseLostError);
+  assert.ok(signals[1]!.aborted);
+  await items.return();
+});
+
+test("Queue: a settled item's signal notices that pause too", async (t) => {
+  const { etcd, items, a } = await holdTwo();
+  const { signal } = a;
+  await a.ack();
+  const resumedMs = etcd.time.monotonicMs() + 6_000;
+  t.mock.method(etcd.time, "monotonicMs", () => resumedMs);
+  assert.ok(signal.aborted);
+  await items.return();
+});
+
+test("Queue: an item's signal is aborted if abort() reads `aborted`, as on Deno", async (t) => {
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with the original receiver
+  const { abort } = AbortController.prototype;
+  t.mock.method(AbortController.prototype, "abort", function (this: AbortController, why: unknown) {
+    if (!this.signal.aborted) abort.call(this, why);
+  });
+  const { items, a, b } = await holdTwo();
+  const signals = [a.signal, b.signal];
+  await b.ack();
+  await items.return();
+  assert.deepEqual(
+    signals.map(({ reason }) => String(reason)),
+    signals.map(() => "Error: the lease was released"),
+  );
+});
+
+test("Queue: the signal of a settled item does not keep the item in memory", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  const queue = new Queue(new SmallEtcd().connect().store, "q");
+  for (const value of ["a", "b"]) await queue.push(value);
+  const items = queue.take();
+  const settleNext = async () => {
+    const item = (await items.next()).value!;
+    const { signal } = item;
+    await item.ack();
+    return { signal, value: new WeakRef(item.valueBytes) };
+  };
+  const first = await settleNext();
+  await settleNext();
+  await settled();
+  collectGarbage();
+  assert.equal(first.value.deref(), undefined);
+  await items.return();
+  assert.ok(first.signal.aborted);
 });

@@ -420,7 +420,10 @@ export class QueueItem<Value> extends Job<Value> {
     this.#policy = policy;
   }
 
-  /** Aborted when this worker loses its claim, after which another worker may receive the item. */
+  /**
+   * Aborted when this worker loses its claim, after which another worker may receive the item. After `ack()` or
+   * `nack()`, it is aborted when the worker stops, if the item is among the last 1,000 that the worker settled.
+   */
   get signal(): AbortSignal {
     return this.#claim.settlement.signal;
   }
