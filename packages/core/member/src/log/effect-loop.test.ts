@@ -65,6 +65,16 @@ test("entries that arrive during an asynchronous sync are acknowledged after the
   assert.equal(loop.isBusy, false);
 });
 
+test("syncCommitIndex() calls back only after the commit index is synced", () => {
+  const { loop, wal, effects } = follower();
+  wal.isCutDue = true;
+  let isSynced = false;
+  loop.syncCommitIndex(() => (isSynced = true));
+  assert.deepEqual([effects(), isSynced], [["start sync commit 1"], false]);
+  wal.finishSync();
+  assert.deepEqual([effects(), isSynced], [[], true]);
+});
+
 test("after a slow inline sync, the next sync is asynchronous", () => {
   const { loop, wal, effects } = follower();
   wal.lastSyncMs = MAX_HOLD_MS + 1;

@@ -60,6 +60,10 @@ class FakeWal {
     this.#state = hardState;
   }
 
+  saveCommitIndex(): void {
+    this.#unsynced.push(`commit ${this.#state.commit}`);
+  }
+
   saveSnapshot({ index }: { index: number }): void {
     this.#unsynced.push(`snapshot ${index}`);
   }

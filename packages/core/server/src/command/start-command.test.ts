@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { realClock, realTimers } from "@kvorum/base/testing";
+import type { ServerConfig } from "../config/server-config.ts";
+import { parseCompactionRetention } from "../config/start-checks.ts";
 import { decideStart } from "./start-command.ts";
 
 interface Start {
   readonly exitCode: number;
   readonly log: string;
+  readonly config?: ServerConfig;
 }
 
 /** Returns the exit code and log of a startup on the given operating system. */
@@ -37,7 +40,8 @@ function startIn(
     defaultHost: () => null,
     sink: { write: (text) => void (log += text), flush(): void {}, close(): void {} },
   });
-  return { exitCode: decision.action === "exit" ? decision.exitCode : 0, log };
+  if (decision.action === "exit") return { exitCode: decision.exitCode, log };
+  return { exitCode: 0, log, ...("config" in decision ? { config: decision.config } : {}) };
 }
 
 test("decideStart() rejects Windows and suggests WSL", () => {
@@ -56,7 +60,12 @@ test("decideStart() lets a proxy listen without an advertised URL", () => {
 });
 
 test("decideStart() keeps all history if the retention is empty", () => {
-  assert.equal(startOn("linux", "--auto-compaction-retention=").exitCode, 0);
+  const retention = (value: string) => {
+    const { config } = startOn("linux", `--auto-compaction-retention=${value}`);
+    return parseCompactionRetention(config!.autoCompactionMode, config!.autoCompactionRetention);
+  };
+  assert.equal(retention(""), null);
+  assert.deepEqual(retention("2"), { mode: "periodic", periodMs: 7_200_000 });
 });
 
 test("decideStart() names the configuration file key whose value is invalid", () => {

@@ -109,6 +109,18 @@ test("Wal.open() rejects a gap, a missing snapshot record and a term mismatch", 
   );
 });
 
+test("after saveCommitIndex() and the sync that it requests, the commit index survives a power loss", () => {
+  const disk = freshDisk();
+  const wal = create(disk);
+  save(wal, entries(1, 3), state(1));
+  save(wal, [], state(3));
+  wal.saveCommitIndex();
+  assert.equal(wal.needsSync, true);
+  wal.sync();
+  disk.powerLossAtRandom(new SeededRandom(1), { kept: 0, of: 1 });
+  assert.deepEqual(open(disk).hardState, state(3));
+});
+
 test("a commit index change alone needs no sync and is written with the next batch", () => {
   const disk = freshDisk();
   const wal = create(disk);

@@ -283,6 +283,23 @@ test("a response with a few potentially large records is built incrementally", (
   assert.equal(pausesOf({ deleteRange: range }), 0);
 });
 
+test("an entry that yields holds commits from its first pause until its index is in the batch", (t) => {
+  const twins = new Twins();
+  for (let i = 0; i < 20; i++) twins.put(`k${i}`, "v");
+  const { backend } = twins.sliced;
+  const calls: string[] = [];
+  t.mock.method(backend, "holdCommits", () => calls.push("hold"));
+  t.mock.method(backend, "releaseCommits", () => calls.push("release"));
+  t.mock.method(backend, "setApplied", ({ index }: { index: number }) =>
+    calls.push(`index ${index}`),
+  );
+  // A commit during a pause would store some of the deletions under the previous index.
+  twins.apply({ deleteRange: { key: bytes("k"), rangeEnd: bytes("l") } }, () =>
+    calls.push("pause"),
+  );
+  assert.match(calls.join(), /^hold(,pause){2,},index 21,release$/);
+});
+
 test("only an entry that yields holds commits, because that changes how the batch is written", () => {
   const h = new StoreHarness();
   let holds = 0;
