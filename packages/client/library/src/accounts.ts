@@ -136,16 +136,16 @@ export class Accounts {
     });
   }
 
-  /** Grants a role access to a key or range. */
+  /** Grants a role access to a key or range. etcdctl's `readwrite` means `read and write`. */
   async grantPermission(
     role: string,
-    access: Access,
+    access: Access | "readwrite",
     selection: Key | KeyRange,
     options: CallOptions = {},
   ): Promise<void> {
-    checkArgument("auth.grantPermission()", "access", access, must.oneOf(...ACCESSES));
+    checkArgument("auth.grantPermission()", "access", access, must.oneOf(...ACCESSES, "readwrite"));
     const perm = {
-      permType: permissionTypes[access],
+      permType: permissionTypes[access === "readwrite" ? "read and write" : access],
       ...this.#keys.strictSelection("auth.grantPermission()", selection),
     };
     const request = { name: role, perm };

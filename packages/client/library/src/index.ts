@@ -14,6 +14,7 @@ export type { Cluster, MemberInfo } from "./cluster.ts";
 export { type Codec, ValueError } from "./codecs.ts";
 export type { Entry } from "./entry.ts";
 export { Etcd } from "./etcd.ts";
+export type { JsonValidator, StandardSchema } from "./json-validation.ts";
 export type { Key, KeyRange } from "./keys.ts";
 export { type Lease, LeaseLostError } from "./lease.ts";
 export type { LeaseInfo, LeaseInfoOptions } from "./lease-info.ts";

@@ -28,6 +28,7 @@ import {
 import { Entry } from "./entry.ts";
 import { grantLease } from "./grant-lease.ts";
 import { jsonSafe } from "./json-safe.ts";
+import { type JsonValidator, validatedJsonCodec } from "./json-validation.ts";
 import { checkBounds, type Key, type KeyRange, type KeySpace } from "./keys.ts";
 import { Lease } from "./lease.ts";
 import { type LeaseInfo, type LeaseInfoOptions, readLeaseInfo } from "./lease-info.ts";
@@ -149,12 +150,15 @@ export class Store<Value = string> {
   }
 
   /**
-   * Returns a view whose values are JSON. Stored values are not validated against the type `Json`.
-   * Writing a value that contains a Promise, NaN, Infinity, or a non-empty Map or Set fails with a
-   * TypeError, because JSON cannot represent them.
+   * Returns a view whose values are JSON. Writing a value that contains a Promise, NaN, Infinity, or a non-empty
+   * Map or Set fails with a TypeError, because JSON cannot represent them.
+   *
+   * @param validator - checks each value: an invalid write fails with a TypeError, and an invalid read with a
+   *   `ValueError`. Values stay as stored, with their unknown fields and without a schema's defaults.
    */
-  json<Json = unknown>(): Store<Json> {
-    return new Store(this.#shared, this.#keys, jsonCodec<Json>());
+  json<Json = unknown>(validator?: JsonValidator<Json>): Store<Json> {
+    const codec = validator === undefined ? jsonCodec<Json>() : validatedJsonCodec(validator);
+    return new Store(this.#shared, this.#keys, codec);
   }
 
   /** Returns a view whose values are converted by a custom codec. */

@@ -60,7 +60,7 @@ scenario(
       [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
       [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
       [() => etcd.json().put("k", { users: new Map([["ann", 1]]) }), /Map/],
-      [() => etcd.auth.grantPermission("r", bad("readwrite"), "k"), /"read and write"/],
+      [() => etcd.auth.grantPermission("r", bad("rw"), "k"), /"read and write"/],
       [() => etcd.auth.addUser("u", bad(undefined)), /password/],
       [() => new Mutex(etcd, "m").acquire(bad({ ttl: 1 })), /"ttlSeconds"/],
       [() => etcd.raw.kv.range(bad({ range_end: "z" })), /rangeEnd/],
@@ -312,6 +312,8 @@ scenario("permissions, endpoint lists and credentials in URLs", async ({ auth },
   await auth.addRole("r");
   await auth.grantPermission("r", "write", { prefix: "p/" });
   assert.deepEqual(await auth.permissionsOf("r"), [{ access: "write", key: { prefix: "p/" } }]);
+  await auth.grantPermission("r", "readwrite", { prefix: "p/" });
+  assert.equal((await auth.permissionsOf("r"))[0]!.access, "read and write");
   await auth.revokePermission("r", { prefix: "p/" });
   assert.deepEqual(await auth.permissionsOf("r"), []);
   await auth.addUser("root", "p@ss");

@@ -1,6 +1,6 @@
 /** Leader election. The keys are compatible with Go's `concurrency.Election` and `etcdctl elect`. */
 
-import { aliased, checkOptions, must, type Schema } from "@kvorum/base/options";
+import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
 import {
   campaign,
@@ -16,23 +16,30 @@ import { textCodec } from "../codecs.ts";
 import { Entry } from "../entry.ts";
 import type { Key } from "../keys.ts";
 import type { CallOptions } from "../options.ts";
-import { callSchema, signalRule } from "../schemas.ts";
+import { callSchema, signalRule, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
+import { leadUntilDone } from "./leader-loop.ts";
 import { checkRecipe } from "./schemas.ts";
 
 const observeSchema: Schema = {
   options: { signal: signalRule, includeNoLeader: aliased(must.boolean, "noLeader") },
 };
+const runSchema: Schema = {
+  options: { signal: signalRule, ttlSeconds: ttlRule },
+  mistakes: [
+    [["lease", "session"], "each campaign grants a new lease"],
+    [["timeoutMs", "timeout"], "pass { signal: AbortSignal.timeout(ms) }"],
+  ],
+};
 
 /**
  * Elects one leader among candidates, in the order in which they campaign. It interoperates with Go clients
- * and `etcdctl elect`. A lost leadership is never regained automatically: its `signal` is aborted, and you
- * campaign again. Fence the leader's writes as described for `LockHandle`.
+ * and `etcdctl elect`. When a leadership is lost, its `signal` is aborted. `run()` then campaigns again, and
+ * `campaign()` does not. Fence the leader's writes as described for `LockHandle`.
  *
  * @example
- * const leadership = await new Election(etcd, "scheduler").campaign("host-1");
- * await lead({ signal: leadership.signal });
+ * await new Election(etcd, "scheduler").run("host-1", ({ signal }) => lead({ signal }));
  */
 export class Election {
   readonly #store: Store<string>;
@@ -63,6 +70,25 @@ export class Election {
         release: (call) => held.end(call),
       });
     });
+  }
+
+  /**
+   * Campaigns, and calls `work` while this candidate is the leader. After a lost leadership or an outage, it
+   * waits for `work` to settle and campaigns again. It resigns and resolves when `work` returns as the leader,
+   * or when `signal` is aborted and `work` has settled. Other errors reject.
+   *
+   * @param work - must stop when the leadership's `signal` is aborted, and may then throw an abort error.
+   * @param options.ttlSeconds - how long the leadership lasts after this process crashes. Default 15.
+   */
+  async run(
+    value: string,
+    work: (leadership: Leadership) => unknown,
+    options: { readonly signal?: AbortSignal; readonly ttlSeconds?: number } = {},
+  ): Promise<void> {
+    checkArgument("Election.run()", "value", value, must.string);
+    checkArgument("Election.run()", "work", work, must.function);
+    checkOptions("Election.run()", options, runSchema);
+    await leadUntilDone(this.#store, () => this.campaign(value, options), work, options.signal);
   }
 
   /**

@@ -121,6 +121,11 @@ export class LockHandle {
     this.#lease.signal.removeEventListener("abort", this.#onLeaseEnd);
   }
 
+  /** @internal Aborts `signal`, but keeps the lock until `release()`. */
+  interrupt(reason: unknown): void {
+    this.#end.abort(reason);
+  }
+
   /** Returns the key as a string, the token and the state, for `JSON.stringify()`. */
   toJSON(): object {
     return { key: printableKey(this.key), token: this.token, isHeld: this.isHeld };

@@ -13,6 +13,12 @@ export interface ExpectedDifference {
 
 export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
+    releases: ["0.3.0", "0.4.0", "0.5.0", "0.6.0"],
+    finding:
+      /^test failed: unknown options that would change a call's .*Missing expected rejection/s,
+    wrongResult: 'grantPermission() rejected "readwrite", which etcdctl accepts',
+  },
+  {
     releases: ["0.4.0"],
     finding: /^new library: shared default \(.*\): (the default|stored)\n/,
     wrongResult:

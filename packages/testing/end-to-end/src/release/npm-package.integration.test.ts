@@ -213,6 +213,11 @@ new Mutex(etcd, "lock")
   .finally(() => etcd.close());
 `;
 
+const RECIPES_PROGRAM = join(
+  repositoryRoot,
+  "packages/testing/end-to-end/testdata/all-recipes.mjs",
+);
+
 const WEBPACK_BUILD = `
 require("webpack")(
   { mode: "none", target: "node", entry: "./main.mjs", output: { path: process.argv[1] } },
@@ -220,10 +225,11 @@ require("webpack")(
 );
 `;
 
-test("kvorum-client works when bundled by webpack or ncc, and on Bun and Deno", async () => {
+test("kvorum-client works when bundled by webpack or ncc, and its recipes run on Node.js, Bun and Deno", async () => {
   const project = emptyProject("other-runtimes");
   npmInstall(project, clientTarball(), ...BUNDLERS_AND_RUNTIMES);
   writeFileSync(join(project, "main.mjs"), LOCKING_PROGRAM);
+  copyFileSync(RECIPES_PROGRAM, join(project, "recipes.mjs"));
   // The bundles are written outside the project, so that they cannot use its node_modules.
   const [webpack, ncc] = [join(directory.path, "webpack"), join(directory.path, "ncc")];
   run(process.execPath, ["-e", WEBPACK_BUILD, webpack], project);
@@ -231,8 +237,9 @@ test("kvorum-client works when bundled by webpack or ncc, and on Bun and Deno", 
   const commands = {
     webpack: [process.execPath, join(webpack, "main.js")],
     ncc: [process.execPath, join(ncc, "index.mjs")],
-    bun: [commandOf(project, "bun"), "main.mjs"],
-    deno: [commandOf(project, "deno"), "run", "--allow-all", "main.mjs"],
+    node: [process.execPath, "recipes.mjs"],
+    bun: [commandOf(project, "bun"), "recipes.mjs"],
+    deno: [commandOf(project, "deno"), "run", "--allow-all", "recipes.mjs"],
   };
   const argv = [commandOf(plainProject(), "etcd")] as const;
   await withCluster(
