@@ -10,6 +10,10 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [product, harnesses, runtimes]
     runs-on: ubuntu-latest
     # The tests compare with Debian's packages, and need root to create network namespaces.
     # .ci/run downloads the versions of Node.js that it tests.
@@ -30,4 +34,4 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: packages/testing/testkit/peers/go-etcd/go.mod
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.part }}
