@@ -23,6 +23,11 @@ const CHECKS = {
     ),
     variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
   },
+  overlap: { args: ["soak", "--", "--overlap-minutes=20"] },
+  space: {
+    args: tests("features/space/src/space-recovery"),
+    variables: { KVORUM_SPACE_SOAK: "1" },
+  },
   // CI builds a Git URL only with the newest npm.
   install: {
     args: tests(

@@ -1,7 +1,8 @@
 /**
  * Injects network, process and disk faults, one at a time, into a cluster running in network
  * namespaces. Every fault is temporary. After each one, writes must resume within ten election
- * timeouts, as reliability.md guarantees (P12).
+ * timeouts, as reliability.md guarantees (P12). overlapping-faults.ts combines the network faults
+ * with others.
  */
 
 import { assert } from "@kvorum/base";
@@ -43,7 +44,7 @@ const FAULT_MS = 2600;
 const LOSS_PERCENT = 15;
 const SLOW_SYNC_MS = 400;
 
-export const clusterFaults: readonly ClusterFault[] = [
+export const networkFaults: readonly ClusterFault[] = [
   {
     name: "leader cut off",
     needs: [],
@@ -89,8 +90,8 @@ export const clusterFaults: readonly ClusterFault[] = [
     dependsOnSize: true,
     needs: [],
     begin: async (scene) => {
-      // A ring of three members is fully connected, so cut one link instead to form a chain.
-      if (scene.network.membersCount > 3) scene.network.cutToRing();
+      // A smaller ring has no distinct majorities, so cut one link instead.
+      if (scene.cluster.present.length > 4) scene.network.cutToRing();
       else {
         const { leader, others } = await roles(scene);
         scene.network.cut([leader], others.slice(0, 1));
@@ -107,6 +108,10 @@ export const clusterFaults: readonly ClusterFault[] = [
       return healed(scene);
     },
   },
+];
+
+export const clusterFaults: readonly ClusterFault[] = [
+  ...networkFaults,
   {
     name: "leader paused",
     needs: [],
@@ -163,8 +168,9 @@ export async function sufferFault(fault: ClusterFault, scene: FaultScene): Promi
 
 async function roles({ cluster }: FaultScene): Promise<{ leader: number; others: number[] }> {
   const member = await cluster.leader();
-  const leader = cluster.members.indexOf(member);
-  return { leader, others: cluster.members.flatMap((_, i) => (i === leader ? [] : [i])) };
+  const indexOf = (one: ClusterMember): number => cluster.members.indexOf(one);
+  const others = cluster.present.filter((one) => one !== member).map(indexOf);
+  return { leader: indexOf(member), others };
 }
 
 function healed({ network }: FaultScene): () => Promise<void> {

@@ -1,10 +1,11 @@
 /**
  * Runs soak tests on real clusters. By default, members are killed under load. With `--pauses`,
  * they are suspended for up to a minute instead. `--storage-minutes` runs the storage soak test
- * (storage-soak.ts).
+ * (storage-soak.ts), and `--overlap-minutes` injects overlapping faults into three Kvorum members.
  *
  *   node packages/testing/end-to-end/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
- *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N] [--limit-seconds N]
+ *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N | --overlap-minutes N]
+ *     [--limit-seconds N]
  *
  * `--members` lists the binary that each member runs: kvorum, or go for the etcd on PATH. The run
  * fails if it takes longer than `--limit-seconds`.
@@ -13,6 +14,7 @@
 import { parseArgs } from "node:util";
 import { clusterPrograms, messageOf, type ProgramKind } from "@kvorum/testkit";
 import { recoveryText, runCrashes } from "./crash-run.ts";
+import { runOverlappingFaults } from "./overlapping-faults.ts";
 import { runPauses } from "./pause-run.ts";
 import { runStorageSoak } from "./storage-soak.ts";
 
@@ -30,6 +32,7 @@ async function main(): Promise<void> {
       pauses: { type: "string" },
       "longest-seconds": { type: "string", default: "60" },
       "storage-minutes": { type: "string" },
+      "overlap-minutes": { type: "string" },
       seed: { type: "string", default: "1" },
       "limit-seconds": { type: "string", default: "3600" },
     },
@@ -46,6 +49,24 @@ async function main(): Promise<void> {
     const durationMs = 60_000 * Number(values["storage-minutes"]);
     if (!(durationMs > 0)) throw new Error("--storage-minutes must be a positive number");
     log(JSON.stringify(await runStorageSoak({ programs, seed, durationMs, log })));
+    clearTimeout(timer);
+    return;
+  }
+  if (values["overlap-minutes"] !== undefined) {
+    const minutes = Number(values["overlap-minutes"]);
+    if (!(Number.isInteger(minutes) && minutes > 0)) {
+      throw new Error("--overlap-minutes must be a positive integer");
+    }
+    // Each minute has its own cluster and seed, so that a history is small enough to be checked.
+    const [command] = clusterPrograms(["kvorum"]);
+    for (let next = seed; next < seed + minutes; next++) {
+      const counts = await runOverlappingFaults({
+        command: command!,
+        seed: next,
+        durationMs: 60_000,
+      });
+      log(`seed ${next}: ${JSON.stringify(counts)}`);
+    }
     clearTimeout(timer);
     return;
   }

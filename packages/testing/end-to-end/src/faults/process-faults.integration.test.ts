@@ -13,6 +13,7 @@ import {
   skipWithout,
 } from "@kvorum/testkit";
 import { Attacker } from "./attacker.ts";
+import { jumpClock, withJumpingClock } from "./clock-jumps.ts";
 import { HonestClient } from "./honest-client.ts";
 import { endOf, fatalLine } from "./process-exit.ts";
 
@@ -73,20 +74,12 @@ test("connections over the descriptor limit are closed, and existing ones are se
 test("wall-clock jumps of several hours do not affect clients, leases or watches", {
   skip,
 }, async () => {
-  const code = encodeURIComponent(`
-    const now = Date.now;
-    let shiftMs = 0;
-    Date.now = () => now() + shiftMs;
-    process.on("SIGUSR2", () => (shiftMs = shiftMs > 0 ? -36_000_000 : 36_000_000));`);
-  const preload = `NODE_OPTIONS=--import=data:text/javascript,${code}`;
-  await using member = await MemberProcess.start({
-    command: { ...command!, argv: ["/usr/bin/env", preload, ...command!.argv] },
-  });
+  await using member = await MemberProcess.start({ command: withJumpingClock(command!) });
   await using honest = await HonestClient.start(member.clientPort);
   using client = await RawClient.connect({ port: member.clientPort });
   await client.invoke("Lease/LeaseGrant", { ID: 7n, TTL: 3600 });
   for (let jumps = 0; jumps < 3; jumps++) {
-    process.kill(member.pid!, "SIGUSR2");
+    jumpClock(member.pid!);
     await honest.verify();
     const lease = await client.invoke<{ TTL: number | bigint }>("Lease/LeaseTimeToLive", {
       ID: 7n,
