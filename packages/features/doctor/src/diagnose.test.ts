@@ -287,3 +287,18 @@ test("several clusters with one ID are critical, but a missed membership change 
     "warning: The members have different member lists",
   ]);
 });
+
+test("all slow links get the heartbeat interval that the slowest one needs", () => {
+  const buckets = (count: number) => ({
+    "rtt:2:0.0016": 0,
+    "rtt:2:0.2048": count,
+    "rtt:3:0.0016": 0,
+    "rtt:3:0.4096": count,
+  });
+  const { findings } = diagnosis({ before: buckets(100_000), after: buckets(100_010) });
+  const advice = "etcd --heartbeat-interval=500 --election-timeout=5000 OTHER_FLAGS";
+  assert.deepEqual(
+    findings.map(({ commands }) => commands.at(-1)),
+    [advice, advice],
+  );
+});

@@ -106,6 +106,15 @@ export const slowDisk: Rule = {
   },
 };
 
+/** All members need the same interval, so it is 1.5 times the slowest link's round-trip time. */
+function suggestedHeartbeatMs(evidence: Evidence): number {
+  const members = reached(evidence);
+  const seconds = members.flatMap((member) =>
+    members.map(({ id }) => percentile(member, `rtt:${id}`)?.seconds ?? 0),
+  );
+  return Math.ceil(Math.max(...seconds) * 15) * 100;
+}
+
 function checkLinks(evidence: Evidence, report: Report, member: Reached): void {
   const heartbeatMs = member.after["setting:heartbeat-interval"] ?? DEFAULT_HEARTBEAT_MS;
   for (const peer of reached(evidence)) {
@@ -130,13 +139,13 @@ function checkLinks(evidence: Evidence, report: Report, member: Reached): void {
     }
     const rtt = percentile(member, `rtt:${listed.id}`);
     if (rtt === null || rtt.seconds * 1000 <= 0.8 * heartbeatMs * evidence.tolerance) continue;
-    const suggestedMs = Math.ceil(rtt.seconds * 15) * 100;
+    const suggestedMs = suggestedHeartbeatMs(evidence);
     report.find({
       severity: "warning",
       summary: `The network from ${member.name} to ${nameOf(evidence, listed.id)} is slow`,
       evidence: `p99 of the round-trip time is ${rtt.text}, and the heartbeat interval is ${heartbeatMs} ms.`,
       cause: "The members are far apart, or the link or one of the hosts is overloaded.",
-      advice: "If the distance is intended, restart every member with longer timeouts.",
+      advice: "If the distance is intended, restart every member with the same longer timeouts.",
       commands: [
         probe,
         `etcd --heartbeat-interval=${suggestedMs} --election-timeout=${10 * suggestedMs} OTHER_FLAGS`,
