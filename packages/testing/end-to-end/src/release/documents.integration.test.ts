@@ -233,6 +233,16 @@ test("the security manual's walkthrough of roles, certificates and JWT works", {
   assert.match(printed, /app\/mode\non\ndenied outside app\/\non\n$/);
 });
 
+test("the checks in docs/operate/upgrading.md work on a cluster from kvorum init", { skip }, () => {
+  const before = `ip link set lo up
+    kvorum init --local a b c
+    for name in a b c; do etcd --config-file cluster/$name/etcd.conf.yml 2> $name.log & done
+    . cluster/admin/env
+    until etcdctl endpoint health; do sleep 1; done`;
+  const printed = runPage({ page: "docs/operate/upgrading.md", before });
+  assert.match(printed, /Snapshot saved at before-upgrade.db\n.*IS LEADER/s);
+});
+
 test("the commands in docs/operate/certificates.md work", { skip }, () => {
   const printed = runPage({
     page: "docs/operate/certificates.md",
