@@ -217,6 +217,12 @@ test("an archive in a directory", async (t) => {
     },
   );
 
+  await t.test("the restore of a cluster says that other hosts need this directory", async () => {
+    const members = "--initial-cluster=default=http://localhost:2380,b=http://localhost:2381";
+    const { stdout } = await backup("restore", from, members, `--data-dir=${temporary(t)}`);
+    assert.match(stdout, /\n {2}--chain \S+ --index \d+ --bump-revision \d+\n.*Copy this archive/);
+  });
+
   await t.test(
     "only restores of the same state get the same cluster ID, whatever the token",
     async () => {

@@ -19,6 +19,7 @@ import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/offline";
 import { readKeyspaceImage } from "@kvorum/store";
 import { withCheckedObjects } from "../verify/verify.ts";
+import { describeOwnerMismatch } from "./directory-owner.ts";
 import { bindToState } from "./restored-cluster.ts";
 import { readTarget } from "./target.ts";
 
@@ -27,6 +28,9 @@ import { readTarget } from "./target.ts";
  * could have created after its last backup.
  */
 const REVISION_MARGIN = 1_000_000_000;
+
+const COPY_ADVICE =
+  "Each member's directory has a different chain. Copy this archive to the hosts that cannot read it, and restore from the copy.";
 
 export const run = defineRun((session) => {
   const { flags } = session;
@@ -69,6 +73,8 @@ export const run = defineRun((session) => {
           `Omitted ${count(usersNodesCount, "v2 key")}, which etcd ${target.release.text} cannot store`,
         );
       }
+      const ownerWarning = describeOwnerMismatch(target.dataDirectory, process.getuid?.());
+      if (ownerWarning !== null) session.note(ownerWarning);
       const clusterId = cluster.clusterId.toString(16);
       const chain = point.chain.name;
       const revisionFlag =
@@ -76,6 +82,7 @@ export const run = defineRun((session) => {
       const others = [
         `Only members with the same state can join cluster ${clusterId}. Restore each other member with:`,
         `  --chain ${chain} --index ${index} ${revisionFlag}`,
+        ...(archive.destination.url.startsWith("file:") ? [COPY_ADVICE] : []),
       ];
       session.print(
         {

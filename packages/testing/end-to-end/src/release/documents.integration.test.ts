@@ -201,6 +201,7 @@ test("the backup manual's commands restore the data", { skip }, () => {
   const printed = runScript(`
     ip link set lo up
     ARCHIVE=file://$PWD/backups PREFIX=greeting
+    export ETCDCTL_ENDPOINTS=127.0.0.1:2379,localhost:2379
     etcd --backup-url $ARCHIVE 2> log &
     etcdctl put greeting hello
     ${start}

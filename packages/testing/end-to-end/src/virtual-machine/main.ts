@@ -9,8 +9,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
+import { followBackupExample } from "./backup-example.ts";
 import { Guest } from "./guest.ts";
 import { guestImage } from "./guest-image.ts";
+import { manual } from "./manual.ts";
 import { ADDRESSES, prepareHosts, UserShell } from "./user-shell.ts";
 
 const read = (path: string) => readFileSync(join(repositoryRoot, path), "utf8");
@@ -24,14 +26,6 @@ const PRELUDE = `export ETCDCTL_DIAL_TIMEOUT=10m ETCDCTL_COMMAND_TIMEOUT=10m COM
 healthy() { curl -fs --retry 200 --retry-delay 3 --retry-all-errors -o /dev/null 127.0.0.1:$1/health; }
 metric() { curl -fsS 127.0.0.1:2379/metrics | sed -n "s/^$1 //p"; }
 trap 'journalctl --no-pager -n 15 -o cat -u etcd -u docker' ERR`;
-
-/** Returns the code block of the installation manual that contains `text`. */
-function manual(text: string): string {
-  const blocks = [...read("docs/start/installation.md").matchAll(/^```\w+\n(.*?)^```/gms)];
-  const block = blocks.find(([, code]) => code!.includes(text));
-  assert.ok(block, `the manual has no code block with ${text}`);
-  return block[1]!;
-}
 
 const work = TemporaryDirectory.create({ name: "virtual-machine" });
 const payload = join(work.path, "payload.tar");
@@ -143,6 +137,10 @@ test("a user with sudo runs the steps that kvorum prints unchanged, on two hosts
     );
   }
   assert.equal(await second.run("ls /home/deploy"), "");
+
+  await t.test("backup and restore work as the manual describes", () =>
+    followBackupExample([guest, second]),
+  );
 });
 
 test("the image runs in Docker as the manual describes, and uses its code cache", async (t) => {

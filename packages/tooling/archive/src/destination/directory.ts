@@ -59,6 +59,18 @@ export class DirectoryDestination implements Destination {
   }
 
   async create(name: string, source: Source): Promise<boolean> {
+    try {
+      return await this.#create(name, source);
+    } catch (error) {
+      const code = systemCodeOf(error);
+      if (code !== "EACCES" && code !== "EROFS") throw error;
+      throw new BackupError(
+        `${(error as Error).message}; create ${this.#root} for the member's user, and under systemd add it to ReadWritePaths=`,
+      );
+    }
+  }
+
+  async #create(name: string, source: Source): Promise<boolean> {
     const path = join(this.#root, name);
     if ((await unlessMissing(fs.stat(path))) !== null) return false;
     const firstCreated = await fs.mkdir(dirname(path), { recursive: true, mode: 0o700 });
