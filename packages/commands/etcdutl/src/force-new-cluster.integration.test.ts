@@ -4,6 +4,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { etcdserverpb } from "@kvorum/proto";
 import { type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
 import { DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
@@ -20,6 +21,27 @@ for (const initialProgram of ["kvorum", "go"] as const) {
     () => forceNewCluster(initialProgram === "go" ? go! : kvorum!),
   );
 }
+
+test(
+  "--force-new-cluster keeps the last write before a crash, although the store lacks it",
+  { skip: kvorum === null && "packages/commands/etcd is not built" },
+  () =>
+    withCluster({ programs: [kvorum!, kvorum!] }, async (cluster) => {
+      const [member, other] = cluster.members as [ClusterMember, ClusterMember];
+      const owner = new DataOwner(member);
+      await cluster.agreement();
+      await owner.put("last", "acknowledged");
+      await sleep(200);
+      // After these calls, the member has run its due timers even on a busy host.
+      const before = await owner.state();
+      await Promise.all([member.kill(), other.kill()]);
+      other.isRemoved = true;
+      member.flags = ["--force-new-cluster"];
+      await owner.restartAs(kvorum!);
+      const members = before.members.filter(({ ID }) => ID === member.id);
+      assert.deepEqual(await owner.state(), { ...before, members });
+    }),
+);
 
 async function forceNewCluster(program: ServerCommand): Promise<void> {
   await withCluster({ programs: [program, program, program] }, async (cluster) => {

@@ -149,6 +149,13 @@ function diskStorage(
   // If there is no quota, use the default quota as the initial size. The memory map grows on
   // demand.
   const expectedBytes = config.effectiveQuotaBytes || DEFAULT_QUOTA_BYTES;
-  const engine = lmdbEngine({ fileSystem, timers, isSynced, expectedBytes, openCommitThread });
+  const engine = lmdbEngine({
+    fileSystem,
+    timers,
+    isSynced,
+    expectedBytes,
+    openCommitThread,
+    nowMs: () => performance.now(),
+  });
   return { fileSystem, engine };
 }

@@ -44,6 +44,8 @@ export interface FileSystem {
    * If this method is absent, free space is treated as unlimited.
    */
   freeBytes?(directory: string): number;
+  /** A monotonic clock in milliseconds. It is absent if calls never wait for a disk. */
+  readonly monotonicMs?: (() => number) | undefined;
 }
 
 export interface OpenFile {

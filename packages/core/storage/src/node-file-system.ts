@@ -196,6 +196,7 @@ class NodeFile implements OpenFile {
 const openFlags = { read: "r", write: "r+", create: "wx+" } as const;
 
 export class NodeFileSystem implements FileSystem {
+  readonly monotonicMs = (): number => performance.now();
   readonly #isSynced: boolean;
 
   /**

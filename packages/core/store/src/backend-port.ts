@@ -102,6 +102,8 @@ export interface Backend {
   readonly sizeBytes: number;
   /** Bytes allocated and in use. */
   readonly sizeInUseBytes: number;
+  /** A monotonic clock in milliseconds, for `ReadTimer`. If absent, reads are not timed. */
+  readonly nowMs?: (() => number) | undefined;
 }
 
 /** The first records of `start <= key < end` in bucket `key`. */
@@ -111,6 +113,8 @@ export interface ChecksumSlice {
   /** The slice stops after this many records, or once their values have this many bytes. */
   readonly maxRecords: number;
   readonly maxBytes: number;
+  /** Called once for each record. The slice stops before the record if it returns true. */
+  isLate?(): boolean;
   /** The checksum of the preceding input. */
   readonly checksum: number;
   /**

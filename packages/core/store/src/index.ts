@@ -105,6 +105,7 @@ export { type IndexSource, loadKeyIndex, type StoredIndex } from "./mvcc/restore
 export { writeRevisionBump } from "./mvcc/revision-bump.ts";
 export { scrubRecords } from "./mvcc/scrub.ts";
 export type { ReadSizes } from "./read-limits.ts";
+export { ReadTimer } from "./read-timer.ts";
 export type { ApplyOutcome, StoreResponse } from "./response.ts";
 export { Store, type StoreOptions } from "./store.ts";
 export { fragmentEvents } from "./watch/event-encoding.ts";

@@ -164,6 +164,8 @@ export interface HistoryEvent {
 
 /** mvcc's interface for the watch hub, used to catch up watchers. */
 export interface HistoryReader {
+  /** See `Backend.nowMs`. */
+  readonly nowMs?: (() => number) | undefined;
   /** Current revision of the store. */
   readonly revision: number;
   /**

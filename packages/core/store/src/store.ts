@@ -335,7 +335,7 @@ export class Store {
 
   #readTxn(request: etcdserverpb.TxnRequest): Generator<void, Uint8Array> {
     const mvcc = this.#mvcc;
-    const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes);
+    const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes).timed();
     return txnBody(mvcc, request, { budget, revision: mvcc.revision });
   }
 
@@ -428,11 +428,14 @@ export class Store {
 
   /**
    * Visits at most `maxRevisions` revisions for the pending compaction and deletes the obsolete
-   * ones. The server calls this method between other work, and decides when to wait and when to
-   * commit. Returns whether more work remains. Must not be called during apply.
+   * ones, up to `maxDeletions`. The server calls this method between other work, and decides when
+   * to wait and when to commit. Returns whether more work remains. Must not be called during apply.
    */
-  runCompactionSlice(maxRevisions: number = COMPACTION_SLICE_REVISIONS): boolean {
-    return this.#compactor.runSlice(maxRevisions);
+  runCompactionSlice(
+    maxRevisions: number = COMPACTION_SLICE_REVISIONS,
+    maxDeletions: number = maxRevisions,
+  ): boolean {
+    return this.#compactor.runSlice(maxRevisions, maxDeletions);
   }
 
   /** Revision of the last complete index checkpoint; 0 if there is none. */

@@ -151,6 +151,7 @@ const prefix = { name: "logs/", writes: 90, bytes: 9e7 };
 // biome-ignore format: one case per line
 const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["warning The disk of m1 is slow", { after: { "fsync:0.004": 99_509_000 } }],
+  ["warning The disk of m1 is slow", { before: { "commit:0.256": 1_000_000 }, after: { lastIndex: 1, "commit:0.016": 1_000_000, "commit:0.256": 1_000_000 } }],
   ["critical The disk of m1 is slow", { before: { "commit:0.256": 1_000_000 }, after: { "commit:0.016": 1_000_000, "commit:0.256": 1_000_000 } }],
   ["warning m1 is near its quota", { before: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB, keys: 1e6 } }],
   ["warning m1 is approaching its quota", { before: { dbBytes: GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.01 * GIB, dbInUseBytes: 1.01 * GIB, keys: 1e6 } }],

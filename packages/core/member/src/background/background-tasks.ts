@@ -8,6 +8,7 @@ import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { RequestField, scrubRecords } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
+import { NEAR_QUOTA_BYTES, NEAR_QUOTA_SHARE } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
 import { BackendCommits } from "../disk/backend-commits.ts";
@@ -71,7 +72,11 @@ export class BackgroundTasks {
     this.#options = options;
     const { checkpoints, disk, leadership, loop, proposer, settings, stops } = options;
     const { backend, store } = disk;
-    const shared = { ...options, backend, store, commit: () => this.commits.commitNow() };
+    const commit = (): void => this.commits.commitDeletions();
+    const isNearQuota = (): boolean =>
+      store.quotaBytes - backend.sizeBytes < NEAR_QUOTA_BYTES ||
+      backend.sizeBytes > store.quotaBytes * (1 - NEAR_QUOTA_SHARE);
+    const shared = { ...options, backend, store, commit, isNearQuota };
     this.#confIndex = disk.snapshot.index;
     this.snapshots = stops.tasks.use(
       new Snapshots({
@@ -85,6 +90,8 @@ export class BackgroundTasks {
     this.commits = stops.afterLoop.use(
       new BackendCommits({
         ...shared,
+        wal: disk.wal,
+        isAwaited: () => this.snapshots.isPostponed || checkpoints.isPending || isNearQuota(),
         committed: () => {
           this.#observeCommits();
           this.snapshots.check();

@@ -13,10 +13,11 @@ function compaction(compactionBatchLimit = 1, budgetMs?: number) {
   const time = new FakeTime();
   const scheduler = new Scheduler({ clock: time, timers: time }, budgetMs);
   const state = { slicesLeft: 2, finishedCompactRevision: 0 };
-  const backend = { commitsCount: 0, pendingBytes: 1 };
+  const backend = { commitsCount: 0, pendingBytes: 1, lastCommitMs: 0, flush() {} };
   const store = {
     isLarge: false,
     revision: 10,
+    counters: { compactedRevisionsTotal: 0 },
     get isCompactionDue() {
       return state.slicesLeft > 0;
     },
@@ -44,6 +45,7 @@ function compaction(compactionBatchLimit = 1, budgetMs?: number) {
     settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },
     guarded: (action) => action(),
     commit: () => steps.push("commit"),
+    isNearQuota: () => false,
   });
   const told: number[] = [];
   for (const revision of [10, 11]) jobs.whenDone(revision, () => told.push(revision));
@@ -109,4 +111,83 @@ test("a compaction yields when the scheduler's budget is spent, unless writes wo
   time.after(10, () => scheduler.post("background", observe));
   time.advance(10);
   assert.deepEqual(stepsPerIteration, [1, 1, 4, 1]);
+});
+
+/** A compaction that never runs out of obsolete revisions, on a disk that the test controls. */
+function pacedCompaction({ pacesCompactions = true, isNearQuota = false } = {}) {
+  const time = new FakeTime();
+  const counters = { compactedRevisionsTotal: 0, putsTotal: 0, deletesTotal: 0 };
+  const flushes: ((error: null) => void)[] = [];
+  const backend = {
+    commitsCount: 0,
+    pendingBytes: 1,
+    lastCommitMs: 0,
+    flush: flushes.push.bind(flushes),
+  };
+  const store = {
+    counters,
+    revision: 10,
+    isCompactionDue: true,
+    finishedCompactRevision: 0,
+    runCompactionSlice(revisions: number, deletions: number) {
+      counters.compactedRevisionsTotal += Math.min(revisions, deletions);
+      return true;
+    },
+  };
+  const jobs = new CompactionJobs({
+    store: store as unknown as Store,
+    backend,
+    clock: time,
+    metrics: {
+      dbCompactionPause: new Histogram([]),
+      dbCompactionDuration: new Histogram([]),
+      dbCompactionLast: new Gauge(),
+    },
+    scheduler: new Scheduler({ clock: time, timers: time }),
+    timers: time,
+    logger: recordLog().log,
+    settings: { compactionSleepIntervalMs: 10, compactionBatchLimit: 1000, pacesCompactions },
+    guarded: (action) => action(),
+    commit: () => {},
+    isNearQuota: () => isNearQuota,
+  });
+  jobs.wake();
+  const deletionsIn100Ms = (): number => {
+    const before = counters.compactedRevisionsTotal;
+    time.advance(100);
+    return counters.compactedRevisionsTotal - before;
+  };
+  const afterCommit = (durationMs: number): number => {
+    backend.lastCommitMs = durationMs;
+    for (const done of flushes.splice(0)) done(null);
+    return deletionsIn100Ms();
+  };
+  return { afterCommit, counters, deletionsIn100Ms, jobs };
+}
+
+test("a paced compaction waits for each step's commit, whose duration sizes the next step", () => {
+  const { afterCommit, deletionsIn100Ms } = pacedCompaction();
+  assert.deepEqual([deletionsIn100Ms(), deletionsIn100Ms()], [16, 0]);
+  assert.deepEqual([20, 20, 70, 200].map(afterCommit), [64, 256, 256, 128]);
+});
+
+test("a paced compaction deletes two more revisions for each write", () => {
+  const { afterCommit, counters, deletionsIn100Ms } = pacedCompaction();
+  deletionsIn100Ms();
+  counters.putsTotal += 10;
+  assert.deepEqual([deletionsIn100Ms(), afterCommit(20)], [0, 64 + 20]);
+  counters.putsTotal += 1500;
+  assert.equal(deletionsIn100Ms(), 3000);
+});
+
+test("a compaction is not paced with explicit flags, near the quota, or while it is urgent", () => {
+  const urgent = pacedCompaction();
+  // Urgent batches have no delay, so fake time would never advance.
+  Object.defineProperty(urgent.jobs, "isUrgent", {
+    get: () => urgent.counters.compactedRevisionsTotal < 5000,
+  });
+  assert.equal(urgent.deletionsIn100Ms(), 5000 + 16);
+  for (const options of [{ pacesCompactions: false }, { isNearQuota: true }]) {
+    assert.equal(pacedCompaction(options).deletionsIn100Ms(), 10_000);
+  }
 });

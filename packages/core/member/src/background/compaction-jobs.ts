@@ -1,7 +1,7 @@
 /**
  * Deletes compacted revisions in the background, in batches with a delay between them, so that a
- * large compaction does not block requests. A batch spans several event-loop iterations.
- * docs/spec/api.md 3.8.
+ * large compaction does not block requests. A batch spans several event-loop iterations, and is
+ * shorter on a slow disk (compaction-pace.ts). docs/spec/api.md 3.8.
  */
 
 import { BUDGET_MS, type Clock } from "@kvorum/base";
@@ -11,6 +11,7 @@ import type { Logger } from "@kvorum/telemetry";
 import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
+import { DeletionWindow } from "./deletion-window.ts";
 import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /**
@@ -24,9 +25,12 @@ const STEP_REVISIONS = 25;
 
 export interface CompactionJobsOptions extends PacedTaskOptions {
   readonly store: Store;
-  readonly backend: Pick<Backend, "commitsCount" | "pendingBytes">;
+  readonly backend: Pick<Backend, "commitsCount" | "flush" | "lastCommitMs" | "pendingBytes">;
   readonly clock: Clock;
-  readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
+  readonly settings: Pick<
+    MemberSettings,
+    "compactionSleepIntervalMs" | "compactionBatchLimit" | "pacesCompactions"
+  >;
   readonly logger: Logger;
   readonly metrics: Pick<
     MemberMetrics,
@@ -34,6 +38,7 @@ export interface CompactionJobsOptions extends PacedTaskOptions {
   >;
   /** Commits the backend's batch. */
   readonly commit: () => void;
+  readonly isNearQuota: () => boolean;
 }
 
 export class CompactionJobs {
@@ -47,6 +52,10 @@ export class CompactionJobs {
   #lastCommit = { count: -1, revision: 0, batches: 0 };
   /** The store's revision at the time of the last slice. */
   #sliceRevision = Number.POSITIVE_INFINITY;
+  /** Null while no compaction is being paced. */
+  #window: DeletionWindow | null = null;
+  /** The store's count of deleted revisions when the batch started, and at which it has to stop. */
+  #batchDeletions = { start: 0, end: 0 };
   #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
@@ -87,13 +96,35 @@ export class CompactionJobs {
   #scheduleBatch(delayMs: number): void {
     const { store, clock, settings } = this.#options;
     this.#task.schedule((deadlineMs) => {
-      if (store.isLarge && !this.#admitBatch()) {
+      const deletions = this.#admitDeletions();
+      if (deletions === 0 || (store.isLarge && !this.#admitBatch())) {
         this.#scheduleBatch(COMMIT_CHECK_MS);
         return;
       }
+      const start = store.counters.compactedRevisionsTotal;
+      this.#batchDeletions = { start, end: start + deletions };
       this.#batchStartedMs = clock.monotonicMs();
       this.#slice(settings.compactionBatchLimit, deadlineMs);
     }, delayMs);
+  }
+
+  /** Returns the number of revisions that the next batch may delete, or 0 if it has to wait. */
+  #admitDeletions(): number {
+    const { backend, isNearQuota, settings, store } = this.#options;
+    if (settings.pacesCompactions !== true || this.isUrgent || isNearQuota()) {
+      this.#window = null;
+      return Number.POSITIVE_INFINITY;
+    }
+    this.#window ??= new DeletionWindow({
+      backend,
+      batchLimit: settings.compactionBatchLimit,
+      writesCount: () => store.counters.putsTotal + store.counters.deletesTotal,
+    });
+    return this.#window.admit();
+  }
+
+  get #deletionsLeft(): number {
+    return this.#batchDeletions.end - this.#options.store.counters.compactedRevisionsTotal;
   }
 
   /** Counts a new batch, or returns false if it has to wait for a commit to finish. */
@@ -124,7 +155,8 @@ export class CompactionJobs {
     do {
       const step = Math.min(stepRevisions, maxRevisions - count);
       count += step;
-      if (!store.runCompactionSlice(step) || store.finishedCompactRevision !== before) break;
+      const isDue = store.runCompactionSlice(step, this.#deletionsLeft);
+      if (!isDue || store.finishedCompactRevision !== before || this.#deletionsLeft <= 0) break;
     } while (
       count < maxRevisions &&
       clock.monotonicMs() < (count < minRevisions ? startMs + BUDGET_MS : deadlineMs)
@@ -141,11 +173,13 @@ export class CompactionJobs {
       revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS), deadlineMs);
     const isDue = store.isCompactionDue;
     const finished = store.finishedCompactRevision;
-    if (isDue && finished === before && left > 0) {
+    if (isDue && finished === before && left > 0 && this.#deletionsLeft > 0) {
       this.#task.schedule((nextDeadlineMs) => this.#slice(left, nextDeadlineMs));
       return;
     }
     commit();
+    this.#window?.deleted(store.counters.compactedRevisionsTotal - this.#batchDeletions.start);
+    if (!isDue) this.#window = null;
     if (finished > before) {
       const tookMs = clock.monotonicMs() - this.#startedMs;
       metrics.dbCompactionDuration.observe(tookMs);

@@ -13,6 +13,7 @@
 import type { Timers } from "@kvorum/base";
 import type { Backend } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
+import { COMMITS_UNTIL_REUSE } from "../common/limits.ts";
 import type { ApplyBacklog } from "../log/apply-queue.ts";
 import type { CompactionJobs } from "./compaction-jobs.ts";
 
@@ -27,8 +28,6 @@ const PAGE_BYTES = 4096;
 const FEW_ENTRIES = 3;
 /** Limits the margin of a member that has caught up. */
 const MAX_MARGIN_QUOTA_SHARE = 1 / 16;
-/** LMDB reuses the pages that a commit has freed only after two further commits. */
-const COMMITS_UNTIL_REUSE = 3;
 const POLL_MS = 2;
 
 export interface ReplayPacingOptions {

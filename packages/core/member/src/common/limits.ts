@@ -104,6 +104,22 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
   };
 }
 
+// Backend commits ------------------------------------------------------------------------------
+
+/** A batch of fewer bytes waits for up to SMALL_BATCH_INTERVALS batch intervals. */
+export const SMALL_BATCH_BYTES = 256 << 10;
+export const SMALL_BATCH_INTERVALS = 10;
+
+/** LMDB reuses the pages that a commit has freed only after two further commits. */
+export const COMMITS_UNTIL_REUSE = 3;
+
+/**
+ * A store is near its quota if its file is within this share of the quota, or within this many
+ * bytes. Commits are then not deferred, and compactions are not paced.
+ */
+export const NEAR_QUOTA_SHARE = 0.1;
+export const NEAR_QUOTA_BYTES = 4 << 20;
+
 // Work per event-loop iteration ----------------------------------------------------------------
 
 /** The number of revisions in one step of a compaction, which takes one or two milliseconds. */

@@ -54,8 +54,12 @@ export interface MemberSettings {
   readonly maxLearners: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
+  /** Whether a small batch may wait for several batch intervals. */
+  readonly defersSmallCommits?: boolean;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
+  /** Whether a compaction takes smaller steps on a slow disk. */
+  readonly pacesCompactions?: boolean;
   /** Null disables automatic compaction. */
   readonly autoCompaction: AutoCompactionPolicy | null;
   /**

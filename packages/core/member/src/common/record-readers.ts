@@ -23,6 +23,8 @@ export interface RecordReaders {
 export interface FetchRequest {
   /** The approximate number of records in the whole range. */
   readonly rangeRecords: number;
+  /** Whether the records are not in the page cache, so that even a short range needs a thread. */
+  readonly isCold?: boolean;
   /**
    * The maximum number of chunks to return. If it is 0, the records are measured but not copied.
    */

@@ -1,20 +1,27 @@
 /**
- * Schedules backend commits. A batch is committed one batch interval after its first change, or as
- * soon as it reaches its operation limit. See docs/spec/disk-format.md 6.4. The WAL provides
- * durability, so commits only limit how many entries must be replayed after a restart.
+ * Schedules backend commits (docs/decisions/0003). The WAL provides durability, so commits only limit
+ * memory, and how many entries must be replayed after a restart.
+ *
+ * A batch is committed one batch interval after its first change, or as soon as it reaches its
+ * operation limit. A small batch may wait for several intervals, to save disk flushes.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
-import type { Backend } from "@kvorum/store";
+import type { Backend, Wal } from "@kvorum/storage";
+import { COMMITS_UNTIL_REUSE, SMALL_BATCH_BYTES, SMALL_BATCH_INTERVALS } from "../common/limits.ts";
 
 export interface BackendCommitsOptions {
-  readonly backend: Backend;
+  readonly backend: Pick<Backend, "commit" | "commitsCount" | "pendingBytes" | "pendingOperations">;
+  readonly wal: Pick<Wal, "writeCommitIndex">;
   readonly timers: Timers;
   readonly settings: {
     readonly backendBatchIntervalMs: number;
     readonly backendBatchLimit: number;
+    readonly defersSmallCommits?: boolean;
   };
   readonly guarded: (action: () => void) => void;
+  /** Whether other work depends on the next commit, so that even a small batch must not wait. */
+  readonly isAwaited: () => boolean;
   /** Called after each commit. The commit becomes durable later. */
   readonly committed: () => void;
 }
@@ -22,6 +29,8 @@ export interface BackendCommitsOptions {
 export class BackendCommits {
   readonly #options: BackendCommitsOptions;
   #timer: TimerHandle | null = null;
+  /** The value of `commitsCount` at which all freed pages are reusable. */
+  #reuseCount = 0;
   #isStopped = false;
 
   constructor(options: BackendCommitsOptions) {
@@ -36,14 +45,9 @@ export class BackendCommits {
     else this.commitLater();
   }
 
-  /** Commits after the batch interval, even if the batch is empty. */
+  /** Schedules a commit, even if the batch is empty. */
   commitLater(): void {
-    if (this.#isStopped || this.#timer !== null) return;
-    const { settings, timers, guarded } = this.#options;
-    this.#timer = timers.after(settings.backendBatchIntervalMs, () => {
-      this.#timer = null;
-      guarded(() => this.commitNow());
-    });
+    if (this.#timer === null) this.#wait(1);
   }
 
   commitNow(): void {
@@ -53,8 +57,39 @@ export class BackendCommits {
     this.#options.committed();
   }
 
+  /** Commits a batch that frees pages. Later commits are not deferred until those are reusable. */
+  commitDeletions(): void {
+    // An earlier commit may be in flight.
+    this.#reuseCount = this.#options.backend.commitsCount + 1 + COMMITS_UNTIL_REUSE;
+    this.commitNow();
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  /** @param intervals - the age of the batch when the timer fires. */
+  #wait(intervals: number): void {
+    if (this.#isStopped) return;
+    const { settings, timers, guarded, wal } = this.#options;
+    this.#timer = timers.after(settings.backendBatchIntervalMs, () =>
+      guarded(() => {
+        if (intervals >= SMALL_BATCH_INTERVALS || !this.#mayDefer()) return this.commitNow();
+        // After a crash, only this record shows that the batch's entries were committed.
+        wal.writeCommitIndex();
+        this.#wait(intervals + 1);
+      }),
+    );
+  }
+
+  #mayDefer(): boolean {
+    const { backend, settings, isAwaited } = this.#options;
+    return (
+      settings.defersSmallCommits === true &&
+      backend.pendingBytes < SMALL_BATCH_BYTES &&
+      backend.commitsCount >= this.#reuseCount &&
+      !isAwaited()
+    );
   }
 }

@@ -58,6 +58,8 @@ export class RecordQueue {
   #isFetching = false;
   /** Whether the next fetch, or every fetch, must run on the main thread. */
   #localFetches: "none" | "next" | "all" = "none";
+  /** The number of consecutive fetches on the main thread that waited for the disk. */
+  #slowFetches = 0;
   #isClosed = false;
 
   constructor(options: RecordQueueOptions) {
@@ -166,6 +168,7 @@ export class RecordQueue {
     if (mayRunLocally) {
       if (this.#localFetches === "next") this.#localFetches = "none";
       const chunk = range.read(start.row);
+      this.#slowFetches = range.wasSlow ? this.#slowFetches + 1 : 0;
       if (suitsThread) this.#options.readers?.countLocalRead(chunk.bytes.length);
       done({ rows: chunk.rows, length: chunk.bytes.length, chunks: [chunk] });
     }
@@ -188,6 +191,8 @@ export class RecordQueue {
     const maxRows = range.length === 0 ? FIRST_BATCH_RECORDS : Math.min(fittingRows, BATCH_RECORDS);
     const request = {
       rangeRecords: range.trailer === null ? range.expectedRows : range.finalRows,
+      // A single slow fetch may have been preempted.
+      isCold: this.#slowFetches > 1,
       maxChunks,
       chunkBytes,
       makeBatch: () => range.batch(start.row, maxRows, backend.firstPendingRevision),

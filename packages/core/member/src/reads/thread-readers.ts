@@ -1,5 +1,5 @@
 /**
- * The pool of reader threads. The first thread starts for a long range, or when shorter ranges add
+ * The pool of reader threads. The first thread starts for a long or uncached range, or when shorter ranges add
  * up to a noticeable load on the main thread.
  */
 
@@ -48,7 +48,7 @@ export class ThreadReaders implements RecordReaders {
   }
 
   tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean {
-    const isLong = request.rangeRecords > READS_BEFORE_THREAD_RECORDS;
+    const isLong = request.isCold === true || request.rangeRecords > READS_BEFORE_THREAD_RECORDS;
     const isWorthIt = isLong || this.#threads.some(({ isReady }) => isReady);
     if (this.#isClosed || !(isWorthIt || this.#isThreadWanted)) return false;
     let thread: ReaderThread;

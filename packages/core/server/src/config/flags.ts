@@ -91,7 +91,7 @@ const table = {
   "memory-mlock": of("Member", "boolean", false, "Lock the database file in memory, so that its pages are never evicted."),
   "quota-backend-bytes": of("Member", "int64", 0, "Database size quota in bytes; 0 means 2 GiB, and a negative value disables it."),
   "backend-bbolt-freelist-type": of("Member", "text", "map", "Accepted for compatibility; has no effect on LMDB.", "--backend-bbolt-freelist-type has no effect on LMDB"),
-  "backend-batch-interval": of("Member", "duration", 0, "Maximum time before a backend commit; 0 means 100ms."),
+  "backend-batch-interval": of("Member", "duration", 0, "Maximum time before a backend commit; 0 means 100ms, or 1s while little is written."),
   "backend-batch-limit": of("Member", "int", 0, "Maximum number of operations in a backend commit; 0 means 10000."),
   "max-txn-ops": of("Member", "uint", 128, "Maximum number of operations in a transaction."),
   "max-request-bytes": of("Member", "uint", 1_572_864, "Maximum client request size in bytes."),
@@ -197,7 +197,7 @@ const table = {
 
   "corrupt-check-time": of("Features and tuning", "duration", 0, "Interval between cluster corruption checks; 0 disables them."),
   "compact-hash-check-time": of("Features and tuning", "duration", MINUTE_MS, "Interval between compaction hash checks."),
-  "compaction-batch-limit": of("Features and tuning", "int", 0, "Maximum number of revisions in a compaction batch; 0 means 1000."),
+  "compaction-batch-limit": of("Features and tuning", "int", 0, "Maximum number of revisions in a compaction batch; 0 means 1000, or fewer on a slow disk."),
   "compaction-sleep-interval": of("Features and tuning", "duration", 0, "Delay between compaction batches; 0 means 10ms."),
   "watch-progress-notify-interval": of("Features and tuning", "duration", 0, "Interval between watch progress notifications; 0 means 10m."),
   "downgrade-check-time": of("Features and tuning", "duration", 5 * SECOND_MS, "Interval between downgrade status checks."),

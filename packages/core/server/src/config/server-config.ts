@@ -102,6 +102,8 @@ export interface ServerConfig {
   /** 0 means no quota. */
   readonly effectiveQuotaBytes: number;
   readonly backendBatchIntervalMs: number;
+  /** True unless --backend-batch-interval is set. */
+  readonly defersSmallCommits: boolean;
   readonly backendBatchLimit: number;
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
@@ -177,6 +179,8 @@ export interface ServerConfig {
   readonly compactHashCheckTimeMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
+  /** True unless --compaction-batch-limit or --compaction-sleep-interval is set. */
+  readonly pacesCompactions: boolean;
   readonly watchProgressNotifyIntervalMs: number;
   readonly downgradeCheckTimeMs: number;
   readonly bootstrapDefragThresholdMegabytes: number;
@@ -227,6 +231,7 @@ export function toServerConfig(
     quotaBackendBytes: quota,
     effectiveQuotaBytes: quota === 0 ? DEFAULT_QUOTA_BYTES : Math.max(quota, 0),
     backendBatchIntervalMs: orDefault(settings["backend-batch-interval"], 100),
+    defersSmallCommits: settings["backend-batch-interval"] === 0,
     backendBatchLimit: orDefault(settings["backend-batch-limit"], 10_000),
     maxTxnOps: settings["max-txn-ops"],
     maxRequestBytes: settings["max-request-bytes"],
@@ -336,6 +341,8 @@ export function toServerConfig(
     compactHashCheckTimeMs: settings["compact-hash-check-time"],
     compactionBatchLimit: orDefault(settings["compaction-batch-limit"], 1000),
     compactionSleepIntervalMs: orDefault(settings["compaction-sleep-interval"], 10),
+    pacesCompactions:
+      settings["compaction-batch-limit"] === 0 && settings["compaction-sleep-interval"] === 0,
     watchProgressNotifyIntervalMs:
       progress === 0 ? 600_000 : Math.max(progress, MIN_PROGRESS_INTERVAL_MS),
     downgradeCheckTimeMs: settings["downgrade-check-time"],

@@ -36,6 +36,8 @@ export function toMemberSettings(config: ServerConfig): MemberSettings {
     maxLearners: config.maxLearners,
     backendBatchIntervalMs: config.backendBatchIntervalMs,
     backendBatchLimit: config.backendBatchLimit,
+    defersSmallCommits: config.defersSmallCommits,
+    pacesCompactions: config.pacesCompactions,
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs,
     autoCompaction: toAutoCompaction(config),

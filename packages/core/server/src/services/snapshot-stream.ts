@@ -13,6 +13,8 @@ import { failStream } from "./unary.ts";
 const BLOB_BYTES = 32_768;
 /** Yield to the event loop after sending this many bytes, even without backpressure. */
 const SLICE_BYTES = 8 * BLOB_BYTES;
+/** Also yield after a read that took this long, because it waited for the disk. */
+const SLOW_READ_MS = 5;
 /** Tags of SnapshotResponse. */
 const REMAINING_BYTES = 0x10;
 const BLOB = 0x1a;
@@ -78,13 +80,15 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     for (let offset = 0; offset < sizeBytes && call.isOpen; ) {
       const length = Math.min(BLOB_BYTES, sizeBytes - offset);
       const body = buffer.subarray(BLOB_BYTES - length);
+      const readStartMs = performance.now();
       digest.update(database.read(offset, length, body));
+      const wasSlow = performance.now() - readStartMs >= SLOW_READ_MS;
       offset += length;
       const hasCapacity = call.sendJoined(fieldsBeforeBlob(sizeBytes - offset, length), body);
       // If the call closed during the send, it will never signal a drain.
       if (!call.isOpen) return;
       if (!hasCapacity) await drained();
-      else if (offset % SLICE_BYTES === 0) {
+      else if (wasSlow || offset % SLICE_BYTES === 0) {
         await new Promise<void>((resolve) => systemTimers.soon(resolve));
       }
       if (canceled.signal.aborted) return;

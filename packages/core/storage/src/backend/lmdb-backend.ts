@@ -71,6 +71,7 @@ export interface LmdbBackendOptions extends LmdbCommitsOptions {
 }
 
 export class LmdbBackend implements Backend {
+  readonly nowMs: (() => number) | undefined;
   readonly #lifetime: LmdbLifetime;
   readonly #store: OpenLmdbStore;
   readonly #commits: LmdbCommits;
@@ -86,6 +87,7 @@ export class LmdbBackend implements Backend {
       this.#commits.abandon(error);
     });
     const { isSynced = true, expectedBytes } = options;
+    this.nowMs = options.nowMs;
     this.#lifetime = lifetime;
     this.#store = new OpenLmdbStore(engine, { files, lifetime, isSynced, expectedBytes });
     this.#commits = new LmdbCommits(this.#store, options);
@@ -320,7 +322,7 @@ export class LmdbBackend implements Backend {
   }
 
   openView(): BackendView {
-    return this.#store.openView();
+    return { ...this.#store.openView(), nowMs: this.nowMs };
   }
 
   openRevisions(): RevisionsView {

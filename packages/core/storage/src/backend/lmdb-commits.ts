@@ -35,7 +35,8 @@ export interface LmdbCommitsOptions {
    */
   readonly openCommitThread?: (() => CommitThread) | undefined;
   /**
-   * Returns the monotonic time in milliseconds, for timing commits. Defaults to performance.now().
+   * Returns the monotonic time in milliseconds, for timing commits and reads. By default, commits
+   * use performance.now() and reads are not timed.
    */
   readonly nowMs?: () => number;
 }

@@ -92,7 +92,7 @@ export class RevisionChecksums {
       if (main < previousMain || (main === previousMain && sub <= previousSub)) return null;
       previousMain = main;
       previousSub = sub;
-      if (records++ >= slice.maxRecords || bytes >= slice.maxBytes) {
+      if (records++ >= slice.maxRecords || bytes >= slice.maxBytes || slice.isLate?.() === true) {
         next = buffer.slice(keyStart, keyEnd);
         break;
       }

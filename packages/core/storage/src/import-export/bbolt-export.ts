@@ -12,6 +12,7 @@ import {
   type Timers,
   utf8ToBytes,
 } from "@kvorum/base";
+import { ReadTimer } from "@kvorum/store";
 import type { BackendView } from "../backend/backend-port.ts";
 import type { BucketName } from "../backend/buckets.ts";
 import { BboltEncoder } from "../bbolt/encoder.ts";
@@ -27,7 +28,7 @@ const BYTES_PER_SYNC = 16 << 20;
 
 interface ExportOptions {
   /** If the view has record counts, the export must match them. */
-  readonly view: Pick<BackendView, "scan"> & Partial<Pick<BackendView, "count">>;
+  readonly view: Pick<BackendView, "scan" | "nowMs"> & Partial<Pick<BackendView, "count">>;
   /** The path of the file to create. A stream uses the path only in error messages. */
   readonly path: string;
   readonly timers: Timers;
@@ -143,12 +144,13 @@ function* addBuckets(
       let count = 0;
       let bytes = 0;
       let next: Uint8Array | null = null;
+      const timer = new ReadTimer(options.view);
       view.scan(bucket, { start, end: null, needsOnlyLengths }, (key, value) => {
         count++;
         if (!needsOnlyLengths) bytes += value.length;
         if (key.length > MAX_KEY_BYTES) throw tooLong(options.path, bucket, key);
         encoder.add(key, value);
-        if (count < PAIRS_PER_SLICE && bytes < BYTES_PER_SLICE) return true;
+        if (count < PAIRS_PER_SLICE && bytes < BYTES_PER_SLICE && !timer.count()) return true;
         // Stopping at the next record instead would read and verify every large value twice.
         next = concatBytes([key, new Uint8Array(1)]);
         return false;

@@ -88,6 +88,7 @@ const LMDB_COPY_FORMAT = `lmdb-1-${endianness()}64`;
  * @param ports.isSynced - if false, commits are not synced and nothing survives a power failure.
  * @param ports.expectedBytes - see LmdbBackendOptions
  * @param ports.openCommitThread - see LmdbBackendOptions
+ * @param ports.nowMs - see LmdbBackendOptions
  */
 export function lmdbEngine(ports: {
   fileSystem: FileSystem;
@@ -95,6 +96,7 @@ export function lmdbEngine(ports: {
   isSynced?: boolean;
   expectedBytes?: number;
   openCommitThread?: () => CommitThread;
+  nowMs?: () => number;
 }): BackendEngine {
   return {
     open: (options) => {

@@ -17,7 +17,7 @@ import { WAL_INITIAL_SPACE_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import type { LogContents } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
 import { lockOrThrow } from "./segment-lock.ts";
-import { writeZeros } from "./zero-fill.ts";
+import { writeLeadingZeros } from "./zero-fill.ts";
 
 const TAIL_FILE = "tail.tmp";
 
@@ -45,6 +45,7 @@ interface TailOptions {
 export function addInitialSpace(
   file: OpenFile,
   options: {
+    readonly fileSystem: FileSystem;
     readonly offset: number;
     readonly segmentBytes: number;
     readonly maxFilledBytes?: number;
@@ -52,8 +53,15 @@ export function addInitialSpace(
 ): number {
   const { offset, segmentBytes, maxFilledBytes = Number.POSITIVE_INFINITY } = options;
   const roomBytes = initialSpaceBytes(offset, segmentBytes);
-  const filledEnd = Math.min(roomBytes, offset + maxFilledBytes);
-  writeZeros(file, offset, filledEnd);
+  const end = Math.min(roomBytes, offset + maxFilledBytes);
+  if (end > offset) {
+    const last = writeLeadingZeros(file, {
+      start: offset,
+      end,
+      nowMs: options.fileSystem.monotonicMs,
+    });
+    file.write(last.offset, last.bytes);
+  }
   return roomBytes;
 }
 
@@ -99,6 +107,7 @@ function copyTail(
     lockOrThrow(file);
     const end = writeRecords(old, file, contents);
     const roomBytes = addInitialSpace(file, {
+      fileSystem,
       offset: end.offset,
       segmentBytes,
       maxFilledBytes: reservableBytes(fileSystem, dirname(path)),

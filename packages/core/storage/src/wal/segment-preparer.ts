@@ -19,7 +19,7 @@ import { join } from "node:path";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { reservableBytes } from "../free-space.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
-import { writeZeros, ZEROS } from "./zero-fill.ts";
+import { writeLeadingZeros } from "./zero-fill.ts";
 
 /** The moving average of the batch size above which the fill is suspended. */
 const BULK_BATCH_BYTES = 256 << 10;
@@ -153,15 +153,19 @@ export class SegmentPreparer {
       return;
     }
     // Only the last write of a slice is asynchronous. A thread-pool call costs more than such a write.
-    const last = ZEROS.subarray(0, slice);
-    const lastOffset = this.#filledBytes + slice - last.length;
+    const start = this.#filledBytes;
+    let last: { offset: number; bytes: Uint8Array };
     try {
-      writeZeros(file, this.#filledBytes, lastOffset);
+      last = writeLeadingZeros(file, {
+        start,
+        end: start + slice,
+        nowMs: this.#fileSystem.monotonicMs,
+      });
     } catch (error) {
       this.#settled(file, error as Error);
       return;
     }
-    file.writeAsync(lastOffset, last, (error) => {
+    file.writeAsync(last.offset, last.bytes, (error) => {
       if (!this.#settled(file, error)) return;
       this.#filledBytes += slice;
       this.#hasUnsyncedSlice = true;

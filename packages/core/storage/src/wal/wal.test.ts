@@ -147,6 +147,44 @@ test("a commit index change alone needs no sync and is written with the next bat
   assert.deepEqual(open(disk).hardState, state(4, 2, 7n), "close() writes the buffered state");
 });
 
+test("writeCommitIndex() survives a crash without a sync, and a later sync makes it durable", () => {
+  const commitAfter = (finish: (wal: Wal, disk: SimulatedDisk) => void): number => {
+    const disk = freshDisk();
+    const wal = create(disk);
+    save(wal, entries(1, 3), state(0));
+    save(wal, [], state(3));
+    const syncs = disk.counts.get("sync");
+    wal.writeCommitIndex();
+    assert.deepEqual([disk.counts.get("sync"), wal.needsSync], [syncs, false]);
+    finish(wal, disk);
+    return open(disk).hardState!.commit;
+  };
+  const withPowerLoss = (before: (wal: Wal) => void): number =>
+    commitAfter((wal, disk) => {
+      before(wal);
+      disk.powerLoss(() => false);
+    });
+  const saveIndex = (wal: Wal): void => {
+    wal.saveCommitIndex();
+    wal.sync();
+  };
+  assert.equal(
+    commitAfter((_, disk) => disk.processExit()),
+    3,
+  );
+  assert.deepEqual([() => {}, saveIndex, (wal: Wal) => wal.close()].map(withPowerLoss), [0, 3, 3]);
+});
+
+test("writeCommitIndex() writes nothing while entries are not durable", () => {
+  const wal = create(freshDisk());
+  save(wal, [], state(0));
+  wal.append({ entries: entries(1, 3), hardState: null });
+  wal.append({ entries: [], hardState: state(3) });
+  const { writtenBytes } = wal;
+  wal.writeCommitIndex();
+  assert.equal(wal.writtenBytes, writtenBytes);
+});
+
 test("a batch writes entries before the hard state, and omits an unchanged hard state", () => {
   const disk = freshDisk();
   const wal = create(disk);

@@ -5,7 +5,7 @@
  * append() encodes into a buffer and does no I/O. sync() and syncAsync() persist everything
  * appended with one write and one data sync. Nothing may be acknowledged until one of them
  * succeeds. A hard state that only advances the commit index needs no sync: it is deferred until
- * the next batch, segment cut, saveCommitIndex() or close.
+ * the next batch, segment cut, writeCommitIndex(), saveCommitIndex() or close.
  *
  * Any write or sync error is fatal to the log, because the state on disk is unknown and retrying a
  * sync proves nothing. Every later call throws `closed` with that error as its cause. The member
@@ -96,6 +96,8 @@ export class Wal {
    * only in its commit index.
    */
   #isStateHeldBack = false;
+  /** Whether `writeCommitIndex` has written a record that no sync covers. */
+  #hasUnsyncedState = false;
   #needsSync = false;
   #isSyncing = false;
   /**
@@ -170,6 +172,7 @@ export class Wal {
     writer.snapshot({ index: 0, term: 0, confState: null });
     file.write(0, writer.bytes, writer.length);
     const roomBytes = addInitialSpace(file, {
+      fileSystem,
       offset: writer.length,
       segmentBytes: options.segmentBytes ?? WAL_SEGMENT_BYTES,
     });
@@ -336,8 +339,24 @@ export class Wal {
   /** Encodes a deferred commit index, so that the next sync makes it durable. */
   saveCommitIndex(): void {
     this.#assertUsable();
-    if (this.#isStateHeldBack) this.#needsSync = true;
+    if (this.#isStateHeldBack || this.#hasUnsyncedState) this.#needsSync = true;
     this.#writeHeldBackState();
+  }
+
+  /**
+   * Writes a deferred commit index without a sync, so that it survives a crash of the process. Does
+   * nothing while other records are not durable, because the index could refer to them.
+   */
+  writeCommitIndex(): void {
+    this.#assertUsable();
+    if (!this.#isStateHeldBack || this.#needsSync || this.#isSyncing) return;
+    this.#writeHeldBackState();
+    this.#hasUnsyncedState = true;
+    try {
+      this.#writeBuffer();
+    } catch (error) {
+      throw this.#fail(error);
+    }
   }
 
   /**
@@ -424,7 +443,7 @@ export class Wal {
     try {
       if (this.#failure === null) {
         this.#writeHeldBackState();
-        if (this.#writer.length > 0) {
+        if (this.#writer.length > 0 || this.#hasUnsyncedState) {
           this.#writePending();
           this.#tail.file.sync();
         }
@@ -466,18 +485,25 @@ export class Wal {
     this.#writer.state(this.#state!);
   }
 
+  /** Writes the buffer before a sync. */
   #writePending(): void {
+    const { length } = this.#writer;
+    this.#hasUnsyncedState = false;
+    if (length === 0) return;
+    this.#writeBuffer();
+    this.#preparer.observe(length);
+    if (this.isCutDue) this.#planCut();
+  }
+
+  #writeBuffer(): void {
     const writer = this.#writer;
     const length = writer.length;
-    if (length === 0) return;
     this.#tail.file.write(this.#offset, writer.bytes, length);
     this.#offset += length;
     this.writtenBytes += length;
     if (writer.bytes.length > WAL_RETAINED_BUFFER_BYTES) {
       writer.exchange(new Uint8Array(INITIAL_BUFFER_BYTES));
     } else writer.clear();
-    this.#preparer.observe(length);
-    if (this.isCutDue) this.#planCut();
   }
 
   #measured(startMs: number, writtenMs: number): void {

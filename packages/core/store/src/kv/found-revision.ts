@@ -94,7 +94,7 @@ export class FoundRevision {
       if (length < 0) writer.field(KVS, this.#record());
       else {
         writer.copiedField(KVS, length, this.copies!);
-        this.#charge(length);
+        this.budget.chargeRecord(length);
       }
       return;
     }
@@ -145,12 +145,7 @@ export class FoundRevision {
 
   #record(): Uint8Array {
     const record = requireRecord(this.source, this.main, this.sub);
-    this.#charge(record.length);
+    this.budget.chargeRecord(record.length);
     return record;
-  }
-
-  #charge(recordBytes: number): void {
-    this.budget.records--;
-    this.budget.bytes -= recordBytes;
   }
 }

@@ -31,6 +31,11 @@ export class PinnedRange extends RangeScan {
     return { bytes: this.found.mvcc.writer.finish(), rows };
   }
 
+  /** Whether the last `read` stopped early because it was waiting for the disk. */
+  get wasSlow(): boolean {
+    return this.found.budget.isLate;
+  }
+
   /**
    * Lists up to `maxRows` records for another thread to read, starting at row `start`.
    * @param firstUncommitted - the first revision that the other thread cannot see. Records at or

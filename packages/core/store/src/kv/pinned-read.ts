@@ -57,7 +57,7 @@ export class PinnedRead {
   /** The request must have passed `checkRange` or `checkTxn`, and must not be modified. */
   constructor(mvcc: MvccStore, request: ReadRequest) {
     this.revision = mvcc.revision;
-    this.#found = new FoundRevision(mvcc, new SliceBudget(mvcc));
+    this.#found = new FoundRevision(mvcc, new SliceBudget(mvcc).timed());
     this.#request = request;
     this.#compactRevision = mvcc.compactRevision;
     this.#releaseRevisions = mvcc.holdRevisions();

@@ -90,7 +90,7 @@ export class RangeStream {
     const { end } = plan.range;
     const revision = mvcc.resolveRevision(this.#revision);
     const headerRevision = this.#headerRevision || mvcc.revision;
-    const budget = new SliceBudget(mvcc);
+    const budget = new SliceBudget(mvcc).timed();
     const found = new FoundRevision(mvcc, budget);
     const unsent = plan.isCountOnly ? 0 : plan.limit - this.#sentCount;
     const maxKeys = Math.min(this.#chunkKeys, unsent);

@@ -161,7 +161,7 @@ function* joinedRange(
   request: etcdserverpb.RangeRequest,
   revision: number,
 ): Generator<void, Uint8Array> {
-  const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes);
+  const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes).timed();
   return yield* joinChunks(yield* readRange(mvcc, request, revision, budget));
 }
 

@@ -5,6 +5,7 @@
  */
 
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { ReadTimer } from "../read-timer.ts";
 
 export class SliceBudget {
   /** Index entries. */
@@ -13,6 +14,7 @@ export class SliceBudget {
   records = 0;
   bytes = 0;
   readonly #mvcc: MvccStore;
+  #timer: ReadTimer | null = null;
 
   /**
    * @param firstBytes - if set, the first slice gets enough budget to complete a small request that
@@ -26,6 +28,23 @@ export class SliceBudget {
       this.records = mvcc.readSizes.smallKeys;
       this.bytes = firstBytes;
     }
+  }
+
+  /** Also ends a slice if its reads wait for the disk. Not for applying entries. */
+  timed(): this {
+    this.#timer = new ReadTimer(this.#mvcc);
+    return this;
+  }
+
+  /** Whether the slice has ended because its reads were slow. */
+  get isLate(): boolean {
+    return this.#timer?.isLate === true;
+  }
+
+  chargeRecord(recordBytes: number): void {
+    this.records--;
+    this.bytes -= recordBytes;
+    if (this.#timer?.count() === true) this.exhaust();
   }
 
   get isSpent(): boolean {
@@ -43,5 +62,6 @@ export class SliceBudget {
     this.visits = readSizes.sliceKeys - 1;
     this.records = stepKeys - 1;
     this.bytes = readSizes.chunkBytes;
+    this.#timer?.reset();
   }
 }

@@ -18,6 +18,7 @@
 
 import { type Crc32c, utf8ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
+import { ReadTimer } from "../read-timer.ts";
 import { hasLiveKeyAt, KvHash, type StoredHash } from "./kv-hash.ts";
 import { COMPACTION_SLICE_BYTES, LIVE_KEY_SLICE_KEYS, STORED_COMPACTION_HASHES } from "./limits.ts";
 import type { MvccStore } from "./mvcc-store.ts";
@@ -135,11 +136,13 @@ export class Compactor {
    * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while there is a hold on the
    * revisions to be deleted. Must not be called during apply. Returns `isDue`.
    */
-  runSlice(maxRevisions: number): boolean {
+  runSlice(maxRevisions: number, maxDeletions: number = maxRevisions): boolean {
     const job = this.#job;
     if (job === null) return false;
     if (this.isHeld || !this.#isPrepared(job)) return true;
-    const isDone = job.deletion?.next(maxRevisions).done ?? this.#scanSlice(job, maxRevisions);
+    const isDone =
+      job.deletion?.next(Math.min(maxRevisions, maxDeletions)).done ??
+      this.#scanSlice(job, maxRevisions, maxDeletions);
     if (isDone) this.#finish(job);
     return this.#job !== null;
   }
@@ -149,9 +152,10 @@ export class Compactor {
     const keys = yield* takeObsoleteRevisions(index, revision);
     for (;;) {
       const maxRevisions = yield;
+      const timer = new ReadTimer(backend);
       for (
         let count = 0, bytes = 0;
-        count < maxRevisions && bytes < COMPACTION_SLICE_BYTES;
+        count < maxRevisions && bytes < COMPACTION_SLICE_BYTES && !timer.count();
         count++
       ) {
         const { done, value: key } = keys.next();
@@ -165,12 +169,13 @@ export class Compactor {
   }
 
   /** Returns whether the scan has finished. */
-  #scanSlice(job: Job, maxRevisions: number): boolean {
+  #scanSlice(job: Job, maxRevisions: number, maxDeletions: number): boolean {
     const { backend } = this.#mvcc;
     const doomed: Uint8Array[] = [];
     let visited = 0;
     let bytes = 0;
     let isWhole = true;
+    const timer = new ReadTimer(backend);
     backend.scan(
       "key",
       {
@@ -178,7 +183,8 @@ export class Compactor {
         end: encodeRevisionKey(job.revision + 1, 0),
       },
       (key, value) => {
-        if (visited >= maxRevisions || bytes >= COMPACTION_SLICE_BYTES) {
+        const isFull = visited >= maxRevisions || doomed.length >= maxDeletions;
+        if (isFull || bytes >= COMPACTION_SLICE_BYTES || timer.count()) {
           job.nextMain = mainOf(key);
           job.nextSub = subOf(key);
           isWhole = false;

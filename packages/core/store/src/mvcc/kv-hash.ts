@@ -7,6 +7,7 @@
 import { type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend, ChecksumSlice } from "../backend-port.ts";
+import { ReadTimer } from "../read-timer.ts";
 import type { KeyIndex } from "./key-index.ts";
 import { HASH_BUFFER_BYTES, HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
 import type { MvccStore } from "./mvcc-store.ts";
@@ -81,11 +82,13 @@ export class KvHash {
   ): Uint8Array | null {
     const includes: ChecksumSlice["includes"] = (main, sub, isTombstone, value) =>
       main > this.#compactRevision || this.#covers(main, isTombstone, counts(main, sub, value()));
+    const timer = new ReadTimer(backend);
     const committed = backend.checksumCommitted?.({
       start: range.start,
       end: range.end,
       maxRecords: HASH_SLICE_RECORDS,
       maxBytes: HASH_SLICE_BYTES,
+      isLate: () => timer.count(),
       checksum: this.value,
       includes,
     });

@@ -463,6 +463,10 @@ export class MvccStore implements HistoryReader {
     return requested;
   }
 
+  get nowMs(): Backend["nowMs"] {
+    return this.backend.nowMs;
+  }
+
   scanEvents(
     range: { fromRevision: number; fromSub?: number; beforeRevision: number },
     visit: (event: HistoryEvent) => boolean,

@@ -12,6 +12,7 @@
 import { assert, copyBytes } from "@kvorum/base";
 import type { HistoryEvent, HistoryReader } from "../interfaces.ts";
 import { ByteSlab } from "../mvcc/byte-slab.ts";
+import { ReadTimer } from "../read-timer.ts";
 import {
   type EventParts,
   EventScratch,
@@ -72,6 +73,7 @@ export class CatchUpPass {
   #scannedCount = 0;
   #scannedRevision = 0;
   readonly #stepEvents: number;
+  readonly #timer: ReadTimer;
   /** Events scanned in the current step. */
   #stepCount = 0;
   /** Where the next step starts, or null after the last step. */
@@ -83,6 +85,7 @@ export class CatchUpPass {
   constructor(history: HistoryReader, stepEvents: number) {
     this.#stepEvents = stepEvents;
     this.#history = history;
+    this.#timer = new ReadTimer(history);
     this.#headerRevision = history.revision;
   }
 
@@ -108,6 +111,7 @@ export class CatchUpPass {
       const range = { ...this.#rest, beforeRevision };
       this.#rest = null;
       this.#stepCount = 0;
+      this.#timer.reset();
       this.#history.scanEvents(range, visit);
     }
   }
@@ -184,7 +188,7 @@ export class CatchUpPass {
         return false;
       }
     }
-    if (this.#stepCount >= this.#stepEvents) {
+    if (this.#stepCount >= this.#stepEvents || this.#timer.count()) {
       this.#rest = { fromRevision: event.revision, fromSub: event.sub };
       return false;
     }
@@ -246,10 +250,14 @@ export class CatchUpPass {
   *#encode(share: ViewShare): Generator<void, Uint8Array> {
     let sizeBytes = 0;
     let count = 0;
+    this.#timer.reset();
     for (const index of share.kept) {
       share.offsets.push(sizeBytes);
       sizeBytes += sizeEventField(this.#parts(share, index));
-      if (++count % this.#stepEvents === 0) yield;
+      // Sizing an event reads its previous record.
+      if (++count % this.#stepEvents !== 0 && !this.#timer.count()) continue;
+      yield;
+      this.#timer.reset();
     }
     const bytes = new Uint8Array(sizeBytes);
     let position = 0;

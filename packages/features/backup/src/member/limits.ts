@@ -15,6 +15,9 @@ export const TAKEOVER_INTERVALS = 3;
 export const MIN_TAKEOVER_MS = 3000;
 /** How often the members check for a writer while no member has that role. */
 export const VACANCY_POLL_MS = 1000;
+/** A snapshot chunk is read in parts of this size, and cut short if they wait for the disk. */
+export const SNAPSHOT_READ_BYTES = 32 << 10;
+export const SNAPSHOT_READ_MS = 10;
 /** Number of v2 nodes in one message to the archiver. */
 export const V2_NODES_PER_READ = 200;
 /** A repeated failure is logged at most this often. */

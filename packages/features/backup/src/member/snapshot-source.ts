@@ -5,12 +5,12 @@ import type { StreamedDatabase } from "@kvorum/member";
 import type { ExtensionHost } from "@kvorum/server-core/extension";
 import type { MemberCalls } from "../writer/protocol.ts";
 import type { EpochClock } from "./epoch-clock.ts";
-import { V2_NODES_PER_READ } from "./limits.ts";
+import { SNAPSHOT_READ_BYTES, SNAPSHOT_READ_MS, V2_NODES_PER_READ } from "./limits.ts";
 
 type Calls = Pick<MemberCalls, "openSnapshot" | "readSnapshot" | "readV2Nodes" | "closeSnapshot">;
 
 export function snapshotSource(
-  host: Pick<ExtensionHost, "replica" | "stopping">,
+  host: Pick<ExtensionHost, "clock" | "replica" | "stopping">,
   clock: EpochClock,
 ): Calls {
   let open: { database: StreamedDatabase; offset: number; nodesCount: number } | null = null;
@@ -34,9 +34,15 @@ export function snapshotSource(
     async readSnapshot(maxBytes) {
       const snapshot = current();
       const { database, offset } = snapshot;
-      const chunk = database.read(offset, Math.min(maxBytes, database.sizeBytes - offset));
-      snapshot.offset += chunk.length;
-      return chunk;
+      const chunk = new Uint8Array(Math.min(maxBytes, database.sizeBytes - offset));
+      const deadlineMs = host.clock.monotonicMs() + SNAPSHOT_READ_MS;
+      let length = 0;
+      do {
+        const count = Math.min(SNAPSHOT_READ_BYTES, chunk.length - length);
+        length += database.read(offset + length, count, chunk.subarray(length)).length;
+      } while (length < chunk.length && host.clock.monotonicMs() < deadlineMs);
+      snapshot.offset += length;
+      return chunk.subarray(0, length);
     },
     readV2Nodes() {
       const snapshot = current();

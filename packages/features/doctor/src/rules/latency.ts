@@ -61,13 +61,14 @@ function percentile(member: Reached, name: string, minSinceStart = MIN_SAMPLES):
   return { seconds, text: `${timeText(seconds)} (${count} samples ${period})` };
 }
 
-const DISK_LIMITS = [
-  { name: "fsync", what: "WAL fsync", warning: 0.01, critical: 0.5 },
-  { name: "commit", what: "store commit", warning: 0.025, critical: 0.25 },
-] as const;
+const FSYNC_LIMIT = { name: "fsync", what: "WAL fsync", warning: 0.01, critical: 0.5 };
+const GO_COMMIT_LIMIT = { name: "commit", what: "store commit", warning: 0.025, critical: 0.25 };
+/** Kvorum commits up to a second of writes together, and requests do not wait for the commit. */
+const KVORUM_COMMIT_LIMIT = { ...GO_COMMIT_LIMIT, warning: 0.25, critical: 1 };
 
 function diskLatencies({ tolerance }: Evidence, member: Reached) {
-  return DISK_LIMITS.flatMap((limit) => {
+  const isKvorum = member.after["lastIndex"] !== undefined;
+  return [FSYNC_LIMIT, isKvorum ? KVORUM_COMMIT_LIMIT : GO_COMMIT_LIMIT].flatMap((limit) => {
     const p99 = percentile(member, limit.name, MIN_DISK_SAMPLES_SINCE_START);
     if (p99 === null) return [];
     return {

@@ -231,7 +231,9 @@ export class ModelMember {
       async exportSnapshot() {
         const bytes = Buffer.from(JSON.stringify(current().state));
         const sizeBytes = bytes.length;
-        return { ...replica.applied, sizeBytes, keyspace: {}, read: () => bytes, close() {} };
+        const read = (offset: number, length: number, target: Uint8Array): Uint8Array =>
+          target.subarray(0, bytes.copy(target, 0, offset, offset + length));
+        return { ...replica.applied, sizeBytes, keyspace: {}, read, close() {} };
       },
     };
     return {
