@@ -27,7 +27,7 @@ import { renderTable } from "./report/tables.ts";
 import { runCases } from "./run-cases.ts";
 import { newRunPath, type RunFile, readRunFile, writeRunFile } from "./run-file.ts";
 import { allScenarios } from "./scenarios/all-scenarios.ts";
-import { canRun } from "./scenarios/scenario.ts";
+import { missingFor } from "./scenarios/scenario.ts";
 import { acceptsFlag } from "./server-flags.ts";
 
 const USAGE = `Usage: npm run bench -- [options]
@@ -174,8 +174,10 @@ function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup
   if (/^3\.[0-6]\./.test(setup.etcd ?? "")) {
     throw new Error(`--save requires etcd 3.7 or later first on PATH, but found ${setup.etcd}`);
   }
-  const blocked = allScenarios.find((one) => DEFAULT_CASES.includes(one.name) && !canRun(one));
-  if (blocked !== undefined) throw new Error(`--save requires ${blocked.needs} on PATH`);
+  for (const scenario of allScenarios.filter(({ name }) => DEFAULT_CASES.includes(name))) {
+    const missing = missingFor(scenario);
+    if (missing !== null) throw new Error(`--save requires ${missing}`);
+  }
   // Throws if a page lacks one of its generated regions.
   generateFiles(readResults());
 }

@@ -4,6 +4,8 @@ import { backupScenario } from "./backup.ts";
 import { catchUpScenarios } from "./catch-up.ts";
 import { clientLibrariesScenario } from "./client-libraries.ts";
 import { consoleScenario } from "./console.ts";
+import { backgroundDiskScenarios } from "./disks/background-work.ts";
+import { everydayDiskScenarios } from "./disks/everyday.ts";
 import { distanceScenarios } from "./distance.ts";
 import { dnsScenarios } from "./dns.ts";
 import { everydayScenarios } from "./everyday.ts";
@@ -42,6 +44,8 @@ export const allScenarios: readonly Scenario[] = [
   ...catchUpScenarios,
   memoryScenario,
   ...slowDiskScenarios,
+  ...everydayDiskScenarios,
+  ...backgroundDiskScenarios,
   ...memberCountScenarios,
   startScenario,
   failoverScenario,

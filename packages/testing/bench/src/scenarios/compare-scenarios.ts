@@ -6,7 +6,7 @@
 import type { ServerCommand } from "@kvorum/testkit";
 import type { Recorder } from "../recorder.ts";
 import { acceptsFlag } from "../server-flags.ts";
-import { canRun, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
+import { missingFor, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
 
 export async function compareScenario(
   scenario: Scenario,
@@ -18,7 +18,8 @@ export async function compareScenario(
 ): Promise<void> {
   const { name, needsFlag } = scenario;
   const { rounds, recorder, log } = options;
-  if (!canRun(scenario)) return log(`${name}: skipped, ${scenario.needs} is not on PATH`);
+  const missing = missingFor(scenario);
+  if (missing !== null) return log(`${name}: skipped, it requires ${missing}`);
   const servers = options.servers.filter((server) => {
     if (needsFlag === undefined || !server.isKvorum || acceptsFlag(server, needsFlag)) return true;
     log(`${server.label} ${name}: skipped, this release has no ${needsFlag}`);

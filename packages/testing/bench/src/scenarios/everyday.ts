@@ -7,7 +7,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { deviceWrittenBytes } from "../device-writes.ts";
+import { deviceCounters } from "../device-writes.ts";
 import { LoadError } from "../load-run.ts";
 import { processUsage, startPreciseCpuMeter } from "../process-usage.ts";
 import {
@@ -85,9 +85,10 @@ const diskWrites: Scenario = {
     // Kvorum's first segments are smaller. Together they have the size of a later one.
     await send(2000, REQUESTS_PER_SEGMENT);
     const { dataDirectory } = cluster.members[0]!;
-    const beforeBytes = deviceWrittenBytes(dataDirectory);
+    const beforeBytes = deviceCounters(dataDirectory).writtenBytes;
     await send(300, 3 * REQUESTS_PER_SEGMENT);
-    const value = (deviceWrittenBytes(dataDirectory) - beforeBytes) / cluster.members.length / 1e6;
+    const value =
+      (deviceCounters(dataDirectory).writtenBytes - beforeBytes) / cluster.members.length / 1e6;
     return [{ name: "written by each member", value, unit: "MB", better: "less" }];
   },
 };

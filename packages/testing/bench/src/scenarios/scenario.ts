@@ -7,6 +7,7 @@
 import { dirname, join } from "node:path";
 import {
   Cluster,
+  type ClusterOptions,
   findExecutable,
   type LinkShape,
   type MemberOptions,
@@ -70,14 +71,18 @@ export interface Scenario {
    * PATH.
    */
   readonly needs?: string;
+  /** Returns another requirement that this host does not meet, or null. */
+  readonly findMissing?: () => string | null;
   /** A flag that the scenario passes to Kvorum. Releases without it are skipped. */
   readonly needsFlag?: string;
   /** @throws LoadError on an incorrect response, which fails the case. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
 }
 
-export function canRun({ needs }: Scenario): boolean {
-  return needs === undefined || findExecutable(needs) !== null;
+/** Returns what this host lacks to run the scenario, or null. */
+export function missingFor({ needs, findMissing }: Scenario): string | null {
+  if (needs !== undefined && findExecutable(needs) === null) return `${needs} on PATH`;
+  return findMissing?.() ?? null;
 }
 
 /** Returns the `etcdctl` next to the server's binary, or else the one on PATH, or null. */
@@ -132,13 +137,19 @@ export class ScenarioSite {
   /** Starts a cluster with an empty store and waits until it is serving. */
   async startCluster(
     flags: readonly string[] = [],
-    { size = 3, hasTls = false, peerLink = this.options.peerLink } = {},
+    {
+      size = 3,
+      hasTls = false,
+      peerLink = this.options.peerLink,
+      dataParents,
+    }: Pick<ClusterOptions, "hasTls" | "peerLink" | "dataParents"> & { size?: number } = {},
   ): Promise<Cluster> {
     const { command, directory } = this.options;
     const cluster = await Cluster.start({
       programs: Array.from({ length: size }, () => command),
       hasTls,
       peerLink,
+      dataParents,
       flags: [...benchFlags(command), ...flags],
       parentDirectory: directory,
     });

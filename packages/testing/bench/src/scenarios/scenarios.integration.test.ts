@@ -12,6 +12,8 @@ const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null
 const noServer = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
 const noDevice =
   deviceStatistics(tmpdir()) === null && "the temporary directory is not on a block device";
+const noDisks =
+  process.env["KVORUM_SLOW_DISKS"] !== "1" && "mounts simulated disks; set KVORUM_SLOW_DISKS=1";
 
 // Larger clusters and longer peer links run the same code as the remaining cases.
 for (const scenario of allScenarios.filter(
@@ -19,6 +21,7 @@ for (const scenario of allScenarios.filter(
 )) {
   const skip =
     noServer ||
+    (/^(simulated|delayed syncs)/.test(scenario.name) && noDisks) ||
     (scenario.name === "everyday disk writes" && noDevice) ||
     (scenario.needs !== undefined && skipWithout(scenario.needs));
   test(`scenario "${scenario.name}" runs at minimal scale`, { skip }, async () => {

@@ -7,7 +7,7 @@
  * requires a leader and a quorum.
  */
 
-import { mkdirSync, renameSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
@@ -79,6 +79,8 @@ export class ClusterMember {
     readonly flags: readonly string[];
     readonly bootstrap: Bootstrap;
     readonly parentDirectory: string | null;
+    /** Keeps the data, but not the output, in another directory. */
+    readonly dataParent?: string | undefined;
   }) {
     this.name = options.name;
     this.command = options.command;
@@ -89,7 +91,10 @@ export class ClusterMember {
       name: `cluster-${options.name}`,
       parent: options.parentDirectory,
     });
-    this.dataDirectory = join(this.#directory.path, "data");
+    const { dataParent } = options;
+    const parent =
+      dataParent === undefined ? this.#directory.path : mkdtempSync(join(dataParent, "member-"));
+    this.dataDirectory = join(parent, "data");
     mkdirSync(this.dataDirectory, { mode: 0o700 });
     this.#child = new ServerChild(join(this.#directory.path, "output.log"));
   }

@@ -42,6 +42,8 @@ export interface ClusterOptions {
    */
   readonly peerLink?: LinkShape | undefined;
   readonly parentDirectory?: string | null;
+  /** Separate parents for the first members' data directories. The caller removes them. */
+  readonly dataParents?: readonly string[] | undefined;
   /**
    * Uses TLS between peers and adds a TLS client port to each member. `flags` must name the
    * certificates. Only supported on loopback.
@@ -74,6 +76,7 @@ export class Cluster {
   readonly #links: PeerNetwork | null;
   readonly #flags: readonly string[];
   readonly #parentDirectory: string | null;
+  readonly #dataParents: readonly string[];
   readonly #hasTls: boolean;
 
   private constructor(options: ClusterOptions) {
@@ -82,6 +85,7 @@ export class Cluster {
     this.#links = options.peerLink ? new PeerNetwork(this.members, options.peerLink) : null;
     this.#flags = options.flags ?? [];
     this.#parentDirectory = options.parentDirectory ?? null;
+    this.#dataParents = options.dataParents ?? [];
     this.#hasTls = options.hasTls ?? false;
   }
 
@@ -226,6 +230,7 @@ export class Cluster {
       flags: this.#flags,
       bootstrap: { initialCluster: "", state: "new" },
       parentDirectory: this.#parentDirectory,
+      dataParent: this.#dataParents[index],
     });
     this.members.push(member);
     return member;
