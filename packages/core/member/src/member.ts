@@ -283,6 +283,13 @@ export class Member {
     return { index: lastIndex, term: lastTerm };
   }
 
+  /** See `CommitHistory.committedAfterMs`. */
+  committedAfterMs(index: number): number {
+    const { clock, leadership, loop } = this.#parts;
+    if (leadership.isLeader) loop.commits.leading(clock.monotonicMs());
+    return loop.commits.committedAfterMs(index);
+  }
+
   /** See `LearnerLag.lagMs`. */
   get learnerLagMs(): number {
     return this.#parts.learnerLag.lagMs(this.#parts.clock.monotonicMs());

@@ -167,6 +167,9 @@ export class RaftEventHandler implements EffectLoopEvents {
     const { leadership, loop, proposer, requestTimeoutMs, walCatchUp } = this.#parts;
     loop.retryProposals();
     this.#parts.learnerLag.tick(nowMs);
+    const { leaderSilenceMs, isolation } = leadership;
+    loop.commits.tick(nowMs, { leaderSilenceMs, isIsolated: isolation.state !== "connected" });
+    if (leadership.isLeader) loop.commits.leading(nowMs);
     leadership.probeLeader(proposer.pendingCount > 0 || this.#parts.leases.isForwarding, nowMs);
     if (!loop.isInLongEntry) {
       const errorOf = (proposedMs: number, isQueued: boolean) =>

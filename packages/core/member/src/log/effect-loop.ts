@@ -33,8 +33,10 @@ import {
 import type { Wal } from "@kvorum/storage";
 import type { EntryTimes } from "../common/entry-times.ts";
 import type { RedirectFilter } from "../common/interfaces.ts";
+import type { MemberSettings } from "../common/member-options.ts";
 import type { ArrivedStore, StoreReplacement } from "../disk/store-replacement.ts";
 import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-queue.ts";
+import { CommitHistory } from "./commit-history.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
@@ -79,6 +81,7 @@ export interface EffectLoopOptions extends Omit<ApplyQueueOptions, "run"> {
   readonly timers: Timers;
   readonly replacement: Pick<StoreReplacement, "save" | "install">;
   readonly hardState: raftpb.HardState;
+  readonly settings: Pick<MemberSettings, "electionTimeoutMs" | "heartbeatIntervalMs">;
 }
 
 /** The responses and actions that depend on one sync. */
@@ -88,6 +91,7 @@ interface Awaiting {
 }
 
 export class EffectLoop {
+  readonly commits: CommitHistory;
   readonly #node: RawNode;
   readonly #log: MemoryStorage;
   readonly #wal: Wal;
@@ -125,6 +129,7 @@ export class EffectLoop {
   #committedIndex: number;
 
   constructor(options: EffectLoopOptions) {
+    this.commits = new CommitHistory(this, options.settings);
     this.#node = options.node;
     this.#log = options.log;
     this.#wal = options.wal;
@@ -265,7 +270,10 @@ export class EffectLoop {
     this.run(() => {
       for (const message of messages) {
         this.#queue.contact.received(message.from);
-        if (message.type === MessageType.MsgApp) this.#applying.expect(message.commit);
+        if (message.type === MessageType.MsgApp) {
+          this.#applying.expect(message.commit);
+          this.commits.received(message);
+        }
         if (message.type === MessageType.MsgProp && this.#queue.hold(message)) continue;
         const rejected = rejectedIds(message);
         if (rejected.length > 0) this.#events.rejected(rejected);

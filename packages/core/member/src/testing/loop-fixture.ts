@@ -109,6 +109,7 @@ export function createLoopFixture() {
   const proposals = new PendingRequests(0);
   for (const id of [1, 2, 3]) proposals.add(id, { settled() {}, failed() {} }, 0);
   const loop = new EffectLoop({
+    settings: { electionTimeoutMs: 1000, heartbeatIntervalMs: 100 },
     node,
     log,
     wal: wal as unknown as Wal,

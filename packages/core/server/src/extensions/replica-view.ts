@@ -4,6 +4,7 @@ import { CorruptionError } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
 import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
+import type { FileSystem } from "@kvorum/storage";
 import type { KeyBrowser, TxnPreview } from "@kvorum/store";
 import {
   type Authenticated,
@@ -94,6 +95,17 @@ export class ReplicaView {
   get directories(): { readonly wal: string; readonly snap: string } {
     const { walDirectory, snapDirectory } = this.#member.disk.directory;
     return { wal: walDirectory, snap: snapDirectory };
+  }
+  /** The file system of `directories`, which may be in memory. */
+  get fileSystem(): FileSystem {
+    return this.#member.disk.fileSystem;
+  }
+  /**
+   * Returns a monotonic time before which the cluster had committed none of the applied entries
+   * after `index`, or -Infinity if it is unknown. It relies on timing, so use it only for display.
+   */
+  committedAfterMs(index: number): number {
+    return this.#member.replica.committedAfterMs(index);
   }
   /**
    * The compaction revision. Older revisions cannot be read. It is 0 or negative before the first
