@@ -27,6 +27,7 @@ const features = {
   "features/discovery": feature("client/catalog"),
   "features/doctor": feature("tooling/connection", "tooling/offline"),
   "features/example": feature(),
+  "features/history": feature(),
   "features/join": feature("tooling/offline"),
   "features/kubernetes": feature(KUBERNETES_OBJECTS),
   "features/limits": feature(),

@@ -28,6 +28,7 @@ export const QUICK = [
   "features/discovery/src/dns/dns",
   "features/doctor/src/member/doctor-route",
   "features/example/src/example",
+  "features/history/src/history",
   "features/join/src/commands/remove",
   "features/kubernetes/src/run",
   "features/limits/src/limits",

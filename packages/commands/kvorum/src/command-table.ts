@@ -4,6 +4,7 @@ import { backupCommand } from "@kvorum/backup/commands";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
+import { historyCommand } from "@kvorum/history/commands";
 import { memberCommand } from "@kvorum/join/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
@@ -18,6 +19,7 @@ const commands: readonly Command[] = [
   repairCommand,
   doctorCommand,
   usageCommand,
+  historyCommand,
   topCommand,
   memberCommand,
   kubernetesCommand,

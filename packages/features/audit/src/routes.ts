@@ -3,17 +3,20 @@
 import { bytesToLatin1, bytesToUtf8 } from "@kvorum/base";
 import {
   type ApiFeature,
+  badRequest,
+  type Calls,
   jsonReply,
   jsonResponse,
   type Parameter,
   parameter,
+  requireTimeOf,
   route,
   Slots,
 } from "@kvorum/feature-kit";
 import { VERBS } from "./event.ts";
 import { MAX_CONCURRENT_SEARCHES } from "./limits.ts";
 import type { LogFile } from "./output/log-file.ts";
-import { type Cursor, search } from "./output/search.ts";
+import { type Change, type Cursor, search } from "./output/search.ts";
 
 const DEFAULT_LIMIT = 100;
 const CURSOR = /^([0-9]{1,20})-([0-9]{1,15})$/;
@@ -27,6 +30,16 @@ const cursor: Parameter<Cursor> = {
     return inode === undefined ? undefined : { inode, offset: Number(offset) };
   },
 };
+
+/** A restore reuses revisions, so a change is also identified by its time. */
+function changeOf(
+  { host }: Calls,
+  { key, revision }: { key?: Uint8Array; revision?: number },
+): Change | undefined {
+  if (key === undefined && revision === undefined) return undefined;
+  if (key === undefined || revision === undefined) throw badRequest("give both key and revision");
+  return { ...requireTimeOf(host, revision), key: bytesToLatin1(key), revision };
+}
 
 export function auditFeature(log: {
   path: string;
@@ -47,6 +60,8 @@ export function auditFeature(log: {
         "Only the records whose keys or ranges include a key with this prefix.",
       ),
       failed: parameter.boolean("Only the requests that failed, or only those that succeeded."),
+      revision: parameter.integer("With `key`, only the write that made this change.", 1),
+      key: parameter.bytes("The key that changed at `revision`."),
       limit: parameter.integer(`The maximum number of records. Default ${DEFAULT_LIMIT}.`, 1, 1000),
       cursor,
     },
@@ -68,6 +83,7 @@ export function auditFeature(log: {
         verb: query.verb,
         prefix: query.prefix && bytesToLatin1(query.prefix),
         isFailed: query.failed,
+        change: changeOf(calls, query),
       };
       const limit = query.limit ?? DEFAULT_LIMIT;
       const { records, next } = await searches.run(async () => {

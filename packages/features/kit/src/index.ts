@@ -81,6 +81,7 @@ export {
 export { type Match, queryVariant, Router } from "./http/router.ts";
 export * as schema from "./http/schemas.ts";
 export { Slots } from "./http/slots.ts";
+export { possibleRevisions, requireTimeOf, timeParameter } from "./http/time-parameter.ts";
 export { API_PREFIX, OUTPUT_STALL_MS } from "./limits.ts";
 export { fetchMetrics } from "./metrics/fetch-metrics.ts";
 export {
@@ -89,6 +90,7 @@ export {
   readSettings,
   type Values,
 } from "./metrics/read-metrics.ts";
+export { parsePastTime } from "./parse-time.ts";
 export {
   isPlainApiEnabled,
   PLAIN_API_GROUP,
@@ -105,6 +107,16 @@ export {
   QUOTA_EXCEEDED,
 } from "./problems.ts";
 export { ReloadedFile } from "./reloaded-file.ts";
+export {
+  intervalJson,
+  type PossibleRevisions,
+  REVISION_TIMES,
+  type RevisionTimes,
+  revisionTimesOf,
+  type TimeInterval,
+  type TimeJson,
+  timeJson,
+} from "./revision-times.ts";
 export {
   addUsage,
   CALLERS_CALL,

@@ -12,6 +12,7 @@ type Kind = readonly [status: number, title: string, advice: string];
 const kinds = {
   BadRequest: [400, "Malformed request", "Correct the parameter, header or field that the detail names."],
   FutureRev: [400, "Revision is in the future", "The cluster has not reached this revision."],
+  TimeUnknown: [400, "Time is unknown", "Use a revision, or another member. A member knows times only from when it first ran with its data and with --enable-revision-times."],
   UserEmpty: [401, "Credentials are required", "Auth is enabled. Send a Bearer token from POST /api/v1/login, Basic credentials, or a client certificate."],
   AuthFailed: [401, "Wrong user name or password", "Check the credentials."],
   InvalidAuthToken: [401, "Token is invalid or expired", "Get a new token from POST /api/v1/login."],
@@ -22,6 +23,7 @@ const kinds = {
   KeyNotFound: [404, "Key not found", "The key does not exist at this revision."],
   LeaseNotFound: [404, "Lease not found", "The lease has expired, was revoked, or never existed."],
   LockNotHeld: [404, "Lock is not held", "The lock was already released, or its lease has expired."],
+  RevisionNotFound: [404, "Revision not found", "Revision 1 is the empty store. A later one may not exist yet, or this member may not have applied it."],
   RouteNotFound: [404, "Route not found", "GET /api/v1/openapi.json lists the routes."],
   MethodNotAllowed: [405, "Method not allowed", "The Allow header lists the methods of this route."],
   TransactionFailed: [409, "Transaction conditions failed", "Nothing was written. Add an else branch to get status 200 instead."],

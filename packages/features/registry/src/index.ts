@@ -6,6 +6,7 @@ import { webConsole } from "@kvorum/console";
 import { catalog, consul, dns } from "@kvorum/discovery";
 import { diagnosis } from "@kvorum/doctor";
 import { example } from "@kvorum/example";
+import { history } from "@kvorum/history";
 import { join } from "@kvorum/join";
 import { limits } from "@kvorum/limits";
 import { plainApi } from "@kvorum/plain-api";
@@ -20,6 +21,7 @@ export const extensions: readonly Extension[] = [
   audit,
   limits,
   pprof,
+  history,
   plainApi,
   catalog,
   webConsole,

@@ -2,11 +2,15 @@
 
 import { type FileHandle, open } from "node:fs/promises";
 import { bytesToLatin1 } from "@kvorum/base";
+import type { TimeInterval } from "@kvorum/feature-kit";
 import type { ByteText } from "@kvorum/store";
 import { SEARCH_BYTES } from "../limits.ts";
 
 const READ_BYTES = 64 * 1024;
 const NEWLINE = 0x0a;
+/** A record is written when its request finishes, which can be a little after the commit. */
+const LOGGING_DELAY_MS = 5000;
+const TIMESTAMP = /\n\{"ts":"([^"]+)"/;
 
 export interface Filter {
   readonly user?: string | undefined;
@@ -14,6 +18,13 @@ export interface Filter {
   /** Matches a record whose keys or ranges include a key with this prefix. */
   readonly prefix?: ByteText | undefined;
   readonly isFailed?: boolean | undefined;
+  /** Matches the successful write that made this change. */
+  readonly change?: Change | undefined;
+}
+
+export interface Change extends TimeInterval {
+  readonly key: ByteText;
+  readonly revision: number;
 }
 
 /** A position in the log. It stays valid when the log file is rotated. */
@@ -36,6 +47,7 @@ export async function search(
 ): Promise<{ records: Fields[]; next: Cursor | null }> {
   const records: Fields[] = [];
   let { cursor } = options;
+  const { change } = options.filter;
   let budget = SEARCH_BYTES;
   for (const path of paths) {
     const file = await open(path).catch((error: NodeJS.ErrnoException) => {
@@ -49,6 +61,7 @@ export async function search(
       if (cursor !== null && cursor.inode !== inode) continue;
       let offset = Math.min(Number(stats.size), cursor?.offset ?? Number.POSITIVE_INFINITY);
       cursor = null;
+      if (change) offset = await offsetAfter(file, offset, change.latestMs + LOGGING_DELAY_MS);
       for await (const { line, start } of linesBefore(file, offset)) {
         if (records.length === options.limit || budget <= 0) {
           return { records, next: { inode, offset } };
@@ -56,6 +69,7 @@ export async function search(
         offset = start;
         budget -= line.length + 1;
         const record = parse(line);
+        if (record && change && timeOf(record) < change.earliestMs) return { records, next: null };
         if (record !== null && matches(record, options.filter)) records.push(record);
       }
     } finally {
@@ -63,6 +77,21 @@ export async function search(
     }
   }
   return { records, next: null };
+}
+
+/** Bisects the file, and returns an offset up to `end` after which all records are newer than `timeMs`. */
+async function offsetAfter(file: FileHandle, end: number, timeMs: number): Promise<number> {
+  const buffer = Buffer.alloc(READ_BYTES);
+  let [low, high, found] = [0, end, end];
+  while (high - low > READ_BYTES) {
+    const middle = Math.floor((low + high) / 2);
+    const { bytesRead } = await file.read(buffer, 0, READ_BYTES, middle);
+    const match = TIMESTAMP.exec(buffer.toString("latin1", 0, bytesRead));
+    if (match !== null && Date.parse(match[1]!) > timeMs)
+      [high, found] = [middle, middle + match.index + 1];
+    else low = middle;
+  }
+  return Math.min(end, found);
 }
 
 async function* linesBefore(file: FileHandle, end: number) {
@@ -95,12 +124,32 @@ function parse(line: Buffer): Fields | null {
   }
 }
 
-function matches(record: Fields, { user, verb, prefix, isFailed }: Filter): boolean {
+function matches(record: Fields, { user, verb, prefix, isFailed, change }: Filter): boolean {
+  if (change !== undefined && !hasMade(record, change)) return false;
   if (user !== undefined && record["user"] !== user && record["claimed_user"] !== user)
     return false;
   if (verb !== undefined && record["verb"] !== verb) return false;
   if (isFailed !== undefined && isFailed !== ((record["code"] ?? "OK") !== "OK")) return false;
   return prefix === undefined || touches(record, prefix);
+}
+
+const timeOf = (record: Fields): number => Date.parse(String(record["ts"]));
+
+/** A request that changes nothing also reports a revision, so the record must write the key. */
+function hasMade(record: Fields, { key, revision, latestMs }: Change): boolean {
+  if (record["revision"] !== revision || record["code"] !== "OK") return false;
+  return timeOf(record) <= latestMs + LOGGING_DELAY_MS && writes(record, key);
+}
+
+function writes(record: Fields, key: ByteText): boolean {
+  const kind = record["op"] ?? record["method"];
+  const start = bytesOf(record, "key");
+  if (kind === "Put" || kind === "put") return start === key;
+  if (kind !== "DeleteRange" && kind !== "delete")
+    return [record["ops"] ?? []].flat().some((operation) => writes(operation as Fields, key));
+  if (start === null || !(Number(record["count"]) > 0)) return false;
+  const end = bytesOf(record, "range_end") ?? "";
+  return start === key || (start < key && (end === "\0" || end > key));
 }
 
 function touches(record: Fields, prefix: ByteText): boolean {

@@ -2,6 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import * as mvccpb from "@kvorum/proto/mvccpb";
+import { type RevisionTimes, timeJson } from "../revision-times.ts";
 
 export type JsonObject = { [name: string]: unknown };
 
@@ -44,6 +45,8 @@ export function parseLeaseId(text: string): bigint | null {
 export interface EntryOptions {
   /** Values longer than this are omitted, and `size` reports their length. -1 omits every value. */
   readonly maxValueBytes?: number | undefined;
+  /** Adds the `time` of the entry's revision. */
+  readonly revisionTimes?: RevisionTimes | null;
 }
 
 /** The options for the query parameters `values` and `maxValueBytes`. */
@@ -51,7 +54,8 @@ export function entryOptions(query: EntryOptions & { values?: boolean | undefine
   return { maxValueBytes: query.values === false ? -1 : query.maxValueBytes };
 }
 
-export function entryJson(kv: mvccpb.KeyValue, { maxValueBytes }: EntryOptions = {}): JsonObject {
+export function entryJson(kv: mvccpb.KeyValue, options: EntryOptions = {}): JsonObject {
+  const { maxValueBytes, revisionTimes } = options;
   const isOmitted = maxValueBytes !== undefined && kv.value.length > maxValueBytes;
   return {
     ...bytesField("key", kv.key),
@@ -60,11 +64,21 @@ export function entryJson(kv: mvccpb.KeyValue, { maxValueBytes }: EntryOptions =
     createRevision: kv.createRevision,
     version: kv.version,
     lease: leaseText(kv.lease),
+    ...(revisionTimes && { time: timeJson(revisionTimes, kv.modRevision) }),
   };
 }
 
-export function deletionJson(key: Uint8Array, revision: number): JsonObject {
-  return { type: "delete", ...bytesField("key", key), revision };
+export function deletionJson(
+  key: Uint8Array,
+  revision: number,
+  { revisionTimes }: EntryOptions = {},
+): JsonObject {
+  return {
+    type: "delete",
+    ...bytesField("key", key),
+    revision,
+    ...(revisionTimes && { time: timeJson(revisionTimes, revision) }),
+  };
 }
 
 export interface ChangeOptions extends EntryOptions {

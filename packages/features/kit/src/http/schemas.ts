@@ -37,16 +37,19 @@ export const bytesList = (name: string): Properties => ({
 
 export const lease = nullable(LEASE_ID_SCHEMA);
 export const entry = ref("Entry");
+export const time = ref("Time");
+const dateTime: JsonSchema = { type: "string", format: "date-time" };
 
 const entryFields = { revision: integer, createRevision: integer, version: integer, lease };
 const keyAndValue = { ...bytes("key"), ...bytes("value"), size: integer };
 
 export const sharedSchemas: Properties = {
-  Entry: object(entryFields, { ...keyAndValue, ttl: integer }),
+  Entry: object(entryFields, { ...keyAndValue, ttl: integer, time, createTime: time }),
   Change: object(
     { type: { enum: ["put", "delete"] }, revision: integer },
-    { ...keyAndValue, ...entryFields, previous: nullable(entry) },
+    { ...keyAndValue, ...entryFields, previous: nullable(entry), time },
   ),
+  Time: object({ earliest: nullable(dateTime), latest: dateTime }),
   Problem: object(
     {
       type: string,

@@ -83,20 +83,22 @@ function* newestKeys(
 /** Returns the changes before `before` as serialized JSON, newest first. */
 export function* readTimeline(
   calls: Calls,
-  page: Selection & EntryOptions & { readonly before: Position },
+  page: Selection & EntryOptions & { readonly before: Position; readonly after: number },
 ): Generator<void, { changes: string[]; next: Position | null }> {
   const { replica } = calls.host;
   // The newest N changes belong to at most N keys. One more shows whether there is another page.
   const queue = yield* newestKeys(calls, page.intervals, page.before, page.limit + 1);
   const changes: string[] = [];
   let [last, bytes] = [page.before, 0];
-  while ((queue.at(-1)?.revision ?? 0) > Math.max(0, replica.compactRevision)) {
+  while ((queue.at(-1)?.revision ?? 0) > Math.max(page.after, replica.compactRevision)) {
     if (changes.length === page.limit || bytes >= MAX_PAGE_BYTES) return { changes, next: last };
     last = queue.pop()!;
     const { key, revision } = last;
     const entry = replica.keys.read(key, revision);
     const json =
-      entry === null ? deletionJson(key, revision) : { type: "put", ...entryJson(entry, page) };
+      entry === null
+        ? deletionJson(key, revision, page)
+        : { type: "put", ...entryJson(entry, page) };
     changes.push(JSON.stringify(json));
     bytes += changes.at(-1)!.length;
     const previous = replica.keys.changeBefore(key, revision);

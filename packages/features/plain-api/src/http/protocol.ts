@@ -37,7 +37,7 @@ export class PlainProtocol implements HttpProtocol<Reply | null> {
   readonly corsHeaders = {
     allowed: "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID, Kvorum-Token",
     exposed:
-      "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease",
+      "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease, Kvorum-Time, Kvorum-Possible-Revisions",
   };
   readonly maxUnsentBytes: number;
   readonly #host: ExtensionHost;

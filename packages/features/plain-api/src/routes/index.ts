@@ -19,6 +19,7 @@ import * as leases from "./leases.ts";
 import * as locks from "./locks.ts";
 import { openApiDocument } from "./openapi.ts";
 import * as range from "./range.ts";
+import { getRevision } from "./revisions.ts";
 import * as session from "./session.ts";
 import { getStats, getStatsHistory } from "./stats.ts";
 import * as timeline from "./timeline.ts";
@@ -62,7 +63,7 @@ const problemType = route({
 export const builtInRoutes: readonly Route[] = [
   keys.getKey, keys.putKey, keys.deleteKey,
   range.getRange, range.deleteRange,
-  getHistory,
+  getHistory, getRevision,
   timeline.getTimeline, timeline.listDeletions, timeline.listDeletedKeys,
   getV2Keys,
   transaction,

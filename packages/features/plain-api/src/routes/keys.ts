@@ -17,8 +17,10 @@ import {
   Problem,
   parameter,
   quoteKey,
+  revisionTimesOf,
   route,
   schema,
+  timeJson,
 } from "@kvorum/feature-kit";
 import type * as mvccpb from "@kvorum/proto/mvccpb";
 import { ChangeFeed, type ResponseMemory } from "../data/change-feed.ts";
@@ -30,6 +32,7 @@ import {
   preconditionsOf,
   writeConditionally,
 } from "../http/preconditions.ts";
+import { at, revisionOf } from "../http/times.ts";
 import { MAX_WAIT_MS } from "../limits.ts";
 
 const TEXT = "text/plain; charset=utf-8";
@@ -50,6 +53,8 @@ export const getKey = route({
   query: {
     format: parameter.choice("`json` returns the entry instead of the raw value.", "raw", "json"),
     revision: parameter.integer("Read the key as of this revision.", 1),
+    at,
+    times: parameter.boolean("With `format=json`, add `time` and `createTime`."),
     wait: parameter.duration("With If-None-Match, wait this long for the key to change.", {
       maxMs: MAX_WAIT_MS,
     }),
@@ -64,12 +69,16 @@ export const getKey = route({
     304: { description: "The key has not changed" },
   },
   isLongLived: ({ wait }) => wait !== undefined,
-  async handle({ target: key, query, exchange, calls, output }) {
+  async handle(request) {
+    const { target: key, exchange, calls, output } = request;
+    const query = { ...request.query, revision: revisionOf(request) };
     const { ifMatch, ifNoneMatch } = preconditionsOf(exchange);
     const isUnchanged = (entry: mvccpb.KeyValue) =>
       ifNoneMatch !== undefined && matches(ifNoneMatch, entry.modRevision);
     if (query.wait !== undefined && (ifNoneMatch === undefined || query.revision !== undefined)) {
-      throw badRequest("wait needs an If-None-Match header, and cannot be combined with revision");
+      throw badRequest(
+        "wait needs an If-None-Match header, and cannot be combined with revision or at",
+      );
     }
     let entry = await read(calls, key, query);
     if (query.wait && entry !== undefined && isUnchanged(entry)) {
@@ -79,17 +88,25 @@ export const getKey = route({
     if (entry === undefined) throw await notFound(calls, key, query);
     if (ifMatch !== undefined && !matches(ifMatch, entry.modRevision))
       throw preconditionFailed(entry.modRevision);
+    const times = revisionTimesOf(calls.host);
+    const time = timeJson(times, entry.modRevision);
     const headers = {
       ETag: entityTag(entry.modRevision),
       "Kvorum-Create-Revision": String(entry.createRevision),
       "Kvorum-Version": String(entry.version),
       ...(entry.lease === 0n ? {} : { "Kvorum-Lease": leaseText(entry.lease)! }),
+      // Not Last-Modified, from which caches would guess that a value is still fresh.
+      ...(time && { "Kvorum-Time": `${time.earliest ?? ".."}/${time.latest}` }),
     };
     if (isUnchanged(entry)) return { status: 304, body: "", headers };
     if (query.format === "json") {
       return jsonReply(
         200,
-        { ...entryJson(entry), ...(await remainingTtl(calls, entry, query)) },
+        {
+          ...entryJson(entry),
+          ...(query.times && { time, createTime: timeJson(times, entry.createRevision) }),
+          ...(await remainingTtl(calls, entry, query)),
+        },
         headers,
       );
     }

@@ -16,6 +16,7 @@ import {
   Problem,
   parameter,
   permittedParts,
+  revisionTimesOf,
   route,
   schema,
   select,
@@ -25,6 +26,7 @@ import {
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { readPage } from "../data/listing.ts";
 import { decodeCursor, encodeCursor } from "../http/cursor.ts";
+import { at, revisionOf } from "../http/times.ts";
 import { DEFAULT_PAGE_ITEMS, MAX_PAGE_ITEMS } from "../limits.ts";
 
 const selection = {
@@ -51,6 +53,8 @@ export const getRange = route({
     values: parameter.boolean("With false, entries have `size` instead of a value."),
     maxValueBytes: parameter.integer("Entries with a longer value have `size` instead.", 0),
     revision: parameter.integer("Read as of this revision.", 1),
+    at,
+    times: parameter.boolean("Add the `time` of each entry."),
     cursor: parameter.bytes(
       "The `cursor` of the previous page. Repeat the other parameters unchanged.",
     ),
@@ -81,12 +85,24 @@ export const getRange = route({
       intervals = await permittedParts(calls, selected);
     }
     try {
-      const consistency = { ...query, revision: cursor ? cursor.revision : query.revision };
+      const consistency = {
+        ...query,
+        revision: cursor ? cursor.revision : revisionOf({ query, exchange, calls }),
+      };
       const { revision } = await openView(calls, intervals, consistency);
       const count = query.count === true ? await countKeys(calls, intervals, { revision }) : null;
       const { delimiter, limit = DEFAULT_PAGE_ITEMS, prefix } = query;
       const grouping = delimiter?.length ? { delimiter, offset: prefix?.length ?? 0 } : undefined;
-      const request = { ...entryOptions(query), intervals, revision, start, limit, grouping };
+      const revisionTimes = query.times === true ? revisionTimesOf(calls.host) : null;
+      const request = {
+        ...entryOptions(query),
+        revisionTimes,
+        intervals,
+        revision,
+        start,
+        limit,
+        grouping,
+      };
       const { entries, prefixes, next } = await output.budget.withPageSlot(() =>
         readPage(calls, request),
       );

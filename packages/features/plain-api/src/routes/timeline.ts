@@ -14,12 +14,15 @@ import {
   openView,
   parameter,
   permittedParts,
+  revisionTimesOf,
   route,
   schema,
+  timeJson,
   withLists,
 } from "@kvorum/feature-kit";
 import { readDeletedEntries, readDeletions, readTimeline } from "../data/past-changes.ts";
 import { decodeCursor, encodeCursor } from "../http/cursor.ts";
+import { afterOf, beforeOf, since, until } from "../http/times.ts";
 import { DEFAULT_PAGE_ITEMS, MAX_SAMPLE_ITEMS, MAX_SORTED_PAGE_ITEMS } from "../limits.ts";
 
 const selection = {
@@ -57,6 +60,8 @@ export const getTimeline = route({
   query: {
     ...selection,
     before: parameter.integer("Only changes before this revision.", 1),
+    until,
+    since,
     cursor,
     values: parameter.boolean("With false, changes have `size` instead of a value."),
     maxValueBytes: parameter.integer("Changes with a longer value have `size` instead.", 0),
@@ -72,14 +77,20 @@ export const getTimeline = route({
       }),
     ),
   },
-  async handle({ query, calls, output }) {
+  async handle({ query, exchange, calls, output }) {
     const { revision, ...selected } = await openSelection(calls, query);
     const newest = { revision: revision + 1, key: ALL_KEYS.start };
     const wanted = query.cursor
       ? decodeCursor(query.cursor)
-      : { ...newest, revision: query.before ?? newest.revision };
+      : { ...newest, revision: beforeOf({ query, exchange, calls }) ?? newest.revision };
     const before = wanted.revision > revision ? newest : wanted;
-    const job = readTimeline(calls, { ...selected, ...entryOptions(query), before });
+    const job = readTimeline(calls, {
+      ...selected,
+      ...entryOptions(query),
+      before,
+      after: afterOf({ query, exchange, calls }) ?? 0,
+      revisionTimes: revisionTimesOf(calls.host),
+    });
     const { changes, next } = await output.budget.withPageSlot(() => calls.host.runSliced(job));
     const members = {
       revision,
@@ -95,7 +106,11 @@ export const listDeletions = route({
   method: "GET",
   path: "/deletions",
   summary: "List the deletions that can still be undone, newest first",
-  query: { ...selection, before: parameter.integer("Only deletions before this revision.", 1) },
+  query: {
+    ...selection,
+    before: parameter.integer("Only deletions before this revision.", 1),
+    until,
+  },
   responses: {
     200: jsonResponse(
       `A page. A deletion lists its first ${MAX_SAMPLE_ITEMS} keys. \`before\` is the parameter for the next page, or null after the last`,
@@ -106,16 +121,17 @@ export const listDeletions = route({
         deletions: schema.array(
           schema.object(
             { revision: schema.integer, count: schema.integer },
-            schema.bytesList("keys"),
+            { ...schema.bytesList("keys"), time: schema.time },
           ),
         ),
       }),
     ),
   },
-  async handle({ query, calls, output }) {
+  async handle({ query, exchange, calls, output }) {
     const selected = await openSelection(calls, query);
     const { revision } = selected;
-    const job = readDeletions(calls, { ...selected, before: query.before ?? revision + 1 });
+    const before = beforeOf({ query, exchange, calls }) ?? revision + 1;
+    const job = readDeletions(calls, { ...selected, before });
     const { deletions, next } = await output.budget.withPageSlot(() => calls.host.runSliced(job));
     return jsonReply(200, {
       revision,
@@ -123,6 +139,7 @@ export const listDeletions = route({
       before: next,
       deletions: deletions.map(({ keys, ...rest }) => ({
         ...rest,
+        time: timeJson(revisionTimesOf(calls.host), rest.revision),
         ...bytesListField("keys", keys),
       })),
     });

@@ -24,6 +24,7 @@ import {
 import { ChangeFeed, type FeedItem, resumeProblem } from "../data/change-feed.ts";
 import { type PageRequest, readPage } from "../data/listing.ts";
 import { beginEventStream, EVENT_STREAM_TYPE, event } from "../http/event-stream.ts";
+import { afterOf, since } from "../http/times.ts";
 import {
   MAX_EVENT_BYTES,
   MAX_PAGE_BYTES,
@@ -44,6 +45,7 @@ const followed = {
     "Report the changes after this revision. Default: the current revision.",
     0,
   ),
+  since,
   previous: parameter.boolean("Add the previous entry to each change."),
   values: parameter.boolean("With false, changes have `size` instead of a value."),
   maxValueBytes: parameter.integer("Changes with a longer value have `size` instead.", 0),
@@ -84,7 +86,8 @@ export const watch = route({
   isEventStream: true,
   async handle({ query, exchange, calls, output }) {
     const intervals = await followedIntervals(calls, query);
-    const resumeFrom = lastEventId(exchange.header("last-event-id")) ?? query.after;
+    const resumeFrom =
+      lastEventId(exchange.header("last-event-id")) ?? afterOf({ query, exchange, calls });
     const { revision: current } = await openView(calls, intervals);
     const problem = resumeFrom === undefined ? null : resumeProblem(calls, resumeFrom, current);
     if (problem !== null && query.snapshot !== true) throw problem;
@@ -198,10 +201,11 @@ export const poll = route({
     ),
   },
   isLongLived: ({ wait }) => wait !== undefined,
-  async handle({ query, calls, output }) {
+  async handle({ query, exchange, calls, output }) {
     const intervals = await followedIntervals(calls, query);
     const { revision: current } = await openView(calls, intervals);
-    const { after = current, wait = 0 } = query;
+    const { wait = 0 } = query;
+    const after = afterOf({ query, exchange, calls }) ?? current;
     const problem = resumeProblem(calls, after, current);
     if (problem !== null) throw problem;
     const feed = new ChangeFeed(calls, {
