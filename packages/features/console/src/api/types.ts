@@ -1,5 +1,7 @@
 /** The documents of the plain API. Keys and values are strings as described in text/bytes.ts. */
 
+import type { Time } from "../text/time.ts";
+
 export interface Entry {
   readonly key: string;
   /**
@@ -14,12 +16,14 @@ export interface Entry {
   readonly lease: string | null;
   /** The seconds left on the lease. Only set when one key is read. */
   readonly ttl?: number;
+  readonly time?: Time;
+  readonly createTime?: Time;
 }
 
 export type Change = (
   | ({ readonly type: "put" } & Entry)
   | { readonly type: "delete"; readonly key: string; readonly revision: number }
-) & { readonly previous?: Entry | null };
+) & { readonly previous?: Entry | null; readonly time?: Time };
 
 export interface RangePage {
   readonly revision: number;

@@ -9,7 +9,8 @@ import { Button } from "../../ui/button.tsx";
 import { Checkbox, SelectField, TextField } from "../../ui/fields.tsx";
 import { FileKeys } from "../../ui/file-keys.tsx";
 import { Card, PageHeader } from "../../ui/layout.tsx";
-import { EmptyState, Loaded } from "../../ui/states.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
 import { type AuditRecord, columns } from "./records.tsx";
 import "./audit.css";
@@ -42,14 +43,14 @@ export function Page() {
 }
 
 function Search() {
-  const { user, prefix, verb, failed, cursor } = route.value.params;
-  const filter = { user, prefix, verb, failed };
+  const { user, prefix, verb, failed, key, revision, cursor } = route.value.params;
+  const filter = { user, prefix, verb, failed, key, revision };
   const result = useResource(
     async (signal) => {
       if (user || prefix) await sleep(TYPING_DELAY_MS, signal);
       return await get<SearchResult>("audit", { ...filter, cursor, limit: PAGE_RECORDS }, signal);
     },
-    [user, prefix, verb, failed, cursor],
+    [user, prefix, verb, failed, key, revision, cursor],
   );
   const set = (name: string) => (value: string) =>
     setParams({ [name]: value || undefined, cursor: undefined });
@@ -76,6 +77,15 @@ function Search() {
           onValue={(isOn) => set("failed")(isOn ? "true" : "")}
         />
       </div>
+      {revision !== undefined && (
+        <Notice
+          tone="neutral"
+          actions={<Button onClick={() => navigate(href("audit"))}>Show all records</Button>}
+        >
+          The write that changed <SafeText text={key ?? ""} maxLength={200} /> at revision{" "}
+          {revision}.
+        </Notice>
+      )}
       <Loaded resource={result}>
         {({ member, records, next }) => (
           <Card

@@ -1,4 +1,4 @@
-/** Displays audit records. docs/operate/audit.md describes their fields. */
+/** Displays audit records. docs/reference/audit.md describes their fields. */
 
 import { fromBase64, prefixEnd } from "../../text/bytes.ts";
 import { formatCount } from "../../text/format.ts";

@@ -7,9 +7,10 @@ import { Button } from "../../ui/button.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { Loaded } from "../../ui/states.tsx";
 import { ancestorsOf, delimiter } from "../keys/data/location.ts";
-import { readHistory } from "../keys/data/store.ts";
+import { contentOf, readHistory } from "../keys/data/store.ts";
 import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
+import { ChangeOrigin } from "../keys/value/change-time.tsx";
 import { ValueDiff } from "../keys/value/value-diff.tsx";
 
 export function ChangeDetail(props: { change: Change; prefix: string; onClose(): void }) {
@@ -19,7 +20,7 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
     async (signal) => {
       const { changes } = await readHistory(key, { before: revision + 1, limit: 2 }, signal);
       if (changes[0]?.revision !== revision) throw new Error("This change has been compacted.");
-      return changes.map((one) => (one.type === "put" ? one.value : undefined));
+      return changes;
     },
     [change],
   );
@@ -51,7 +52,12 @@ export function ChangeDetail(props: { change: Change; prefix: string; onClose():
         )}
       </div>
       <Loaded resource={values}>
-        {([after, before]) => <ValueDiff name={key} before={before} after={after} />}
+        {([after, before]) => (
+          <>
+            <ChangeOrigin change={after!} />
+            <ValueDiff name={key} before={contentOf(before)} after={contentOf(after)} />
+          </>
+        )}
       </Loaded>
     </div>
   );

@@ -14,6 +14,7 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { type Deletion, listDeletions } from "../keys/data/deletions.ts";
 import { writtenRevision } from "../keys/data/store.ts";
 import { restoreDeleted } from "../keys/edit/restore-deleted.tsx";
+import { ChangeTime } from "../keys/value/change-time.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
 
 const PAGE_DELETIONS = 50;
@@ -43,9 +44,13 @@ export function DeletedView({ prefix }: { prefix: string }) {
           <>
             <Table
               label="Deletions"
+              isStacked
               rows={deletions}
               rowKey={({ revision }) => revision}
-              columns={columnsFor(prefix)}
+              columns={columnsFor(
+                prefix,
+                deletions.some(({ time }) => time),
+              )}
               empty={<EmptyState icon={ArchiveRestore} title="No deleted keys to restore" />}
             />
             <div class="row">
@@ -66,7 +71,7 @@ export function DeletedView({ prefix }: { prefix: string }) {
   );
 }
 
-function columnsFor(prefix: string): Column<Deletion>[] {
+function columnsFor(prefix: string, hasTimes: boolean): Column<Deletion>[] {
   const restore = ({ revision, keys }: Deletion) =>
     keys.every(canWrite) && (
       <Button
@@ -79,6 +84,9 @@ function columnsFor(prefix: string): Column<Deletion>[] {
     );
   return [
     { header: "Revision", cell: ({ revision }) => revision },
+    ...(hasTimes
+      ? [{ header: "Deleted", cell: ({ time }: Deletion) => <ChangeTime time={time} /> }]
+      : []),
     { header: "Keys", cell: (deletion) => <DeletedKeys {...deletion} /> },
     { header: "Actions", isActions: true, cell: restore },
   ];

@@ -18,6 +18,7 @@ import { indexAfterKey, VirtualList } from "../../ui/virtual-list.tsx";
 import { splitHeader } from "../keys/data/consul.ts";
 import { sizeOf } from "../keys/data/store.ts";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
+import { ChangeTime } from "../keys/value/change-time.tsx";
 import { isBinary } from "../keys/value/formats.ts";
 import { isSecret, MASK } from "../keys/value/masked.tsx";
 import { ChangeDetail } from "./change-detail.tsx";
@@ -167,8 +168,10 @@ function FeedList(props: {
       <span class="feed-extra truncate mono muted">
         <SafeText text={previewOf(item.change)} maxLength={200} />
       </span>
-      <span class="feed-extra muted">
-        {item.receivedAt ? clock.format(item.receivedAt) : "earlier"}
+      <span class="feed-extra truncate muted">
+        {item.receivedAt && `Received ${clock.format(item.receivedAt)}`}
+        {!item.receivedAt &&
+          (item.change.time ? <ChangeTime time={item.change.time} /> : "earlier")}
       </span>
     </div>
   );
@@ -179,7 +182,7 @@ function FeedList(props: {
         <span>Type</span>
         <span>Key</span>
         <span class="feed-extra">Value</span>
-        <span class="feed-extra">Received</span>
+        <span class="feed-extra">Time</span>
       </div>
       <VirtualList
         rows={items}

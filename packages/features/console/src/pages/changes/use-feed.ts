@@ -15,10 +15,7 @@ const RENDER_INTERVAL_MS = 200;
 export interface FeedItem {
   readonly id: string;
   readonly change: Change;
-  /**
-   * When the browser received the change. Null for changes from the backlog, because the store
-   * keeps no timestamps.
-   */
+  /** When the browser received a live change. Null for a past change, which has a `time` instead. */
   readonly receivedAt: Date | null;
 }
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { TemporaryDirectory } from "@kvorum/testkit";
+import { TemporaryDirectory, until } from "@kvorum/testkit";
 import { assertAccessible, PHONE, settled, skipWithoutBrowser } from "../../testing/browser.ts";
 import { ALICE, ConsoleCluster, ROOT } from "../../testing/console-cluster.ts";
 
@@ -59,6 +59,35 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
       await page.locator(".table").evaluate((one) => one.scrollWidth - one.clientWidth),
       0,
     );
+  });
+
+  test("a change shows its time, links to its audit record, and can be found by time", async (t) => {
+    const revision = await fixture.put({ "app/timed": "old" });
+    const timeOf = async () =>
+      (await fixture.api<{ time: { latest: string } }>("GET", `revisions/${revision}`)).time.latest;
+    await until(async () => Date.parse(await timeOf()) < Date.now() - 1500);
+    const between = new Date(Math.ceil(Date.parse(await timeOf()) / 1000) * 1000);
+    await fixture.api("DELETE", "keys/app/timed");
+    const time = /\w{3} \d+, \d\d:\d\d:\d\d/;
+
+    const page = await fixture.open(t, "changes?tab=deleted&prefix=app/timed", { user: ROOT });
+    await page.getByRole("cell", { name: time }).waitFor();
+    await page.getByRole("link", { name: "app/timed" }).click();
+    await page.getByRole("button", { name: time }).nth(1).click();
+    await page.getByRole("link", { name: "root", exact: true }).waitFor();
+    await assertAccessible(page);
+    await page.getByRole("link", { name: "root", exact: true }).click();
+    await page.getByText(`at revision ${revision}.`).waitFor();
+    await page.getByRole("row", { name: /root.*Txn.*put app\/timed/ }).waitFor();
+
+    const past = await fixture.open(t, "keys?key=app/timed&revision=1", { user: ALICE });
+    const local = new Date(between.getTime() - between.getTimezoneOffset() * 60_000);
+    const typed = local.toISOString().slice(0, 19).replace(/:00$/, "");
+    await past.getByLabel("Time", { exact: true }).fill(typed);
+    await past.getByRole("button", { name: "Go", exact: true }).click();
+    await past.getByText(`As they were at revision ${revision}`).waitFor();
+    await past.getByRole("definition").filter({ hasText: time }).waitFor();
+    await assertAccessible(past);
   });
 
   test("doctor shows a stopped member with its evidence, cause and fix", async (t) => {

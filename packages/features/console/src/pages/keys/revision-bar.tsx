@@ -1,9 +1,11 @@
 import { ChevronLeft, ChevronRight, History } from "lucide";
 import { useEffect, useState } from "preact/hooks";
+import { useAction } from "../../api/hooks.ts";
 import { setParams } from "../../navigation/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Icon } from "../../ui/icon.tsx";
-import { readableRevisions, useLiveResource } from "./data/store.ts";
+import { ErrorState } from "../../ui/states.tsx";
+import { readableRevisions, revisionsAt, useLiveResource } from "./data/store.ts";
 
 /** Selects the past revision that the page shows. */
 export function RevisionBar({ revision }: { revision: number }) {
@@ -46,7 +48,47 @@ export function RevisionBar({ revision }: { revision: number }) {
         <input type="range" aria-label="Timeline" {...control} />
         {newest}
       </span>
+      <TimeField revision={revision} />
       <Button onClick={() => setParams({ revision: undefined })}>Back to now</Button>
     </section>
+  );
+}
+
+/** Goes to the newest revision that is known to have existed at a time. */
+function TimeField({ revision }: { revision: number }) {
+  const [time, setTime] = useState("");
+  const [found, setFound] = useState<{ oldest: number; newest: number }>();
+  const lookUp = useAction(async () => {
+    const possible = await revisionsAt(new Date(time));
+    setFound(possible);
+    setParams({ revision: possible.oldest });
+  });
+  const submit = (event: Event) => {
+    event.preventDefault();
+    lookUp.run();
+  };
+  return (
+    <form class="row" onSubmit={submit}>
+      <label class="row">
+        <strong>Time</strong>
+        <input
+          class="input"
+          type="datetime-local"
+          step={1}
+          required
+          value={time}
+          onInput={(event) => setTime(event.currentTarget.value)}
+        />
+      </label>
+      <Button type="submit" isPending={lookUp.isPending}>
+        Go
+      </Button>
+      {found?.oldest === revision && found.newest > revision && (
+        <span class="small" role="status">
+          Revisions up to {found.newest} may also have existed then.
+        </span>
+      )}
+      <ErrorState error={lookUp.error} />
+    </form>
   );
 }

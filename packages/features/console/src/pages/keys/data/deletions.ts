@@ -3,6 +3,7 @@
 import { isProblem } from "../../../api/problem.ts";
 import { read } from "../../../api/staleness.ts";
 import type { Query } from "../../../text/bytes.ts";
+import type { Time } from "../../../text/time.ts";
 import { RESTORE_PAGE_KEYS } from "./limits.ts";
 import { byKey, writeSteps } from "./plans.ts";
 import type { FullEntry } from "./store.ts";
@@ -14,6 +15,7 @@ const MAX_CONFLICTS = 5;
 /** The keys that were deleted at one revision and have not been created again. */
 export interface Deletion {
   readonly revision: number;
+  readonly time?: Time;
   readonly count: number;
   /** The first few keys. */
   readonly keys: readonly string[];

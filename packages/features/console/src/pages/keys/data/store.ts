@@ -2,6 +2,7 @@
 
 import { signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import { request } from "../../../api/client.ts";
 import { type Resource, useResource } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
 import { isStale, read } from "../../../api/staleness.ts";
@@ -51,7 +52,7 @@ export function list(query: Query, signal?: AbortSignal): Promise<RangePage> {
 /** Returns null if the key does not exist. */
 export async function readKey(key: string, revision?: number, signal?: AbortSignal) {
   try {
-    return await read<FullEntry>("keys", { key, revision, format: "json" }, signal);
+    return await read<FullEntry>("keys", { key, revision, format: "json", times: true }, signal);
   } catch (error) {
     if (isProblem(error, "KeyNotFound")) return null;
     throw error;
@@ -81,6 +82,14 @@ export async function readableRevisions(signal: AbortSignal) {
   }
 }
 
+/** The oldest and the newest revision that may have been the current one at a time. */
+export async function revisionsAt(time: Date): Promise<{ oldest: number; newest: number }> {
+  const query = { at: time.toISOString(), permitted: true, limit: 1, values: false, stale: true };
+  const { headers } = await request("GET", "range", { query });
+  const [oldest, newest] = headers.get("Kvorum-Possible-Revisions")!.split("-").map(Number);
+  return { oldest: oldest!, newest: newest! };
+}
+
 /** Yields the pages of a range, all at one revision. */
 export async function* scan(query: Query, signal?: AbortSignal): AsyncGenerator<RangePage> {
   let cursor: string | undefined;
@@ -90,6 +99,9 @@ export async function* scan(query: Query, signal?: AbortSignal): AsyncGenerator<
     cursor = page.cursor ?? undefined;
   } while (cursor !== undefined);
 }
+
+export const contentOf = (change: Change | undefined) =>
+  change?.type === "put" ? change.value : undefined;
 
 export const sizeOf = ({ size, value = "" }: Entry): number => size ?? byteLength(value);
 

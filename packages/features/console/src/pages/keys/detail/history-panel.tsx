@@ -10,9 +10,10 @@ import { Button } from "../../../ui/button.tsx";
 import { Icon } from "../../../ui/icon.tsx";
 import { EmptyState, Loaded } from "../../../ui/states.tsx";
 import { keysHref, revisionParam } from "../data/location.ts";
-import { readHistory, sizeOf, useLiveResource } from "../data/store.ts";
+import { contentOf, readHistory, sizeOf, useLiveResource } from "../data/store.ts";
 import { restoreKey } from "../edit/restore.tsx";
 import { ChangeBadge } from "../value/change-badge.tsx";
+import { ChangeOrigin, ChangeTime } from "../value/change-time.tsx";
 import { ValueDiff } from "../value/value-diff.tsx";
 
 const PAGE_CHANGES = 100;
@@ -55,6 +56,11 @@ export function HistoryPanel({ name, canRestore }: { name: string; canRestore: b
                     <span class="muted small">{formatBytes(sizeOf(change))}</span>
                   )}
                   <ChangeBadge change={change} />
+                  {change.time && (
+                    <span class="history-time muted small">
+                      <ChangeTime time={change.time} />
+                    </span>
+                  )}
                 </button>
               ))}
               {before === null ? (
@@ -78,9 +84,6 @@ export function HistoryPanel({ name, canRestore }: { name: string; canRestore: b
     </Loaded>
   );
 }
-
-const contentOf = (change: Change | undefined) =>
-  change?.type === "put" ? change.value : undefined;
 
 function Comparison(props: {
   name: string;
@@ -147,6 +150,7 @@ function Comparison(props: {
           </Button>
         )}
       </div>
+      {after && <ChangeOrigin change={after} />}
       <Loaded resource={pair}>
         {() => <ValueDiff name={name} before={contentOf(before)} after={contentOf(after)} />}
       </Loaded>

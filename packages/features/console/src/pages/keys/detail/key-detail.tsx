@@ -14,6 +14,7 @@ import { useCommands } from "../../../navigation/commands.ts";
 import { href, navigate, route, setParams } from "../../../navigation/router.ts";
 import { toBytes } from "../../../text/bytes.ts";
 import { formatBytes, formatDuration } from "../../../text/format.ts";
+import { formatTime } from "../../../text/time.ts";
 import { Badge } from "../../../ui/badge.tsx";
 import { Button } from "../../../ui/button.tsx";
 import { Facts } from "../../../ui/layout.tsx";
@@ -31,6 +32,7 @@ import { DraftEditor } from "../edit/draft-editor.tsx";
 import { drafts, setDraft } from "../edit/drafts.ts";
 import { fileNameOf } from "../edit/import-export.tsx";
 import { restoreKey } from "../edit/restore.tsx";
+import { ChangeTime } from "../value/change-time.tsx";
 import { detectFormat } from "../value/formats.ts";
 import { isKubernetesValue } from "../value/kubernetes.ts";
 import { inputOf } from "../value/value-input.tsx";
@@ -141,14 +143,20 @@ export function KeyDetail({ name: key }: { name: string }) {
 }
 
 function EntryFacts({ entry }: { entry: FullEntry }) {
-  const { revision, createRevision, version, lease, ttl } = entry;
+  const { revision, createRevision, version, lease, ttl, time, createTime } = entry;
   const { flags, session } = splitHeader(entry.key, entry.value);
   const remaining = ttl ? `, ${formatDuration(1000 * ttl)} left` : "";
   return (
     <Facts
       items={[
+        time !== undefined && ["Changed", <ChangeTime key="time" time={time} />],
         ["Revision", revision],
-        ["Created", createRevision],
+        [
+          "Created",
+          <span key="created" title={createTime && formatTime(createTime)}>
+            {createRevision}
+          </span>,
+        ],
         ["Version", version],
         ["Size", formatBytes(sizeOf(entry))],
         [
