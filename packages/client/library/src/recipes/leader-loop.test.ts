@@ -6,6 +6,7 @@ import { settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
 import { rejection, SmallEtcd } from "../testing/small-etcd.ts";
 import { Election, type Leadership } from "./election.ts";
+import { leadUntilDone } from "./leader-loop.ts";
 
 const unavailable = (): never => {
   throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
@@ -59,6 +60,24 @@ test("Election.run() campaigns again if the work returns before the loss is repo
   await etcd.time.advanceSettled(1_000);
   await done;
   assert.equal(terms.length, 2);
+});
+
+test("Election.run() does not start the work if the lease expired as the campaign won", async () => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  const terms: Leadership[] = [];
+  const campaign = async (): Promise<Leadership> => {
+    const leadership = await new Election(store, "e").campaign("me", { ttlSeconds: 3 });
+    if (terms.push(leadership) > 1) return leadership;
+    revokeLeases(etcd);
+    await untilAborted(leadership);
+    return leadership;
+  };
+  const wasHeld: boolean[] = [];
+  const done = leadUntilDone(store, campaign, ({ isHeld }) => wasHeld.push(isHeld));
+  await etcd.time.advanceSettled(5_000);
+  await done;
+  assert.deepEqual([terms.length, wasHeld], [2, [true]]);
 });
 
 test("Election.run() does not campaign again before the work has settled", async () => {

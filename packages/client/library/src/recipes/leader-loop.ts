@@ -36,7 +36,8 @@ async function lead<Handle extends LockHandle>(
   const interrupt = (): void => leadership.interrupt(signal.reason);
   signal.addEventListener("abort", interrupt);
   try {
-    if (signal.aborted) return false;
+    // The lease can expire as the campaign wins, and `work` would then miss the abort event.
+    if (signal.aborted || !leadership.isHeld) return false;
     await work(leadership);
     if (!leadership.isHeld) return isResigned(leadership);
     // `work` may have returned because a fenced write failed, before the signal reported the loss.
