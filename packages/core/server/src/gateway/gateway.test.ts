@@ -360,6 +360,18 @@ test("a large watch message is one HTTP chunk", async () => {
   assert.equal(JSON.parse(firstChunk!).result.events.length, events.length);
 });
 
+test("watch messages that are sent together are separate HTTP chunks", async () => {
+  onWatch = (call) => {
+    for (const watchId of [1n, 2n, 3n]) call.send(etcdserverpb.encodeWatchResponse({ watchId }));
+    call.end();
+  };
+  const connection = harness.open(`${chunkedHead("/v3/watch")}${chunk("{}")}0\r\n\r\n`);
+  await connection.until(/\r\n0\r\n\r\n$/);
+  connection.socket.destroy();
+  const chunks = [1, 2, 3].map((id) => chunk(`{"result":{"watch_id":"${id}"}}\n`));
+  assert.equal(connection.text.split("\r\n\r\n")[1], `${chunks.join("")}0`);
+});
+
 test("a large event is encoded incrementally, followed in order by later events and the end of the stream", async () => {
   const long = { events: [{ kv: { value: new Uint8Array(1_000_000).fill(7) } }] };
   const messages = [long, { watchId: 1n }, long, { watchId: 2n }].map((response) =>

@@ -123,6 +123,13 @@ export class NodeExchange implements HttpExchange {
 
   write(data: string | Uint8Array): boolean {
     if (this.#isDone) return true;
+    // Unless the socket is corked already, recent Node.js versions merge the writes of one tick into
+    // one HTTP chunk. Some clients parse each chunk as one message.
+    const { socket } = this.#response;
+    if (socket?.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
     // Convert a string to a Buffer first. Otherwise Node would scan it twice: once for its length
     // and once to write it.
     this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
