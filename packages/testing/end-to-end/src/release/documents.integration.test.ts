@@ -216,7 +216,7 @@ test("the backup manual's commands restore the data", { skip }, () => {
     etcdctl get greeting
     ${verify}${save}
     ${STOP_MEMBER}
-    NEW_DATA_DIR=from-file
+    restore_member() { "$@" --data-dir from-file; }
     ${restoreFile}
     etcd --data-dir from-file 2> log &
     etcdctl get greeting`);
