@@ -168,7 +168,7 @@ function FeedList(props: {
       <span class="feed-extra truncate mono muted">
         <SafeText text={previewOf(item.change)} maxLength={200} />
       </span>
-      <span class="feed-extra truncate muted">
+      <span class="feed-extra truncate muted small">
         {item.receivedAt && `Received ${clock.format(item.receivedAt)}`}
         {!item.receivedAt &&
           (item.change.time ? <ChangeTime time={item.change.time} /> : "earlier")}

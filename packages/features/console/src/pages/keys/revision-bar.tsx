@@ -68,7 +68,7 @@ function TimeField({ revision }: { revision: number }) {
     lookUp.run();
   };
   return (
-    <form class="row" onSubmit={submit}>
+    <form onSubmit={submit}>
       <label class="row">
         <strong>Time</strong>
         <input

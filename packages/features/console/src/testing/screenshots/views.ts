@@ -54,7 +54,7 @@ export const views: readonly View[] = [
   { name: "doctor", path: "doctor" },
   { name: "audit", path: "audit" },
   { name: "changes", path: "changes", prepare: (page) => page.getByRole("option").first().waitFor() },
-  { name: "change", path: "changes", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
+  { name: "change", path: "changes?prefix=app/", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
   { name: "deleted", path: "changes?tab=deleted" },
   { name: "services", path: "services" },
   { name: "service", path: "services?service=checkout", inDocs: "light" },
