@@ -69,8 +69,8 @@ export { finishTakeOver, takeOverDatabase, twoStoresError } from "./import-expor
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
 export { RollbackMark } from "./rollback-mark.ts";
-export { readBboltCommits, searchBboltRoot } from "./salvage/bbolt-commits.ts";
-export { BboltRecords } from "./salvage/bbolt-records.ts";
+export { readBboltCommits, searchBboltRoots } from "./salvage/bbolt-commits.ts";
+export { BboltRecords, type Doubts } from "./salvage/bbolt-records.ts";
 export { LogSurvey } from "./salvage/log-survey.ts";
 export { type BucketLoss, isInGap, ReadableRecords } from "./salvage/readable-records.ts";
 export { findIntactCommit } from "./salvage/store-commits.ts";

@@ -33,6 +33,18 @@ export type { ExaminedStore, RunWork } from "./stopped/examined-store.ts";
 export { type GoDatabase, verifyGoDatabase } from "./stopped/go-database.ts";
 export type { GoFault, GoFindings } from "./stopped/go-examination.ts";
 export type { KnownMembers } from "./stopped/known-members.ts";
+export {
+  canChangeKeys,
+  digestOf,
+  type Effect,
+  END_OF_KEYS,
+  effectOf,
+  guardOf,
+  isSingleKey,
+  isWrite,
+  singleKey,
+  type Write,
+} from "./stopped/log-writes.ts";
 export { RunningMemberError, StoppedFiles } from "./stopped/stopped-files.ts";
 export {
   type LoadedBucket,

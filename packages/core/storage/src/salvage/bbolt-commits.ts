@@ -9,6 +9,8 @@ import { BboltReader } from "../bbolt/reader.ts";
 import { guessPageBytes } from "./readable-records.ts";
 import { PAGE_SIZES, readOrZeros } from "./store-commits.ts";
 
+const PAGE_FLAGS: readonly number[] = Object.values(PageFlag);
+
 /** Returns the valid meta pages, newest first. */
 export function readBboltCommits(file: ReadableFile): Meta[] {
   const commits: Meta[] = [];
@@ -36,36 +38,43 @@ export function unlessCorrupt<Result>(read: () => Result): Result | null {
   }
 }
 
-/** Whether the page with this ID starts with its own header, and has one of the flags. */
-export function startsPage(
-  file: ReadableFile,
-  pageBytes: number,
-  id: number,
-  flags: number,
-): boolean {
-  const header = readOrZeros(file, id * pageBytes, 10);
-  return readUint64(header, 0) === id && (header[8]! & flags) !== 0;
+/** Whether the bytes start with the header of the page with this ID, and it has one of the flags. */
+export function startsPage(header: Uint8Array, id: number, flags: number): boolean {
+  return (
+    readUint64(header, 0) === id &&
+    header[9] === 0 &&
+    (header[8]! & flags) !== 0 &&
+    PAGE_FLAGS.includes(header[8]!)
+  );
+}
+
+/** Replaces a meta page. Every page of the file is within its bounds. */
+export function commitAt(file: ReadableFile, pageBytes: number, rootId: number): Meta {
+  const highWaterMark = Math.max(rootId + 1, Math.floor(file.sizeBytes() / pageBytes));
+  return { pageBytes, rootId, highWaterMark, freelistId: null, txid: 0 };
 }
 
 /**
- * Searches all pages for the directory of buckets that has the highest consistent index. It replaces
- * a commit if no meta page leads to one. Yields the completed fraction.
+ * Searches all pages for directories of buckets, which every commit writes to a new page. Returns them
+ * with their consistent indexes, highest first. Yields the completed fraction.
  */
-export function* searchBboltRoot(file: ReadableFile): Generator<number, Meta | null> {
-  const pageBytes = guessPageBytes(file);
-  const highWaterMark = Math.floor(file.sizeBytes() / pageBytes);
-  let best: { commit: Meta; index: number } | null = null;
-  for (let rootId = 2; rootId < highWaterMark; rootId++) {
-    yield rootId / highWaterMark;
-    if (!startsPage(file, pageBytes, rootId, PageFlag.leaf)) continue;
-    const commit = { pageBytes, rootId, highWaterMark, freelistId: null, txid: 0 };
+export function* searchBboltRoots(
+  file: ReadableFile,
+): Generator<number, { commit: Meta; index: number }[]> {
+  const pageBytes = readBboltCommits(file)[0]?.pageBytes ?? guessPageBytes(file);
+  const pagesCount = Math.floor(file.sizeBytes() / pageBytes);
+  const roots: { commit: Meta; index: number }[] = [];
+  for (let rootId = 2; rootId < pagesCount; rootId++) {
+    yield rootId / pagesCount;
+    if (!startsPage(readOrZeros(file, rootId * pageBytes, 10), rootId, PageFlag.leaf)) continue;
+    const commit = commitAt(file, pageBytes, rootId);
     const reader = tolerantReader(file, commit);
     const value = unlessCorrupt(() => {
       const meta = reader.bucket("meta");
       return meta && reader.get(meta, metaKeys.consistentIndex);
     });
     const index = value?.length === 8 ? readCounter(value, 0) : 0;
-    if (index > (best?.index ?? 0)) best = { commit, index };
+    if (index > 0) roots.push({ commit, index });
   }
-  return best?.commit ?? null;
+  return roots.sort((a, b) => b.index - a.index);
 }

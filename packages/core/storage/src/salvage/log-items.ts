@@ -24,6 +24,8 @@ export type LogItem =
   | { readonly kind: "stray"; readonly entry: raftpb.Entry }
   | { readonly kind: "snapshot"; readonly snapshot: walpb.Snapshot }
   | { readonly kind: "corruption"; readonly error: CorruptionError; readonly sequence: number }
+  /** The last record was written only in part. */
+  | { readonly kind: "torn" }
   | { readonly kind: "segment" };
 
 /** @param checks - receives the metadata and the hard state. */
@@ -90,8 +92,10 @@ function* readSegment(
     const resumed = reader.resume();
     // A torn last record is the normal result of a crash, and was never acknowledged.
     const isEnd = error === null || error instanceof TornRecordError;
-    if (isEnd && (resumed < 0 || (resumed === record.offset && !hasMoreFrames(reader))))
+    if (isEnd && (resumed < 0 || (resumed === record.offset && !hasMoreFrames(reader)))) {
+      if (error !== null) yield { kind: "torn" };
       return isIntact;
+    }
     yield {
       kind: "corruption",
       error: error ?? record.damage("wal: records were zeroed"),

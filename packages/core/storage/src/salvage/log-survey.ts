@@ -24,6 +24,8 @@ export class LogSurvey {
   readonly confChanges: raftpb.Entry[] = [];
   /** False if the store may have had contents before the first entry, as after a restore. */
   startsEmpty = true;
+  /** Whether the last record was written only in part. That is not corruption. */
+  isTorn = false;
   readonly #files: LogFiles;
   readonly #checks = new LogChecks();
   readonly #runs: Run[] = [];
@@ -157,6 +159,7 @@ export class LogSurvey {
     for (const item of readLogItems(this.#files, this.#checks)) {
       if (item.kind === "segment") yield ++segmentsCount / this.#files.segments.length;
       else if (item.kind === "snapshot") this.#addSnapshot(item.snapshot);
+      else if (item.kind === "torn") this.isTorn = true;
       else if (item.kind === "corruption") {
         this.#corruptions.push(item);
         committedBeforeGap ??= this.committedIndex;

@@ -4,9 +4,9 @@
  */
 
 import { count } from "@kvorum/command-kit";
+import { canChangeKeys, effectOf, isWrite } from "@kvorum/offline";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { EntryParser, RequestField } from "@kvorum/store";
-import { canChangeKeys, effectOf, isWrite } from "../history/log-writes.ts";
 
 const MAX_LISTED = 5;
 /** Go etcd 3.7 runs all reads of a transaction, and checks all its permissions. */

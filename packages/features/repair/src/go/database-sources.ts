@@ -15,7 +15,9 @@ import { type BucketName, type LogSurvey, metaKeys, uint64Bytes } from "@kvorum/
 import { reporter, runWork } from "../recover/long-work.ts";
 import type { Source } from "../sources/source.ts";
 import { writeStore } from "../sources/write-store.ts";
-import { compareWithLog } from "./log-comparison.ts";
+
+const FALLBACK_CONSENT =
+  "An earlier commit of the database looks intact, but etcd may have reused its pages. To start from it, add --keep-readable.";
 
 export async function databaseSources(
   session: Session,
@@ -29,9 +31,14 @@ export async function databaseSources(
   );
   // A failed startup replaces a missing database with an empty one.
   if (database?.intact && database.applied.index > 0) {
-    const isOlder = database.fault === "pages" || database.fault === "meta page";
-    const summary = `Keep the database${isOlder ? "'s last intact commit" : ""}`;
-    sources.unshift(sourceOf(session, log, database, summary));
+    const { isFallback, fault } = database;
+    const summary = `Keep the database${isFallback || fault === "meta page" ? "'s last intact commit" : ""}`;
+    const isAccepted = !isFallback || session.flags.bool("keep-readable");
+    sources.unshift({
+      ...sourceOf(session, log, database, summary),
+      needsConsent: isAccepted ? undefined : FALLBACK_CONSENT,
+      isEndUnchecked: !database.isCovered && log.highest.index < database.applied.index,
+    });
   }
   const path = session.flags.string("from-snapshot");
   return path === "" ? sources : [...sources, await snapshotSource(session, files, found, path)];
@@ -79,18 +86,18 @@ async function snapshotSource(
   });
 
   const { index, term } = file.applied;
-  const comparison = await runWork(session, "comparing the snapshot", compareWithLog(file, log));
+  const { lacking, isShared } = await runWork(session, "comparing the snapshot", file.compare(log));
   const isOtherTerm =
     term > 0 && index <= log.committedIndex && (log.termAt(index) ?? term) !== term;
-  if (isOtherTerm || typeof comparison === "object") {
-    const at = typeof comparison === "object" ? comparison.lacks : index;
+  if (isOtherTerm || lacking.length > 0) {
+    const at = lacking[0] ?? index;
     throw rejection(`has another history: it differs from this member's log at index ${at}`);
   }
   const sharesMember = file.membership.members.some(({ id }) =>
     members.list.some((member) => member.id === id),
   );
   const source = sourceOf(session, log, file, `Rebuild the database from ${path}`);
-  const isProved = comparison === "same" && sharesMember;
+  const isProved = isShared && sharesMember;
   const isAccepted = isProved || session.flags.bool("trust-snapshot");
   return {
     ...source,

@@ -9,7 +9,7 @@ import { ApplyDifferences } from "./apply-differences.ts";
 import { changesClusterState, replayClusterState, writeClusterState } from "./cluster-state.ts";
 
 const NO_CHECKSUMS =
-  "bbolt's records have no checksums, so changed values in the database cannot be detected.";
+  "bbolt's records have no checksums, so a changed value is detected only if the WAL has the write.";
 
 /** The release that wrote the data, or null if no file records it. */
 export const releaseOf = ({ clusterVersion }: GoFindings): Release | null =>
@@ -47,19 +47,25 @@ export async function completeGoSource(
     source.kind === "log" ||
     source.hasV2Store === true ||
     (!go.hasV2Store && source.kind !== "readable-records");
-  if (isSelfContained) return { ...source, caveats };
+  const state = isSelfContained && !go.hasV2Store ? null : replayClusterState(session, go, log);
+  const lacksV2Keys =
+    !go.hasV2Store ||
+    (state?.keyspace.nodes.length === 0 &&
+      (state.index >= reach.index || go.snapshot !== null) &&
+      !source.hasV2Store);
+  if (isSelfContained) return { ...source, caveats, lacksV2Keys };
 
-  const state = replayClusterState(session, go, log);
   const lost =
     state === null
       ? "All v2 keys and v2 users, if there were any, because no .snap file is readable."
       : `Any changes to v2 keys and v2 users after index ${state.index}.`;
-  const losesV2 = go.hasV2Store && (state?.index ?? 0) < reach.index;
+  const losesV2 = !lacksV2Keys && (state?.index ?? 0) < reach.index;
   return {
     ...source,
     caveats,
     losses: losesV2 ? [...source.losses, lost] : source.losses,
     skipped,
+    lacksV2Keys,
     async write(directory) {
       await source.write(directory);
       await writeClusterState(directory, state, { index, clusterVersion: go.clusterVersion });

@@ -1,5 +1,6 @@
 /** Chooses the positions from which the log is replayed, and determines the revisions that stay lost. */
 
+import { assert } from "@kvorum/base";
 import { loadBucket, type StoreRecords } from "@kvorum/offline";
 import type { BucketName } from "@kvorum/storage";
 import { withRevisions } from "./key-survey.ts";
@@ -13,16 +14,24 @@ const MAX_REPLAYS = 8;
 
 export interface Filled {
   readonly positions: readonly Position[];
+  /** In ascending order, and without overlaps. */
   readonly reproductions: readonly Reproduction[];
+  /** The gaps that the reproductions have not closed. */
   readonly gaps: readonly RevisionGap[];
 }
 
-export function* fillGaps(task: SalvageTask, window: Window): Generator<number, Filled> {
+/** @param guessedGaps - the gaps that a run without guesses has left. If set, the replays guess. */
+export function* fillGaps(
+  task: SalvageTask,
+  window: Window,
+  guessedGaps?: readonly RevisionGap[],
+): Generator<number, Filled> {
   const { keys, log, applied, isAppliedExact } = task;
   const { first, lastStored: last } = window;
   const writes = new Map([...window.writes].filter(([index]) => index <= last));
   const { compacted, lastAccess } = barriersOf(task, window);
   const reachesStore = last >= applied.index;
+  // Each write creates at most one revision.
   const lowest = reachesStore ? keys.lastRevision - 1 - writes.size : 0;
   const changes = yield* readChanges(task.records, lowest);
   const isGuarded = task.isAuthEnabled || loadBucket(task.records, "alarm").records.length > 0;
@@ -37,6 +46,7 @@ export function* fillGaps(task: SalvageTask, window: Window): Generator<number, 
   });
   const usable = positions.filter((at) => at.revision >= compacted && at.index >= lastAccess);
 
+  // The stored leases and permissions can be rewound only along a log that leads to the store.
   const isInStep = first <= applied.index + 1 && reachesStore;
   const reproductions: Reproduction[] = [];
   const attempt = (start: Position, gaps: readonly RevisionGap[]) => {
@@ -51,19 +61,33 @@ export function* fillGaps(task: SalvageTask, window: Window): Generator<number, 
       reproductions.flatMap(({ added }) => added),
     );
     const storedIndex = applied.index;
-    return reproduce({ records, log, start, last, storedIndex, writes, changes, certainty });
+    return reproduce({
+      records,
+      log,
+      start,
+      last,
+      storedIndex,
+      writes,
+      changes,
+      certainty,
+      guessedGaps,
+    });
   };
   const isWhole = isAppliedExact && keys.loss.lostCount === 0 && keys.gaps.length === 0;
   let start = isWhole ? undefined : firstStart(task, usable);
   while (start !== undefined) {
     // Assume that nothing before the start is lost. The number of records can prove that afterwards.
     const { revision } = start;
-    let done: Reproduction = yield* attempt(start, []);
+    let done: Reproduction = yield* attempt(start, guessedGaps ?? []);
     const left = remainingGaps(task, window, [...reproductions, done]);
-    if (left.some(({ after }) => after <= revision)) done = yield* attempt(start, left);
+    if (!guessedGaps && left.some(({ after }) => after <= revision))
+      done = yield* attempt(start, left);
+    assert(start.index > (reproductions.at(-1)?.end.index ?? -1), "two reproductions overlap");
     reproductions.push(done);
     const later = usable.filter(({ index }) => index > done.end.index);
-    start = reproductions.length < MAX_REPLAYS - 1 ? later[0] : later.at(-1);
+    // The last replay starts at the last position, because a power cut loses the newest records.
+    start =
+      reproductions.length < MAX_REPLAYS - 1 ? nextStart(task, later, done.end) : later.at(-1);
   }
   return { positions, reproductions, gaps: remainingGaps(task, window, reproductions) };
 }
@@ -94,6 +118,15 @@ function firstStart({ keys }: SalvageTask, usable: readonly Position[]): Positio
   );
 }
 
+/** Skips the positions before the last one that precedes the next gap. */
+function nextStart({ keys }: SalvageTask, later: readonly Position[], end: Position) {
+  const gap = keys.gaps.find(({ before }) => before > end.revision + 1);
+  const limit = gap?.after ?? keys.lastRevision;
+  // Without located gaps, only a replay of every entry finds the missing records.
+  if (keys.loss.lostCount !== null) return later[0];
+  return later.findLast(({ revision }) => revision < limit) ?? later[0];
+}
+
 function remainingGaps(
   { keys, applied, isAppliedExact }: SalvageTask,
   { lastStored }: Window,
@@ -118,6 +151,7 @@ function remainingGaps(
   // A stale last page lacks the newest records.
   if (to < Infinity && loss.lostCount !== 0 && gaps.at(-1)?.before !== Infinity)
     return [...gaps, { after: Math.max(to, lastRevision), before: Infinity }];
+  // If the count shows further losses, they precede the first reproduction.
   if (gaps.length > 0 || missingCount === null || missingCount <= 0) return gaps;
   return [{ after: 0, before: (reproductions[0]?.start.revision ?? lastRevision) + 1 }];
 }

@@ -38,6 +38,7 @@ export function* surveyKeys(
     after: after === null ? 0 : readUint64(after, 0),
     before: before === null ? Infinity : readUint64(before, 0),
   }));
+  // If the tree is readable but has too few records, only the runs can locate the loss.
   const isUnlocated = gaps[0]?.after === 0 && gaps[0].before === Infinity;
   const isOnlyStale = isUnlocated && loss.lostCount !== null && count > loss.foundCount;
   if (isOnlyStale) gaps = compacted > 0 ? [{ after: 0, before: compacted + 1 }] : [];
@@ -62,6 +63,19 @@ export function withRevisions(records: StoreRecords, added: readonly StoredRecor
       const loss = yield* records.read(bucket);
       if (bucket === "key") yield* added;
       return loss;
+    },
+  };
+}
+
+/** Omits the revision records with these names. */
+export function withoutRecords(records: StoreRecords, names: ReadonlySet<string>): StoreRecords {
+  return {
+    *read(bucket) {
+      const reader = records.read(bucket);
+      let step = reader.next();
+      for (; step.done !== true; step = reader.next())
+        if (bucket !== "key" || !names.has(revisionName(step.value))) yield step.value;
+      return step.value;
     },
   };
 }

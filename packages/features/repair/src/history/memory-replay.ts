@@ -4,8 +4,9 @@
  */
 
 import { hashPassword } from "@kvorum/archive";
-import { bytesToLatin1, EMPTY_BYTES, equalBytes } from "@kvorum/base";
+import { assert, bytesToLatin1, EMPTY_BYTES, equalBytes } from "@kvorum/base";
 import type { StoreRecords } from "@kvorum/offline";
+import { effectOf, singleKey, type Write } from "@kvorum/offline";
 import { leasepb, mvccpb, type raftpb } from "@kvorum/proto";
 import {
   type BucketName,
@@ -18,7 +19,6 @@ import {
   TOMBSTONE_KEY_BYTES,
 } from "@kvorum/storage";
 import { IntervalList, leaseKey, Store } from "@kvorum/store";
-import { effectOf, singleKey, type Write } from "./log-writes.ts";
 import { mainOf, type StoredRecord } from "./revisions.ts";
 
 const MIN_LEASE_TTL_SECONDS = 2;
@@ -118,6 +118,7 @@ export class MemoryReplay {
     const data = effect === null || effect === "v2" ? null : entry.Data;
     this.#store.apply({ index: entry.Index, term: entry.Term, type: 0, data }, { nowMs: 0 });
     this.#backend.commit();
+    assert(this.revision <= main, "an entry has created more than one revision");
     return this.records("key", revisionKey({ main, sub: 0, tombstone: false }));
   }
 

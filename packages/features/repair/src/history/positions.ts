@@ -3,7 +3,8 @@
  * a revision only if it succeeds and changes a key.
  */
 
-import { canChangeKeys, type Write } from "./log-writes.ts";
+import { assert } from "@kvorum/base";
+import { canChangeKeys, type Write } from "@kvorum/offline";
 import type { Change } from "./revisions.ts";
 
 /** The store's revision after the entry `index`. */
@@ -12,7 +13,11 @@ export interface Position {
   readonly revision: number;
 }
 
-/** Returns the positions that follow from the evidence, in ascending order. */
+/**
+ * Returns the positions that follow from the evidence, in ascending order. It walks the log backwards
+ * from each known position or unique put, for as long as it can decide whether an entry has created the
+ * current revision.
+ */
 export function findPositions(evidence: {
   readonly first: number;
   readonly last: number;
@@ -25,6 +30,10 @@ export function findPositions(evidence: {
   readonly mayBeRejected: (index: number) => boolean;
 }): Position[] {
   const { first, last, writes, changes, known, mayBeRejected } = evidence;
+  assert(
+    known.every(({ index }) => index <= last),
+    "a known position is after the window",
+  );
   const created = uniquePuts(writes, changes);
   const positions: Position[] = [];
   let revision: number | undefined;
@@ -37,8 +46,10 @@ export function findPositions(evidence: {
     const readable = changes.get(revision) ?? [];
     const isCertain = created.has(index) || (write.alwaysWrites && !mayBeRejected(index));
     const fits = readable.every((change) => canMake(write, change));
-    // An entry that cannot have created this revision has created none.
-    if (fits || isCertain) revision = fits && isCertain ? revision - 1 : undefined;
+    if (fits && isCertain) revision--;
+    // It is unknown whether this entry has created the revision, or the evidence is contradictory.
+    else if (fits || isCertain) revision = undefined;
+    // Otherwise the entry cannot have created this revision, so it has created none.
   }
   return positions.reverse();
 }

@@ -1,8 +1,8 @@
 /** Bounds the part of the log that a plan replays in memory. A WAL can hold millions of writes. */
 
+import { effectOf, isWrite, type Write } from "@kvorum/offline";
 import type { raftpb } from "@kvorum/proto";
 import { processHeap } from "@kvorum/server-core/extension";
-import { effectOf, isWrite, type Write } from "./log-writes.ts";
 
 const HEAP_BYTES_PER_OPERATION = 2048;
 

@@ -1,19 +1,21 @@
 /**
  * Reproduces the revisions that a corrupt store lacks by applying the log again from an earlier
  * position. Every readable revision on the way must come out the same. The replay stops at the first
- * entry whose result depends on something that is lost.
+ * entry that is not certain, unless it may guess.
  */
 
+import { assert } from "@kvorum/base";
 import type { StoreRecords } from "@kvorum/offline";
+import { isSingleKey, type Write } from "@kvorum/offline";
 import type { LogSurvey } from "@kvorum/storage";
-import type { Write } from "./log-writes.ts";
+import { GuardGuesser } from "./guard-guesser.ts";
 import { MemoryReplay } from "./memory-replay.ts";
 import type { Position } from "./positions.ts";
-import { type Change, changeOf, type StoredRecord } from "./revisions.ts";
+import { type Change, changeOf, mainOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 
 /** What the readable records prove about a state. */
 export interface Certainty {
-  /** A key's state is known if it has a record after this revision. 0 if no revision is lost. */
+  /** A key's state is known if it has a record at or above this revision. 0 if there is no gap. */
   readonly lostUpTo: number;
   readonly areLeasesKnown: boolean;
   /** Whether the permissions and alarms are known. */
@@ -22,7 +24,7 @@ export interface Certainty {
 
 export interface Reproduction {
   readonly start: Position;
-  /** The last position that is certain. */
+  /** The last position that the replay has reached without a contradiction. */
   readonly end: Position;
   /** The records up to `end` that were not readable. */
   readonly added: readonly StoredRecord[];
@@ -43,7 +45,7 @@ export function isCertain(
   return (
     lostUpTo === 0 ||
     [...read, ...deleted].every(
-      ({ start, end }) => end === `${start}\0` && (revisions.get(start) ?? 0) >= lostUpTo,
+      (range) => isSingleKey(range) && (revisions.get(range.start) ?? 0) >= lostUpTo,
     )
   );
 }
@@ -58,8 +60,11 @@ export function* reproduce(task: {
   readonly writes: ReadonlyMap<number, Write>;
   readonly changes: ReadonlyMap<number, readonly Change[]>;
   readonly certainty: Certainty;
+  /** If set, the replay guesses. These are the gaps that it must expect. */
+  readonly guessedGaps?: readonly RevisionGap[] | undefined;
 }): Generator<number, Reproduction> {
   const { records, log, start, last, storedIndex, writes, changes, certainty } = task;
+  assert(start.index <= last, "a reproduction starts after the last stored entry");
   const between = (from: number, to: number): Write[] =>
     [...writes].flatMap(([index, write]) => (index > from && index <= to ? write : []));
   const [redone, undone] = [between(storedIndex, start.index), between(start.index, last)];
@@ -68,6 +73,7 @@ export function* reproduce(task: {
     redone,
     undone,
   });
+  const guesser = task.guessedGaps && new GuardGuesser(replay, task.guessedGaps);
   const added: StoredRecord[] = [];
   let end = start;
   let confirmed = { end, count: 0 };
@@ -75,21 +81,27 @@ export function* reproduce(task: {
     yield (entry.Index - start.index) / (last - start.index);
     const write = writes.get(entry.Index);
     const readable = changes.get(replay.revision + 1) ?? [];
-    const created = replay.apply(entry);
+    const isSure = write === undefined || isCertain(write, certainty, replay.loaded);
+    const created = guesser ? guesser.apply(entry, isSure).records : replay.apply(entry);
     const made = created.map(changeOf);
     const isSame = ({ sub, key, value }: Change) =>
       made[sub]?.key === key && made[sub].value === value;
     if (made.length > 0 && !readable.every(isSame)) {
+      // The records since the last readable one may have the wrong revisions.
       end = confirmed.end;
       added.length = confirmed.count;
       break;
     }
     const isReadable = readable.length > 0 && readable.length >= made.length;
-    if (write !== undefined && !isReadable && !isCertain(write, certainty, replay.loaded)) break;
+    if (!isReadable && !isSure && !(guesser && certainty.isAccessKnown)) break;
     const subs = new Set(readable.map(({ sub }) => sub));
     for (const [sub, record] of created.entries()) if (!subs.has(sub)) added.push(record);
     end = { index: entry.Index, revision: replay.revision };
     if (made.length > 0 && readable.length > 0) confirmed = { end, count: added.length };
   }
+  assert(
+    added.every((record) => mainOf(record) > start.revision && mainOf(record) <= end.revision),
+    "a reproduced record is outside its reproduction",
+  );
   return { start, end, added, leases: replay.records("lease") };
 }

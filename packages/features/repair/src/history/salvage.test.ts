@@ -31,10 +31,27 @@ const branch = (key: string, revision: bigint): Request => [
   }),
 ];
 
+/** An update as Kubernetes sends it. */
+const update = (key: string, revision: bigint, value: string): Request => [
+  RequestField.TXN,
+  etcdserverpb.encodeTxnRequest({
+    compare: [
+      { key: utf8ToBytes(key), target: etcdserverpb.CompareTarget.MOD, modRevision: revision },
+    ],
+    success: [{ requestPut: pair(key, value) }],
+  }),
+];
+
 /** Request `i`, counted from 1, has index `i` and revision `i + 1`. */
 function run(
   requests: readonly Request[],
-  { lost = [0], logFrom = 1, applied = requests.length, maxOperations = Infinity },
+  {
+    lost = [0],
+    logFrom = 1,
+    applied = requests.length,
+    maxOperations = Infinity,
+    mayGuess = false,
+  },
 ) {
   const entries = requests.map(
     ([field, body], i): raftpb.Entry => ({
@@ -76,6 +93,7 @@ function run(
     records,
     compacted: 0,
     maxOperations,
+    mayGuess,
     isAuthEnabled: false,
     isAppliedExact: true,
     applied: { index: applied, term: 2 },
@@ -147,4 +165,41 @@ test("only the end of a long log is held in memory", () => {
   assert.equal(run(requests, { applied: 2, maxOperations: 1 }).proved.index, 8);
   assert.equal(runToEnd(readWrites(entries, 8))?.length, 8);
   assert.equal(runToEnd(readWrites(entries, 7)), null);
+});
+
+test("with consent, a guard on a lost revision holds, and an outdated guard fails", () => {
+  const requests = [
+    ...[put("z"), put("a"), put("b"), put("c")],
+    ...[update("a", 3n, "1"), update("a", 3n, "outdated"), update("a", 6n, "2")],
+    update("b", 2n, "outdated"),
+  ];
+  const tail = run(requests, { lost: [3], logFrom: 5, applied: 4, mayGuess: true });
+  assert.deepEqual(
+    [[...tail.skipped], [...tail.assumed], tail.uncertainKeys, tail.proved.revision],
+    [[], [[5, [0]]], ['"a"', '"b"'], 1],
+  );
+
+  const stored = [...requests.slice(0, 4), put("d"), update("a", 3n, "1"), put("e")];
+  const options = { lost: [3, 7], logFrom: 4 };
+  const [certain, guessed] = [run(stored, options), run(stored, { ...options, mayGuess: true })];
+  assert.deepEqual([certain.added, guessed.added], [[], ["a v1"]]);
+  assert.deepEqual([guessed.gaps, guessed.uncertainKeys], [certain.gaps, ['"a"']]);
+});
+
+test("guards still hold after a guess has shifted the revisions", () => {
+  const deletion: Request = [
+    RequestField.DELETE_RANGE,
+    etcdserverpb.encodeDeleteRangeRequest({ key: utf8ToBytes("a") }),
+  ];
+  const requests = [
+    ...[put("z"), put("a"), put("b"), deletion],
+    ...[update("b", 4n, "1"), update("b", 6n, "2"), update("b", 6n, "outdated")],
+  ];
+  const { assumed } = run(requests, { lost: [3], logFrom: 4, applied: 3, mayGuess: true });
+  assert.deepEqual([...assumed.keys()], [6]);
+});
+
+test("a key with a readable later write is not named", () => {
+  const requests = [put("z"), put("a"), put("b"), update("a", 3n, "1"), put("c"), put("a", "2")];
+  assert.deepEqual(run(requests, { lost: [3, 5], logFrom: 3 }).uncertainKeys, []);
 });

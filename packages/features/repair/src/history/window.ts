@@ -1,9 +1,10 @@
 /** The part of the log that can complete a corrupt store. */
 
+import { assert } from "@kvorum/base";
 import type { StoreFacts, StoreRecords } from "@kvorum/offline";
+import { type Effect, effectOf, isWrite, type Write } from "@kvorum/offline";
 import type { LogSurvey } from "@kvorum/storage";
 import type { KeySurvey } from "./key-survey.ts";
-import { type Effect, effectOf, isWrite, type Write } from "./log-writes.ts";
 import { maxReplayedOperations, operationsOf } from "./replay-limit.ts";
 
 export interface SalvageTask extends Pick<StoreFacts, "applied" | "isAppliedExact"> {
@@ -12,6 +13,8 @@ export interface SalvageTask extends Pick<StoreFacts, "applied" | "isAppliedExac
   readonly compacted: number;
   readonly isAuthEnabled: boolean;
   readonly log: LogSurvey;
+  /** Whether entries that are not certain are applied too. */
+  readonly mayGuess?: boolean;
   /** Earlier writes are ignored, like purged ones. By default, it depends on the heap limit. */
   readonly maxOperations?: number | undefined;
 }
@@ -22,7 +25,7 @@ export interface Window {
   readonly last: number;
   /** Whether the log has earlier entries, which did not fit in memory. */
   readonly isShortened: boolean;
-  /** The last of them that the store can include. */
+  /** The last entry whose changes can be in the store. It is `last` if the applied index is inexact. */
   readonly lastStored: number;
   readonly writes: ReadonlyMap<number, Write>;
   /** The entries that are not writes, but matter. */
@@ -61,5 +64,9 @@ export function* readWindow({
     yield (entry.Index - start) / (last - start + 1);
   }
   const lastStored = isAppliedExact ? Math.min(last, applied.index) : last;
+  assert(
+    !isAppliedExact || first <= Math.max(start, applied.index + 1),
+    "the window has dropped an entry of the tail",
+  );
   return { first, last, isShortened: first > start, lastStored, effects, writes };
 }

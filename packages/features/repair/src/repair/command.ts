@@ -18,10 +18,11 @@ export const repairCommand: Command = {
       "trust-snapshot",
       "use that file even if the WAL cannot prove that it has the same history",
     ),
+    bool("rewrite", "write a new directory from the data of Go etcd even if no damage is found"),
     bool("others-lost", "declare that all other members are permanently lost"),
     bool(
       "keep-readable",
-      "if the store cannot be rebuilt completely, keep its readable records; old values and deleted keys can return",
+      "if the store cannot be rebuilt completely, keep its readable records, and guess the outcome of transactions that depend on lost ones; old values and deleted keys can return",
     ),
     bool(
       "disable-auth",

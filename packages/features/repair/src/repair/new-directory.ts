@@ -7,7 +7,6 @@ import { badArguments } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { RecoveryIntent } from "@kvorum/member";
 import { ownerOf, StoppedFiles } from "@kvorum/offline";
-import { raftpb } from "@kvorum/proto";
 import {
   type DataDirectory,
   isVacantLogDirectory,
@@ -19,7 +18,7 @@ import {
 } from "@kvorum/storage";
 import { convertDirectory } from "../recover/conversion.ts";
 import { reporter } from "../recover/long-work.ts";
-import type { Source } from "../sources/source.ts";
+import { entriesOf, type Source } from "../sources/source.ts";
 import { convertForGo, isGoFormat, type OutputFormat } from "./output-format.ts";
 
 /** @throws CommandError */
@@ -60,11 +59,9 @@ export async function writeRepaired<Result>(
 ): Promise<Result> {
   function* entries() {
     const report = reporter(session, "applying the log");
-    for (const entry of log.entries(source.index + 1, source.reach.index)) {
+    for (const entry of entriesOf(source, log)) {
       report((entry.Index - source.index) / (source.reach.index - source.index));
-      yield source.skipped?.has(entry.Index)
-        ? { ...entry, Type: raftpb.EntryType.EntryNormal, Data: null }
-        : entry;
+      yield entry;
     }
   }
   const { fileSystem } = files;

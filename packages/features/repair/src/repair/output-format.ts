@@ -70,11 +70,11 @@ export async function convertForGo(
 }
 
 /** @param origin - the Go release that wrote the data: null if it is unknown, undefined for Kvorum's data. */
-export function applyAdvice(format: OutputFormat, origin: Release | null | undefined): string {
+export function applyFlags(format: OutputFormat, origin: Release | null | undefined): string {
   const release = format.release ?? origin;
   const target = release === undefined ? "" : ` --target-version ${release?.text ?? "X.Y"}`;
   const out = format.isSnapshot ? "NEW_FILE" : "NEW_DIRECTORY";
-  return `Nothing was changed. To repair the member, add: --apply --out ${out}${format.release === null ? target : ""}`;
+  return `--apply --out ${out}${format.release === null ? target : ""}`;
 }
 
 export function stepsForGo(

@@ -113,3 +113,23 @@ test("a Go member is replaced without --join", () => {
   assert.doesNotMatch(steps, /--join|kvorum init/);
   assert.match(JSON.stringify(plan([], [], { isGo: true })), /etcdctl snapshot restore/);
 });
+
+test("half of the voters are not a quorum", () => {
+  const running = (name: string) => peer(name, "running", at(100));
+  assert.match(text([running("b"), running("c"), peer("d", "unreachable")]), /^recover/);
+  assert.match(text([running("b"), running("c"), running("d")]), /^replace/);
+});
+
+test("a source that needs consent is no reason to stop the other members", () => {
+  const unproved = source(100, { kind: "backup", needsConsent: "--chain" });
+  assert.match(text(quorum(at(80), at(90)), [unproved]), /^replace/);
+});
+
+test("learners and an incomplete member list do not prove that no other voter exists", () => {
+  const members = { list: [local], isComplete: false };
+  assert.match(text([], [source(100)], { members }), /^undecided: the member list is incomplete/);
+  assert.match(text([], [source(100)], { local: { ...local, isLearner: true } }), /^undecided/);
+  const learner = (name: string) => ({ ...peer(name, "running", at(100)), isLearner: true });
+  assert.match(text([learner("b"), learner("c")]), /^recover/);
+  assert.equal(text([{ ...learner("b"), state: "unreachable" }]), "salvage");
+});

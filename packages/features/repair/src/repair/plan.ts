@@ -108,7 +108,7 @@ function planWithOthers(
   others: Others,
   sources: readonly SourceFacts[],
 ): Refusal {
-  const { local, members, committed } = evidence;
+  const { committed } = evidence;
   const { hasQuorum, best } = others;
   const last = best?.last ?? null;
   const isLacking = isShownBehind(others, committed);
@@ -131,12 +131,7 @@ function planWithOthers(
     };
   }
 
-  const urls = members.list.flatMap((member) => (member === local ? [] : member.clientUrls));
-  const endpoints = shellWord(urls.join() || "CLIENT_URL");
-  const rejoin = evidence.isGo
-    ? `Move this member's data and WAL away, run "etcdctl --endpoints ${endpoints} member add ${shellWord(local.name)} --peer-urls ${shellWord(local.peerUrls.join())}", and start it with the settings that this prints.`
-    : `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`;
-  const configFile = evidence.isGo ? GO_CONFIG_FILE_STEP : CONFIG_FILE_STEP;
+  const [remove, rejoin, configFile] = replacementSteps(evidence);
   const partly =
     further.length === 0
       ? []
@@ -171,13 +166,24 @@ function planWithOthers(
   return {
     kind: "replace",
     reason: `the other members have a quorum, ${outcome}`,
-    steps: [
-      ...partly,
-      `Run: etcdctl --endpoints ${endpoints} member remove ${memberIdText(local.id)}`,
-      rejoin,
-      configFile,
-    ],
+    steps: [...partly, remove, rejoin, configFile],
   };
+}
+
+export function replacementSteps({
+  local,
+  members,
+  isGo,
+}: Pick<Evidence, "local" | "members" | "isGo">) {
+  const urls = members.list.flatMap((member) => (member === local ? [] : member.clientUrls));
+  const endpoints = shellWord(urls.join() || "CLIENT_URL");
+  return [
+    `Run: etcdctl --endpoints ${endpoints} member remove ${memberIdText(local.id)}`,
+    isGo
+      ? `Move this member's data and WAL away, run "etcdctl --endpoints ${endpoints} member add ${shellWord(local.name)} --peer-urls ${shellWord(local.peerUrls.join())}", and start it with the settings that this prints.`
+      : `Move this member's data and WAL away, and start it with any --join-* credentials that the cluster needs, and with: --join ${endpoints}`,
+    isGo ? GO_CONFIG_FILE_STEP : CONFIG_FILE_STEP,
+  ] as const;
 }
 
 /** Returns null if no other member can be running or have newer data. */
@@ -222,12 +228,12 @@ function planSalvage<Source extends SourceFacts>(
     isFurther(other, source) ||
     (source.losses.length > 0 && other.losses.length === 0);
   const options = [
-    ...(isComplete || evidence.hasArchive
-      ? []
-      : [evidence.isGo ? PASS_SNAPSHOT : "If there is a continuous backup, pass it with --from."]),
     ...sources.flatMap((other) =>
       other.needsConsent && isBetter(other) ? other.needsConsent : [],
     ),
+    ...(isComplete || evidence.hasArchive
+      ? []
+      : [evidence.isGo ? PASS_SNAPSHOT : "If there is a continuous backup, pass it with --from."]),
   ];
   if (source !== null)
     return { kind: "salvage", source, options, hasOtherVoters: mayHaveOtherVoters(evidence) };

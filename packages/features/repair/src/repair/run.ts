@@ -18,7 +18,6 @@ import { type Member, memberIdText } from "@kvorum/store";
 import { databaseSources } from "../go/database-sources.ts";
 import { completeGoSource, releaseOf } from "../go/go-plan.ts";
 import { limitHeapGrowth } from "../go/heap-growth.ts";
-import { checkLastWrites } from "../go/log-comparison.ts";
 import { numbered } from "../recover/advice.ts";
 import { randomId } from "../recover/conversion.ts";
 import { examineWithProgress } from "../recover/long-work.ts";
@@ -31,7 +30,7 @@ import type { Source } from "../sources/source.ts";
 import { requireAuthKept } from "./lost-auth.ts";
 import { checkTarget, writeRepaired } from "./new-directory.ts";
 import {
-  applyAdvice,
+  applyFlags,
   formatLosses,
   isGoFormat,
   type OutputFormat,
@@ -40,14 +39,19 @@ import {
 } from "./output-format.ts";
 import { choosePlan, needsSources } from "./plan.ts";
 import {
-  describeFindings,
+  describeDamage,
   describeLosses,
+  describeMember,
   describePlan,
   describeProof,
+  describeResult,
   labeled,
+  laterRevisions,
   ONLY_ONE,
   RISKS,
   stepsAfterRepair,
+  stepsIfGoFails,
+  summarizeLosses,
 } from "./report.ts";
 
 export const run = defineRun(async (session) => {
@@ -80,6 +84,8 @@ function requireData(
     throw badArguments(
       "--from-snapshot is for the data of Go etcd; pass Kvorum's backup with --from",
     );
+  if (!isGo && flags.bool("rewrite"))
+    throw badArguments("--rewrite is for the data of Go etcd; for Kvorum's, see 'kvorum recover'");
 }
 
 /** Without a WAL in the expected place, only the lock on its database shows that Go etcd is running. */
@@ -104,7 +110,7 @@ async function repair(
   wanted: OutputFormat,
 ): Promise<void> {
   const { flags } = session;
-  const found = await checkLastWrites(session, await examineWithProgress(session, files));
+  const found = await examineWithProgress(session, files);
   const { go, conflict } = found;
   const origin = go === null ? undefined : releaseOf(go);
   const format = wanted.isSnapshot
@@ -115,14 +121,13 @@ async function repair(
   if (found.store !== null) requireSupportedVersion(found.store);
   const { damage, harmless, suspicion, identity, members, log, committed, highest } = found;
   const json = { repaired: false, damage, harmless, suspicion, lastKnownIndex: highest.index };
-  const blocks: Block[] = [
-    ...describeFindings(found),
-    ...labeled("Warning", conflict === null ? [] : [conflict]),
-  ];
+  const details: Block[] = describeMember(found);
   const startAsItIs = (...notes: string[]): void => {
-    session.print({ ...json, plan: { kind: "start" } }, [
-      ...blocks,
-      ...labeled("Plan", ["Start the member as it is.", ...notes]),
+    const steps = go === null ? [] : stepsIfGoFails(found);
+    session.print({ ...json, plan: { kind: "start", ...(go === null ? {} : { steps }) } }, [
+      ...describeDamage(found),
+      ...details,
+      ...labeled("Plan", ["Start the member as it is.", ...notes, ...steps]),
     ]);
     // A script must not continue with an empty directory, in which a member would bootstrap.
     if (flags.bool("apply"))
@@ -131,7 +136,10 @@ async function repair(
         `there is nothing to repair, so ${out} was not written`,
       );
   };
-  if (damage.length === 0 && suspicion === null) return startAsItIs();
+  // Some releases of Go etcd do not start if the WAL ends in a torn record.
+  const rewrites = flags.bool("rewrite") || (go !== null && log.isTorn && flags.bool("apply"));
+  const isDamaged = damage.length > 0 || rewrites;
+  if (!isDamaged && suspicion === null) return startAsItIs();
 
   const local = localMember(session, found);
   const peers = await probePeers(session, {
@@ -139,9 +147,9 @@ async function repair(
     memberId: local.id,
     members: members.list,
   });
-  if (peers.length > 0) blocks.push("", peerTable(peers), "");
+  if (peers.length > 0) details.push("", peerTable(peers), "");
   const evidence = {
-    isDamaged: damage.length > 0,
+    isDamaged,
     local,
     members,
     committed,
@@ -161,7 +169,8 @@ async function repair(
   }
   if (chosen.kind !== "salvage") {
     session.print({ ...json, peers, plan: chosen }, [
-      ...blocks,
+      ...describeDamage(found),
+      ...details,
       "Plan:",
       ...numbered(chosen.steps),
     ]);
@@ -171,45 +180,76 @@ async function repair(
   const { source, options } = chosen;
   const choice = go === null ? source : await completeGoSource(session, go, log, source);
   const keptIndex = choice.reach.index;
+  const result = await preview(session, choice, log);
   const proved = choice.proved ?? {
-    index: keptIndex,
-    revision: (await preview(session, choice, log))?.revision ?? null,
+    index: choice.isEndUnchecked ? null : keptIndex,
+    revision: result?.revision ?? null,
   };
-  const unfit = go?.hasV2Store === false ? [] : formatLosses(format);
-  const losses = describeLosses(found, { ...choice, losses: [...choice.losses, ...unfit] });
+  const losses = describeLosses(found, {
+    ...choice,
+    losses: [
+      ...choice.losses,
+      ...laterRevisions(found, choice, result),
+      ...(choice.lacksV2Keys ? [] : formatLosses(format)),
+    ],
+  });
   if (peers.length > 0) losses.push("Any writes that only the other members held.");
   const warnings = chosen.hasOtherVoters ? [ONLY_ONE, ...RISKS] : RISKS;
   const { kind, uncertainKeys = [], caveats = [] } = choice;
-  const plan = { kind, keptIndex, proved, losses, uncertainKeys, caveats, options, warnings };
-  blocks.push(
+  const plan = {
+    kind,
+    keptIndex,
+    keysCount: result?.keysCount ?? null,
+    proved,
+    losses,
+    uncertainKeys,
+    caveats,
+    options,
+    warnings,
+  };
+  const summary = summarizeLosses(choice, losses, result);
+  const describe = (next: string): Block[] => [
+    ...describeDamage(found),
+    ...labeled("Result", [describeResult(result)]),
+    ...labeled("Loses", summary),
+    ...labeled("Next", [next]),
+    "",
+    ...details,
     ...labeled("Plan", [describePlan(choice)]),
-    ...labeled("Proved", [describeProof(proved)]),
-    ...labeled("Loses", losses),
+    // After a gap, most later writes are still there, so the proved revision would mislead.
+    ...(summary === losses
+      ? labeled("Proved", [describeProof(proved)])
+      : labeled("Details", losses)),
     ...labeled("Caveats", caveats),
     ...labeled("Options", options),
     "",
     ...warnings,
     "",
-  );
+  ];
   if (!flags.bool("apply")) {
-    session.print({ ...json, peers, plan }, [...blocks, applyAdvice(wanted, origin)]);
+    const more = applyFlags(wanted, origin);
+    session.print({ ...json, peers, plan }, [
+      ...describe(`Run this command again with: ${more}`),
+      `Nothing was changed. To repair the member, add: ${more}`,
+    ]);
     return;
   }
   const intent = intentOf(found, local, choice);
   const target = { files, out, source: choice, log, intent, format };
-  const isAuthEnabled = await writeRepaired(session, target, (result) => {
+  const isAuthEnabled = await writeRepaired(session, target, (store) => {
     // The log or the backup may have raised the version.
-    requireSupportedVersion(readStoreFacts(result));
-    if (!flags.bool("disable-auth")) requireAuthKept(found, choice, result);
-    return readAuth(result).mayBeEnabled;
+    requireSupportedVersion(readStoreFacts(store));
+    if (!flags.bool("disable-auth")) requireAuthKept(found, choice, store);
+    return readAuth(store).mayBeEnabled;
   });
   const memberId = memberIdText(intent.newMemberId);
+  const steps = stepsAfterRepair(files, out, format);
   session.print({ ...json, peers, plan, repaired: true, memberId, out, isAuthEnabled }, [
-    ...blocks,
+    ...describe(steps[0]!),
     `Repaired: ${out} ${format.isSnapshot ? "is a snapshot file" : `holds member ${memberId}`}. Authentication is ${isAuthEnabled ? "on" : "OFF"}.`,
     ...numbered([
       ...(origin === undefined || isGoFormat(format) ? [] : [returnToGo(origin, out)]),
-      ...stepsAfterRepair(files, out, format),
+      ...steps,
     ]),
   ]);
 }

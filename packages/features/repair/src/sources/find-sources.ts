@@ -3,6 +3,7 @@ import type { Examination } from "@kvorum/offline";
 import { backupSources } from "./backup-sources.ts";
 import { logSource, storeSource } from "./intact-sources.ts";
 import { partialSource } from "./partial-source.ts";
+import { preview } from "./preview.ts";
 import { bestSource, mayLoseWrites, type Source } from "./source.ts";
 
 /**
@@ -18,7 +19,19 @@ export async function findSources(
   const sources = [...stores, logSource(log)].filter((source) => source !== null);
   sources.push(...(await backupSources(session, found)));
   const intact = bestSource(sources.filter(({ needsConsent }) => needsConsent === undefined));
-  if (!store?.corruption || (intact !== null && !mayLoseWrites(found, intact))) return sources;
-  const partial = await partialSource(session, store, log, intact);
+  if (store === null) return sources;
+  // The pages outside an intact commit can hold later revisions than the log does.
+  const lastRevision = found.go?.database?.newest.lastRevision ?? 0;
+  const isSuspect = store.corruption !== null || log.highest.index < store.applied.index;
+  const reached =
+    intact && isSuspect && lastRevision > 0 ? await preview(session, intact, log) : null;
+  const hasLater = lastRevision > (reached?.revision ?? Infinity);
+  const isEnough = !store.corruption || (intact !== null && !mayLoseWrites(found, intact));
+  if (isEnough && !hasLater) return sources;
+  const partial = await partialSource(session, store, log, {
+    intact,
+    go: found.go?.database?.newest,
+    hasLater,
+  });
   return partial === null ? sources : [...sources, partial];
 }

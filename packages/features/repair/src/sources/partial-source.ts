@@ -1,7 +1,13 @@
 /** The readable records of a corrupt store, completed from the log and from the best intact source. */
 
+import { count } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
-import { type ExaminedStore, loadBucket, type StoreRecords } from "@kvorum/offline";
+import {
+  type ExaminedStore,
+  type GoDatabase,
+  loadBucket,
+  type StoreRecords,
+} from "@kvorum/offline";
 import {
   type BucketName,
   bucketNames,
@@ -9,7 +15,13 @@ import {
   metaKeys,
   uint64Bytes,
 } from "@kvorum/storage";
-import { type KeySurvey, revisionName, surveyKeys, withRevisions } from "../history/key-survey.ts";
+import {
+  type KeySurvey,
+  revisionName,
+  surveyKeys,
+  withoutRecords,
+  withRevisions,
+} from "../history/key-survey.ts";
 import {
   compactedRevision,
   mainOf,
@@ -17,6 +29,7 @@ import {
   withoutRevisions,
 } from "../history/revisions.ts";
 import { salvage } from "../history/salvage.ts";
+import { keysAfter } from "../history/uncertain-keys.ts";
 import { runWork } from "../recover/long-work.ts";
 import { describeBucketLoss, describeRevisionLoss, describeUncertainKeys } from "./losses.ts";
 import { AUTH_ENABLED, decideAuth, readAuth } from "./partial-auth.ts";
@@ -32,14 +45,22 @@ const LARGER_HEAP =
 
 /**
  * Returns null if the records hold nothing that `intact` lacks.
+ * @param known.hasLater - set if the records are known to have later revisions than `intact`.
  * @throws CommandError if authentication would be turned off without `--disable-auth`.
  */
 export async function partialSource(
   session: Session,
   { newest, sizeBytes }: Pick<ExaminedStore, "newest" | "sizeBytes">,
   log: LogSurvey,
-  intact: Source | null,
+  known: {
+    readonly intact: Source | null;
+    /** Set if the records are those of a bbolt file. */
+    readonly go: GoDatabase["newest"] | undefined;
+    readonly hasLater: boolean;
+  },
 ): Promise<Source | null> {
+  const { intact } = known;
+  const mayGuess = session.flags.bool("keep-readable");
   const { applied, isAppliedExact } = newest;
   const compacted = compactedRevision(newest.records);
   const surveyed = await runWork(
@@ -51,10 +72,18 @@ export async function partialSource(
   const merged = intact && (await merge(session, own, compacted, intact, log));
   const { records, keys } = merged ?? own;
   const isAuthEnabled = readAuth(records).mayBeEnabled;
-  const task = { applied, isAppliedExact, records, keys, compacted, isAuthEnabled, log };
+  const task = { applied, isAppliedExact, records, keys, compacted, isAuthEnabled, log, mayGuess };
   const result = await runWork(session, "comparing the log with the records", salvage(task));
-  const { index, lastIndex, gaps, uncertainKeys } = result;
-  const isNewer = !isAppliedExact && surveyed.lastRevision > (merged?.revision ?? 1);
+  const { index, lastIndex, gaps } = result;
+  const later = keysAfter(records, known.go?.unverifiedAfter ?? Infinity);
+  const uncertainKeys = [
+    ...new Set([
+      ...result.uncertainKeys,
+      ...(await runWork(session, "reading the records", later)),
+    ]),
+  ];
+  const isNewer =
+    known.hasLater || (!isAppliedExact && surveyed.lastRevision > (merged?.revision ?? 1));
   if (!isNewer && lastIndex <= (intact?.reach.index ?? 0)) return null;
 
   const losses = [
@@ -70,7 +99,9 @@ export async function partialSource(
         ]
       : []),
   ];
-  const isAccepted = losses.length === 0 || session.flags.bool("keep-readable");
+  // In a bbolt file, no checksum shows that a page outside the tree is still what it was.
+  const usesSearch = known.go !== undefined && surveyed.loss.foundCount > 0;
+  const isAccepted = mayGuess || (losses.length === 0 && !usesSearch && !known.go?.isFallback);
   const auth = decideAuth(records, !isAccepted || session.flags.bool("disable-auth"));
   const v2 = mendV2Store(loadBucket(records, "kvorum"));
   if (losses.length > 0) {
@@ -95,9 +126,24 @@ export async function partialSource(
     needsConsent: isAccepted ? undefined : CONSENT,
     proved: result.proved,
     uncertainKeys,
-    caveats: result.isShortened && gaps.length > 0 ? [LARGER_HEAP] : [],
+    gaps,
+    caveats: [
+      ...(result.guessedCount === 0
+        ? []
+        : [
+            `The outcomes of ${count(result.guessedCount, "write")} in the log depend on lost records. Each is applied as it most likely was.`,
+          ]),
+      ...(result.isShortened && gaps.length > 0 ? [LARGER_HEAP] : []),
+    ],
+    assumed: result.assumed,
     skipped: result.skipped,
-    read: (body) => body(completed),
+    read: (body) =>
+      body({
+        *read(bucket) {
+          yield* recordsOf(bucket);
+          return { gaps: [], lostCount: 0, foundCount: 0 };
+        },
+      }),
     write: (directory) => writeStore(session, directory, recordsOf, sizeBytes),
   };
 }
@@ -121,8 +167,19 @@ async function merge(
       missing.set(revisionName(record), record);
   });
   if (source === null) return null;
-  for (const record of missing.size === 0 ? [] : records.read("key"))
-    missing.delete(revisionName(record));
+  // A search can have found records that the source's compaction has deleted, with their tombstones.
+  const deleted = new Set<string>();
+  for (const record of missing.size === 0 ? [] : records.read("key")) {
+    const [main, name] = [mainOf(record), revisionName(record)];
+    const isInGap = gaps.some(({ after, before }) => after < main && main < before);
+    if (
+      !missing.delete(name) &&
+      isInGap &&
+      main <= source.compacted &&
+      source.compacted <= compacted
+    )
+      deleted.add(name);
+  }
   const added = [...missing.values()];
   // Below the compacted revision, the source can have records whose deletion the store has dropped.
   const from = Math.max(compacted, source.compacted);
@@ -131,7 +188,7 @@ async function merge(
   const lostCount = isCounted ? Math.max(0, loss.lostCount - added.length) : null;
   return {
     revision: source.revision,
-    records: withRevisions(records, added),
+    records: withRevisions(withoutRecords(records, deleted), added),
     keys: {
       gaps: left,
       loss: added.length === 0 ? loss : { ...loss, lostCount },

@@ -1,43 +1,70 @@
-/** Computes the result of an intact source and the log, without writing it. */
+/** Computes the result of a source and the log, without writing it. */
 
+import { bytesToLatin1 } from "@kvorum/base";
 import type { Session } from "@kvorum/feature-kit/command";
-import type { StoreRecords } from "@kvorum/offline";
-import type { LogSurvey } from "@kvorum/storage";
-import type { Write } from "../history/log-writes.ts";
+import type { StoreRecords, Write } from "@kvorum/offline";
+import { mvccpb } from "@kvorum/proto";
+import { type LogSurvey, TOMBSTONE_KEY_BYTES } from "@kvorum/storage";
 import { MemoryReplay } from "../history/memory-replay.ts";
 import { readWrites } from "../history/replay-limit.ts";
-import { compactedRevision, type StoredRecord } from "../history/revisions.ts";
+import { compactedRevision, mainOf, type StoredRecord } from "../history/revisions.ts";
 import { runWork } from "../recover/long-work.ts";
-import type { Source } from "./source.ts";
+import { entriesOf, type Source } from "./source.ts";
+
+export interface Preview {
+  readonly revision: number;
+  /** The revision up to which the source lacks overwritten records. */
+  readonly compacted: number;
+  readonly keysCount: number;
+  /** The keys whose last write is within a gap of the source. */
+  readonly inGapsCount: number;
+}
 
 /**
  * @param visit - receives the revision records of the source and of the log.
- * @returns the final revision, and the one up to which the source lacks overwritten records. Null if
- * the log is too long to replay in memory.
+ * @returns null if the log is too long to replay in memory.
  */
 export async function preview(
   session: Session,
   source: Source,
   log: LogSurvey,
   visit?: (record: StoredRecord) => void,
-): Promise<{ readonly revision: number; readonly compacted: number } | null> {
+): Promise<Preview | null> {
   const [first, last] = [source.index + 1, source.reach.index];
-  const writes = await runWork(session, "reading the log", readWrites(log.entries(first, last)));
+  const writes = await runWork(session, "reading the log", readWrites(entriesOf(source, log)));
   if (writes === null) return null;
   function* replayLog(records: StoreRecords, writes: readonly Write[]) {
-    for (const record of visit === undefined ? [] : records.read("key")) {
-      visit!(record);
+    /** The revision of each key's newest record, which is negative for a deletion. */
+    const newest = new Map<string, number>();
+    const add = (record: StoredRecord): void => {
+      visit?.(record);
+      const key = bytesToLatin1(mvccpb.decodeKeyValue(record.value).key);
+      const sign = record.key.length === TOMBSTONE_KEY_BYTES ? -1 : 1;
+      if (key !== "" && mainOf(record) >= Math.abs(newest.get(key) ?? 0))
+        newest.set(key, sign * mainOf(record));
+    };
+    for (const record of records.read("key")) {
+      add(record);
       yield 0;
     }
     const replay = yield* MemoryReplay.load(records, writes, {
       revision: Infinity,
       dropsValues: visit === undefined,
     });
-    for (const entry of log.entries(first, last)) {
-      for (const record of replay.apply(entry)) visit?.(record);
+    for (const entry of entriesOf(source, log)) {
+      for (const record of replay.apply(entry)) add(record);
       yield (entry.Index - first) / (last - first + 1);
     }
-    return { revision: replay.revision, compacted: compactedRevision(records) };
+    const live = [...newest.values()].filter((revision) => revision > 0);
+    const inGaps = live.filter((main) =>
+      source.gaps?.some(({ after, before }) => after < main && main < before),
+    );
+    return {
+      revision: replay.revision,
+      compacted: compactedRevision(records),
+      keysCount: live.length,
+      inGapsCount: inGaps.length,
+    };
   }
   return await source.read((records) =>
     runWork(session, "replaying the log", replayLog(records, writes)),

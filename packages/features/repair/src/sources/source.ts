@@ -1,5 +1,8 @@
 import type { Examination, StoreRecords } from "@kvorum/offline";
-import type { SnapshotMarker } from "@kvorum/storage";
+import { raftpb } from "@kvorum/proto";
+import type { LogSurvey, SnapshotMarker } from "@kvorum/storage";
+import { withoutComparisons } from "../history/guard-guesser.ts";
+import type { RevisionGap } from "../history/revisions.ts";
 
 /** What a plan needs to know about a state from which a repair can start. */
 export interface SourceFacts {
@@ -17,6 +20,10 @@ export interface SourceFacts {
   readonly proved?: Proved;
   /** The keys that entries whose result is unknown could have changed. */
   readonly uncertainKeys?: readonly string[];
+  /** The revisions that may lack records. */
+  readonly gaps?: readonly RevisionGap[];
+  /** Set if the log ends before `index`, so that it cannot show whether the last writes are there. */
+  readonly isEndUnchecked?: boolean;
   /** What the repair cannot verify. */
   readonly caveats?: readonly string[];
 }
@@ -30,12 +37,25 @@ export interface Proved {
 export interface Source extends SourceFacts {
   /** The entries up to `reach` that are replaced with empty ones. */
   readonly skipped?: ReadonlySet<number>;
+  /** The comparisons that are removed from the entries, because they are assumed to hold. */
+  readonly assumed?: ReadonlyMap<number, readonly number[]>;
+  /** Set if the result is known to have no v2 keys. */
+  readonly lacksV2Keys?: boolean;
   /** Set if the state holds the v2 keys even if it replaces a Go member's database. */
   readonly hasV2Store?: boolean;
   /** Runs `body` with the records of the state at `index`. */
   read<Result>(body: (records: StoreRecords) => Promise<Result>): Promise<Result>;
   /** Creates the store in a member/snap directory. */
   write(directory: string): Promise<void>;
+}
+
+/** Yields the entries that a repair applies to the source. */
+export function* entriesOf(source: Source, log: LogSurvey): Generator<raftpb.Entry, void> {
+  for (const entry of log.entries(source.index + 1, source.reach.index)) {
+    yield source.skipped?.has(entry.Index)
+      ? { ...entry, Type: raftpb.EntryType.EntryNormal, Data: null }
+      : withoutComparisons(entry, source.assumed?.get(entry.Index) ?? []);
+  }
 }
 
 export function mayLoseWrites({ highest, log }: Examination, { reach }: SourceFacts): boolean {

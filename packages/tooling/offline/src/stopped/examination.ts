@@ -203,8 +203,10 @@ function identify(
         (!store?.isMembershipComplete || listed.length === 0 || listed.includes(memberId))
       : recorded.memberId === memberId && recorded.clusterId === clusterId;
   const { index = 0, term = 0 } = store?.applied ?? {};
-  if (isSame && (term === 0 || (log.termAt(index) ?? term) === term))
-    return { clusterId, memberId };
+  // A restore by Go etcd 3.4 writes entries of term 1, and leaves a later release's term in the store.
+  const isSameTerm =
+    term === 0 || [null, term, ...(files.isGo ? [1] : [])].includes(log.termAt(index));
+  if (isSame && isSameTerm) return { clusterId, memberId };
   throw new CommandError(
     ExitCode.Error,
     `the WAL in ${files.layout.walDirectory}, of member ${memberIdText(memberId)}, does not belong to the store in ${files.layout.path}; check --wal-dir`,

@@ -78,8 +78,8 @@ export async function examineGo(
   logged: VersionAt | null,
 ): Promise<GoFindings> {
   const { fileSystem, layout } = files;
-  const verify = (path: string) =>
-    runWork("verifying the database", verifyGoDatabase(files.open(path)));
+  const verify = (path: string, against?: LogSurvey) =>
+    runWork("verifying the database", verifyGoDatabase(files.open(path), against));
   const faults: GoFault[] = log.corruptions().needed.length > 0 ? ["log"] : [];
   const damage: string[] = [];
   const report = (fault: GoFault, message: string): void => {
@@ -88,7 +88,7 @@ export async function examineGo(
   };
 
   const sizeBytes = fileSystem.status(layout.bboltFile)?.sizeBytes;
-  const verified = sizeBytes ? await verify(layout.bboltFile) : null;
+  const verified = sizeBytes ? await verify(layout.bboltFile, log) : null;
   const database = verified instanceof CorruptionError ? null : verified;
   if (verified === null)
     report("no database", `${layout.bboltFile} is ${sizeBytes === 0 ? "empty" : "missing"}`);
@@ -112,7 +112,7 @@ export async function examineGo(
   const start = log.start ?? { index: 0, term: 0 };
   // A startup completes the installation of the leader's database.
   const isInstalling = received.some(({ path }) => path === directory.databasePath(start.index));
-  if (database?.intact && index < start.index && !isInstalling) {
+  if (database?.intact && !database.isFallback && index < start.index && !isInstalling) {
     report(
       index === 0 ? "no database" : "old database",
       `${layout.bboltFile} ends at index ${index}, before the last snapshot at ${start.index}`,

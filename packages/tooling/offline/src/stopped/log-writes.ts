@@ -1,14 +1,27 @@
 /** Determines from a log entry alone which keys it reads, and which ones it can change. */
 
-import { bytesToLatin1, bytesToUtf8, latin1ToBytes } from "@kvorum/base";
+import { bytesToLatin1 } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { fastCrc32c } from "@kvorum/storage";
 import { AuthField, EntryParser, type Interval, RequestField } from "@kvorum/store";
 
+export interface Put {
+  readonly key: string;
+  /** A digest, or null if the put keeps the value. */
+  readonly value: number | null;
+  readonly valueBytes: number;
+}
+
+/** The condition that a key has this mod revision. 0 means that the key does not exist. */
+export interface Guard {
+  readonly key: string;
+  readonly revision: number;
+}
+
 /** A request that can change keys or leases. It holds no values, and its keys are latin1. */
 export interface Write {
-  /** The puts of all branches. `value` is a digest, or null if the put keeps the value. */
-  readonly puts: { readonly key: string; readonly value: number | null }[];
+  /** The puts of all branches. */
+  readonly puts: Put[];
   readonly deleted: Interval[];
   /** The keys whose state decides what is written. */
   readonly read: Interval[];
@@ -21,6 +34,8 @@ export interface Write {
   needsLease: boolean;
   /** Whether it creates a revision in any state, unless authentication or an alarm rejects it. */
   alwaysWrites: boolean;
+  /** Set if the guards alone decide whether it makes these changes, as in the writes of Kubernetes. */
+  guarded: ({ readonly guards: readonly Guard[] } & Pick<Write, "puts" | "deleted">) | null;
 }
 
 /** The other requests that matter. `access` changes which later requests are rejected. */
@@ -35,7 +50,7 @@ const ACCESS_READS: readonly number[] = [
   AuthField.ROLE_LIST,
 ];
 /** Sorts after every latin1 key. */
-const END_OF_KEYS = "\u0100";
+export const END_OF_KEYS = "\u0100";
 
 const parser = new EntryParser();
 
@@ -45,6 +60,8 @@ export const isWrite = (effect: Effect | undefined): effect is Write =>
 export const digestOf = (value: Uint8Array): number => fastCrc32c(value, value.length);
 
 export const singleKey = (key: string): Interval => ({ start: key, end: `${key}\0` });
+
+export const isSingleKey = ({ start, end }: Interval): boolean => end === `${start}\0`;
 
 /** @throws DecodeError */
 export function effectOf({ Type, Data }: raftpb.Entry): Effect {
@@ -89,8 +106,10 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
     revoked: null,
     needsLease: false,
     alwaysWrites: false,
+    guarded: null,
   };
   let mayFail = false;
+  let onSuccess = null as Pick<Write, "puts" | "deleted"> | null;
   /** Returns whether every branch has a put. */
   const add = (op: Partial<etcdserverpb.RequestOp>): boolean => {
     const { requestPut: put, requestDeleteRange, requestRange, requestTxn: txn } = op;
@@ -99,7 +118,8 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
     if (requestRange && requestRange.revision > 0) mayFail = true;
     if (put) {
       const key = bytesToLatin1(put.key);
-      write.puts.push({ key, value: put.ignoreValue ? null : digestOf(put.value) });
+      const value = put.ignoreValue ? null : digestOf(put.value);
+      write.puts.push({ key, value, valueBytes: put.value.length });
       if (put.ignoreValue || put.ignoreLease) write.read.push(singleKey(key));
       write.needsLease ||= put.lease !== 0n;
       mayFail ||= put.ignoreValue || put.ignoreLease || put.lease !== 0n;
@@ -111,10 +131,30 @@ function writeOf(operation: Partial<etcdserverpb.RequestOp>): Write {
         write.compared.push(intervalOf(compare));
     }
     const branches = txn.compare.length === 0 ? [txn.success] : [txn.success, txn.failure];
-    return branches.map((branch) => branch.map(add).includes(true)).every(Boolean);
+    const hasPuts = branches.map((branch) => {
+      const hasPut = branch.map(add).includes(true);
+      onSuccess ??= { puts: [...write.puts], deleted: [...write.deleted] };
+      return hasPut;
+    });
+    return hasPuts.every(Boolean);
   };
   write.alwaysWrites = add(operation) && !mayFail;
+  const { compare = [], success = [] } = operation.requestTxn ?? {};
+  const guards = compare.flatMap((one) => guardOf(one) ?? []);
+  if (!mayFail && guards.length === compare.length && !success.some((op) => op.requestTxn))
+    write.guarded = { guards, ...(onSuccess ?? { puts: write.puts, deleted: write.deleted }) };
   return write;
+}
+
+/** Returns null for any other kind of comparison. */
+export function guardOf(compare: etcdserverpb.Compare): Guard | null {
+  const { MOD, CREATE, VERSION } = etcdserverpb.CompareTarget;
+  const { target, result, key, rangeEnd } = compare;
+  if (result !== etcdserverpb.CompareResult.EQUAL || rangeEnd.length > 0) return null;
+  const isAbsence =
+    (target === CREATE && !compare.createRevision) || (target === VERSION && !compare.version);
+  if (target !== MOD && !isAbsence) return null;
+  return { key: bytesToLatin1(key), revision: isAbsence ? 0 : Number(compare.modRevision ?? 0) };
 }
 
 function intervalOf({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): Interval {
@@ -124,17 +164,3 @@ function intervalOf({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }
 
 export const canChangeKeys = ({ puts, deleted, revoked }: Write): boolean =>
   puts.length > 0 || deleted.length > 0 || revoked !== null;
-
-/** Names the keys that a request could have changed, for a plan. */
-export function describeKeys({ puts, deleted, revoked }: Write): string[] {
-  const quoted = (key: string) => JSON.stringify(bytesToUtf8(latin1ToBytes(key)));
-  return [
-    ...puts.map(({ key }) => quoted(key)),
-    ...deleted.map(({ start, end }) =>
-      end === `${start}\0`
-        ? quoted(start)
-        : `${quoted(start)} to ${end === END_OF_KEYS ? "the end" : quoted(end)}`,
-    ),
-    ...(revoked === null ? [] : [`the keys of lease ${BigInt.asUintN(64, revoked).toString(16)}`]),
-  ];
-}
