@@ -1,24 +1,12 @@
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { messageOf } from "@kvorum/base";
 import { freePorts, testSeeds } from "@kvorum/base/testing";
-import { buildRelease, TemporaryDirectory } from "@kvorum/testkit";
-import { runKvorum } from "@kvorum/testkit/features";
-import { type DrillOptions, drill } from "./testing/drill.ts";
-
-async function releasedCommand(): Promise<DrillOptions["kvorum"]> {
-  const path = join(
-    (await buildRelease()).root,
-    "packages/testing/testkit/dist/features/run-kvorum.js",
-  );
-  return (await import(pathToFileURL(path).href)).runKvorum;
-}
+import { TemporaryDirectory } from "@kvorum/testkit";
+import { commandUnderTest, drill } from "./testing/drill.ts";
 
 test("a plan names every loss, and discards no intact source", async (t) => {
-  const kvorum =
-    process.env["KVORUM_DRILL_LAST_RELEASE"] === "1" ? await releasedCommand() : runKvorum;
+  const kvorum = await commandUnderTest();
   const peerUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const seeds = testSeeds("1-25");
   const failures: string[] = [];

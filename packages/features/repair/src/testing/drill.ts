@@ -2,8 +2,11 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { SeededRandom } from "@kvorum/base";
 import { type DataLayout, dataLayout } from "@kvorum/storage";
+import { buildRelease } from "@kvorum/testkit";
+import { runKvorum } from "@kvorum/testkit/features";
 import { damageMember, type Faults } from "./faults.ts";
 import { type History, randomHistory, type State } from "./history.ts";
 import { writeChain, writeMember } from "./member-files.ts";
@@ -18,6 +21,15 @@ export interface DrillOptions {
   readonly peerUrls: readonly string[];
   readonly kvorum: (words: readonly string[]) => Promise<{ stdout: string; stderr: string }>;
   readonly log: (line: string) => void;
+}
+
+export async function commandUnderTest(): Promise<DrillOptions["kvorum"]> {
+  if (process.env["KVORUM_DRILL_LAST_RELEASE"] !== "1") return runKvorum;
+  const path = join(
+    (await buildRelease()).root,
+    "packages/testing/testkit/dist/features/run-kvorum.js",
+  );
+  return (await import(pathToFileURL(path).href)).runKvorum;
 }
 
 interface Damaged {

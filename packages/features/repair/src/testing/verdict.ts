@@ -5,6 +5,7 @@ import { openStore } from "@kvorum/archive";
 import { systemTimers } from "@kvorum/base/system";
 import { runToEnd } from "@kvorum/offline";
 import { type DataLayout, LmdbBackend, LogSurvey, NodeFileSystem } from "@kvorum/storage";
+import type { Store } from "@kvorum/store";
 import { applyEntry, type History, type State, stateOf } from "./history.ts";
 
 /** The `plan` field of `kvorum repair -w json`. */
@@ -17,11 +18,15 @@ export interface PrintedPlan {
   readonly warnings?: readonly string[];
   readonly uncertainKeys?: readonly string[];
   readonly keptIndex?: number;
+  readonly keysCount?: number | null;
   readonly proved?: { readonly index: number | null; readonly revision: number };
 }
 
 /** Loads the store and applies the rest of the log, as a member does at startup. */
-export async function stateAfterStart({ snapDirectory, walDirectory }: DataLayout): Promise<State> {
+export async function readAfterStart<Result>(
+  { snapDirectory, walDirectory }: DataLayout,
+  read: (store: Store) => Result,
+): Promise<Result> {
   const options = { directory: snapDirectory, timers: systemTimers, isSynced: false };
   const backend = LmdbBackend.open({ ...options, onFailure: assert.ifError });
   try {
@@ -31,11 +36,14 @@ export async function stateAfterStart({ snapDirectory, walDirectory }: DataLayou
     );
     const first = store.appliedIndex + 1;
     for (const entry of log.entries(first, log.highest.index)) applyEntry(store, entry);
-    return stateOf(store);
+    return read(store);
   } finally {
     await backend.close();
   }
 }
+
+export const stateAfterStart = (layout: DataLayout): Promise<State> =>
+  readAfterStart(layout, stateOf);
 
 export const hasSameValues = (a: State, b: State): boolean =>
   a.keys.size === b.keys.size &&
@@ -51,6 +59,7 @@ export function checkSalvage(
   const { keptIndex = 0, proved, losses = [], uncertainKeys = [] } = plan;
   const expected = ledger[keptIndex];
   assert.ok(expected !== undefined, `the history has no index ${keptIndex}`);
+  assert.equal(actual.keys.size, plan.keysCount ?? actual.keys.size, "the number of keys is wrong");
   if (proved !== undefined && proved.index !== null)
     assert.equal(proved.revision, ledger[proved.index]!.revision, "the proved revision is wrong");
   if (plan.kind !== "readable-records") {
