@@ -92,8 +92,15 @@ export function* verifyGoDatabase(
   const result = (fault: GoDatabase["fault"], corruption: CorruptionError | null): GoDatabase => {
     const { applied, isAppliedExact, membership, isMembershipComplete, records } = intact ?? newest;
     return {
-      ...{ applied, isAppliedExact, membership, isMembershipComplete, records },
-      ...{ newest, sizeBytes, fault, corruption },
+      applied,
+      isAppliedExact,
+      membership,
+      isMembershipComplete,
+      records,
+      newest,
+      sizeBytes,
+      fault,
+      corruption,
       intact: intact === undefined ? null : file,
       isFallback: intact !== undefined && intact !== opened,
       isCovered: tree.comparison.isCovered,
@@ -135,7 +142,10 @@ function* readTree(
   const { index } = facts.applied;
   const versions = new VersionCheck(records.compactedRevision());
   const comparison = yield* compareWithLog({
-    ...{ database: records, applied: index, log, sizeBytes: file.sizeBytes() },
+    database: records,
+    applied: index,
+    log,
+    sizeBytes: file.sizeBytes(),
     records: versions.check(records.readTree("key")),
   });
   const { orphan } = versions;
