@@ -89,7 +89,8 @@ export {
 export { anchorOf, hashPassword, redact } from "./format/redaction.ts";
 export { encodeSegment, entriesOf } from "./format/segment.ts";
 export { encodeV2File, loadV2File } from "./format/v2-file.ts";
-export { CHUNK_BYTES, CLOCK_TOLERANCE_MS } from "./limits.ts";
+export { CLOCK_TOLERANCE_MS } from "./limits.ts";
+export { writeInSteps } from "./replay/stepped-write.ts";
 export { OfflineStore } from "./replay/offline-store.ts";
 export { applySegments, loadFull, type ReplayContext, replayTo } from "./replay/replay.ts";
 export { differences, type LoadState, type ReplayState } from "./replay/replay-state.ts";

@@ -4,6 +4,9 @@
 export const HEADER_BYTES = 128 << 10;
 /** Objects are read, and uploaded to S3, in chunks of this size. */
 export const CHUNK_BYTES = 16 << 20;
+
+/** Bytes per sync of a temporary file on a running member's disk. They take 17 ms at 60 MB/s. */
+export const SHARED_DISK_STEP_BYTES = 1 << 20;
 /** Number of manifests or segment headers that are fetched concurrently. */
 export const CONCURRENT_READS = 8;
 /**

@@ -4,7 +4,7 @@ import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RecordScrub } from "./record-scrub.ts";
 
-function startScrub(store: { isLarge: boolean }) {
+function startScrub(store: { isLarge: boolean }, sliceMs = 0) {
   const time = new FakeTime();
   const scheduler = new Scheduler({ clock: time, timers: time });
   const slices: number[] = [];
@@ -17,6 +17,7 @@ function startScrub(store: { isLarge: boolean }) {
   const scrub = new RecordScrub({
     store,
     newPass,
+    clock: { monotonicMs: () => slices.length * sliceMs, wallMs: () => 0 },
     scheduler,
     timers: time,
     guarded: (action) => action(),
@@ -41,4 +42,12 @@ test("a pass does not continue in a replaced store", () => {
   scrub.restart();
   time.advance(60_000);
   assert.deepEqual(slices, [0, 0]);
+});
+
+test("a slice that waited for the disk is followed by a longer delay", () => {
+  const { time, slices } = startScrub({ isLarge: true }, 50);
+  time.advance(99);
+  assert.deepEqual(slices, [0]);
+  time.advance(1);
+  assert.deepEqual(slices, [0, 1]);
 });

@@ -3,6 +3,7 @@
  * In a smaller store, every compaction reads them. A corrupt record stops the member.
  */
 
+import type { Clock } from "@kvorum/base";
 import type { Store } from "@kvorum/store";
 import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
@@ -11,8 +12,11 @@ const START_DELAY_MS = 60_000;
 const PASS_DELAY_MS = 3_600_000;
 /** The delay between slices, which limits a pass to about 25 MB/s. */
 const SLICE_DELAY_MS = 10;
+/** A slice that waited for the disk is followed by a delay of this multiple of its duration. */
+const SLOW_SLICE_DELAYS = 2;
 
 export interface RecordScrubOptions extends PacedTaskOptions {
+  readonly clock: Clock;
   readonly store: Pick<Store, "isLarge">;
   /** Starts a pass, which yields after each slice. */
   readonly newPass: () => Iterator<void, void>;
@@ -45,7 +49,10 @@ export class RecordScrub {
   }
 
   #verify(pass: Iterator<void, void>): void {
-    if (pass.next().done === true) this.start(PASS_DELAY_MS);
-    else this.#task.schedule(() => this.#verify(pass), SLICE_DELAY_MS);
+    const { clock } = this.#options;
+    const startMs = clock.monotonicMs();
+    if (pass.next().done === true) return this.start(PASS_DELAY_MS);
+    const delayMs = Math.max(SLICE_DELAY_MS, SLOW_SLICE_DELAYS * (clock.monotonicMs() - startMs));
+    this.#task.schedule(() => this.#verify(pass), delayMs);
   }
 }

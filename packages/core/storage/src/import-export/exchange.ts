@@ -56,6 +56,8 @@ export async function importBbolt(options: ImportOptions): Promise<ImportResult>
 }
 
 export interface ImportOptions {
+  /** Smaller commits take longer, but delay other users of the disk less. */
+  readonly commitBytes?: number | undefined;
   readonly path: string;
   /** The member/snap directory. */
   readonly directory: string;
@@ -90,6 +92,7 @@ export async function buildStore(options: ImportOptions): Promise<BuiltStore> {
       fileSystem,
       timers,
       signal,
+      commitBytes: options.commitBytes,
       ...(amend === undefined ? {} : { amend }),
     });
     return {
@@ -156,7 +159,7 @@ export async function buildInMemory(options: {
 async function copyInto(
   backend: Backend,
   reader: BboltReader,
-  options: Pick<ImportOptions, "timers" | "amend" | "signal">,
+  options: Pick<ImportOptions, "timers" | "amend" | "signal" | "commitBytes">,
 ): Promise<ImportResult> {
   const checksums = new Map<BucketName, number>();
   const unknownBuckets: string[] = [];
@@ -190,7 +193,8 @@ async function copyInto(
       pairsCount += count;
       start = next;
       const isFull =
-        backend.pendingOperations >= PAIRS_PER_COMMIT || backend.pendingBytes >= BYTES_PER_COMMIT;
+        backend.pendingOperations >= PAIRS_PER_COMMIT ||
+        backend.pendingBytes >= (options.commitBytes ?? BYTES_PER_COMMIT);
       if (isFull) await durable(backend);
       else await yieldOrAbort(options);
     }

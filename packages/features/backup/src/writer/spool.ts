@@ -2,17 +2,17 @@
 
 import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
-import { open, readFile, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { constants, createGzip } from "node:zlib";
 import {
-  CHUNK_BYTES,
   digestOf,
   encodeV2File,
   encrypt,
   loadV2File,
   openStore,
+  writeInSteps,
 } from "@kvorum/archive";
 import {
   BboltReader,
@@ -50,25 +50,17 @@ export async function spool(calls: Remote<MemberCalls>, workDirectory: string): 
 
 /** Writes the snapshot's database to `path` and appends its SHA-256, as `snapshot save` does. */
 async function receiveDatabase(calls: Remote<MemberCalls>, path: string): Promise<void> {
-  const file = await open(path, "w");
-  try {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
     const hash = createHash("sha256");
-    for (let unsyncedBytes = 0; ; ) {
+    for (;;) {
       const chunk = await calls.readSnapshot(SNAPSHOT_CHUNK_BYTES);
       if (chunk.length === 0) break;
       hash.update(chunk);
-      await file.writeFile(chunk);
-      unsyncedBytes += chunk.length;
-      if (unsyncedBytes < CHUNK_BYTES) continue;
-      // Sync periodically, because a large writeback would stall the member's WAL writes on the
-      // same disk.
-      await file.datasync();
-      unsyncedBytes = 0;
+      yield chunk;
     }
-    await file.writeFile(hash.digest());
-  } finally {
-    await file.close();
+    yield hash.digest();
   }
+  await writeInSteps(path, chunks());
 }
 
 /**

@@ -20,14 +20,17 @@ import {
   requireFreeSpace,
 } from "@kvorum/storage";
 import type { CommittedEntry, Store } from "@kvorum/store";
-import type { Archive } from "../archive/archive.ts";
 import { decrypt, requireIdentities } from "../format/encryption.ts";
 import type { ApplySettings, Manifest, StateDigest } from "../format/metadata.ts";
 import { fullDataName } from "../format/names.ts";
 import { hashPassword } from "../format/redaction.ts";
 import { loadV2File } from "../format/v2-file.ts";
+import { SHARED_DISK_STEP_BYTES } from "../limits.ts";
 import type { LoadOptions, ReplayState } from "./replay-state.ts";
 import { digestOf, openStore } from "./state-digest.ts";
+import { writeInSteps } from "./stepped-write.ts";
+
+type OfflineLoadOptions = LoadOptions & { readonly sharesDisk?: boolean };
 
 const fileSystem = new NodeFileSystem();
 /** A store takes up to twice the space of the bbolt file from which it is built. */
@@ -40,18 +43,27 @@ export class OfflineStore implements ReplayState {
   #store: Store;
   #settings: ApplySettings | null;
 
-  /** @throws ObjectError if a file of the snapshot is missing or corrupt. */
-  static async load(options: LoadOptions): Promise<OfflineStore> {
-    const { archive, full, settings, onBytes } = options;
+  /**
+   * @param options.sharesDisk - whether a running member uses the work directory's disk.
+   * @throws ObjectError if a file of the snapshot is missing or corrupt.
+   */
+  static async load(options: OfflineLoadOptions): Promise<OfflineStore> {
+    const { full, settings, sharesDisk } = options;
     const directory = await mkdtemp(join(options.workDirectory, "replay-"));
     try {
       const path = join(directory, "db");
       requireFreeSpace(fileSystem, { path, sizeBytes: SPACE_FACTOR * full.databaseBytes });
-      await unpack(archive, full, "db", path, onBytes);
-      await unpack(archive, full, "v2", join(directory, "v2"), onBytes);
+      await unpack(options, "db", path);
+      await unpack(options, "v2", join(directory, "v2"));
       const v2 = await readFile(join(directory, "v2"));
       const ports = { directory, fileSystem, timers: systemTimers };
-      await importBbolt({ ...ports, path, amend: (backend) => loadV2File(v2, backend) });
+      const commitBytes = sharesDisk ? SHARED_DISK_STEP_BYTES : undefined;
+      await importBbolt({
+        ...ports,
+        path,
+        commitBytes,
+        amend: (backend) => loadV2File(v2, backend),
+      });
       await rm(path);
       // Failures are reported through `flush`.
       const backend = LmdbBackend.open({ ...ports, isSynced: false, onFailure() {} });
@@ -170,11 +182,9 @@ export class OfflineStore implements ReplayState {
  * corruption is not mistaken for a wrong private key.
  */
 async function unpack(
-  archive: Archive,
-  full: Manifest,
+  { archive, full, onBytes, sharesDisk }: OfflineLoadOptions,
   part: "db" | "v2",
   path: string,
-  onBytes: (count: number) => void,
 ): Promise<void> {
   const name = fullDataName(full, part);
   const isEncrypted = full.recipients.length > 0;
@@ -186,9 +196,11 @@ async function unpack(
       yield chunk;
     }
   }
-  await pipeline(download, createWriteStream(stored));
+  const save = (file: string) => (chunks: AsyncIterable<Uint8Array>) =>
+    sharesDisk ? writeInSteps(file, chunks) : pipeline(chunks, createWriteStream(file));
+  await save(stored)(download());
   const chunks = createReadStream(stored);
   const source = isEncrypted ? decrypt(name, chunks, archive.identities) : chunks;
-  await pipeline(source, createGunzip(), createWriteStream(path));
+  await pipeline(source, createGunzip(), save(path));
   await rm(stored);
 }
