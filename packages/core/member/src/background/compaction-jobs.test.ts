@@ -168,7 +168,7 @@ function pacedCompaction({ pacesCompactions = true, isNearQuota = false } = {}) 
 test("a paced compaction waits for each step's commit, whose duration sizes the next step", () => {
   const { afterCommit, deletionsIn100Ms } = pacedCompaction();
   assert.deepEqual([deletionsIn100Ms(), deletionsIn100Ms()], [16, 0]);
-  assert.deepEqual([20, 20, 70, 200].map(afterCommit), [64, 256, 256, 128]);
+  assert.deepEqual([20, 20, 55, 200].map(afterCommit), [64, 256, 256, 128]);
 });
 
 test("a paced compaction deletes two more revisions for each write", () => {

@@ -24,10 +24,10 @@ test("a fast disk reaches the largest step after four commits", () => {
   assert.equal(after(4, { fixedMs: 1, deletionMs: 0.002 }).deletions, MAX);
 });
 
-test("on a slow disk, a step adds about 50 ms to a commit", () => {
+test("on a slow disk, a step adds about 35 ms to a commit", () => {
   for (const deletionMs of [0.02, 0.1]) {
     const addedMs = after(20, { fixedMs: 20, deletionMs }).deletions * deletionMs;
-    assert.ok(addedMs > 45 && addedMs < 55, `${addedMs} ms`);
+    assert.ok(addedMs > 30 && addedMs < 40, `${addedMs} ms`);
   }
 });
 

@@ -6,7 +6,7 @@
 /** The first and smallest step, so that a compaction progresses on any disk. */
 export const MIN_STEP_DELETIONS = 16;
 /** A step may lengthen a commit by this many milliseconds, or by this share if that is more. */
-const ADDED_MS = 50;
+const ADDED_MS = 35;
 const ADDED_SHARE = 0.5;
 const MAX_GROWTH = 4;
 const MAX_SHRINKAGE = 0.5;
