@@ -5,6 +5,15 @@ import { allScenarios } from "./scenarios/all-scenarios.ts";
 
 export const ALL_CASES = "all";
 export const ALL_SCENARIOS = "scenarios";
+export const DISKS = "disks";
+
+/** The cases of `--case disks`. They need root, so `--save` publishes them separately. */
+export const DISK_CASES: readonly string[] = [
+  "simulated small-cloud",
+  "simulated small-cloud with XFS",
+  "simulated fast",
+  "simulated compaction",
+];
 
 /**
  * The cases that run without `--case`, and that `--save` publishes. The most important come first,
@@ -71,6 +80,7 @@ export function selectCases(patterns: readonly string[], withH2load: boolean): S
     patterns.flatMap((pattern) => {
       if (pattern === ALL_CASES) return names;
       if (pattern === ALL_SCENARIOS) return allScenarios.map((one) => one.name);
+      if (pattern === DISKS) return DISK_CASES;
       if (names.includes(pattern)) return [pattern];
       const matches = names.filter(
         (name) =>

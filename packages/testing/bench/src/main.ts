@@ -16,6 +16,8 @@ import {
   ALL_SCENARIOS,
   allCaseNames,
   DEFAULT_CASES,
+  DISK_CASES,
+  DISKS,
   selectCases,
 } from "./case-selection.ts";
 import { completeCases, describeFailure, Recorder } from "./recorder.ts";
@@ -35,8 +37,9 @@ const USAGE = `Usage: npm run bench -- [options]
 Compares Kvorum with the etcd on PATH, and optionally with a previous release.
 
   --case TEXT           run the case with this name, or else those whose names contain TEXT (cluster
-                        cases only if TEXT contains "cluster"); "${ALL_CASES}" selects every case, and
-                        "${ALL_SCENARIOS}" every scenario; repeatable
+                        cases only if TEXT contains "cluster"); "${ALL_CASES}" selects every case,
+                        "${ALL_SCENARIOS}" every scenario, and "${DISKS}" the published cases on simulated disks;
+                        repeatable
   --server NAME         kvorum, etcd, previous, or NAME=PATH of another binary; repeatable
                         (default: kvorum and etcd)
   --previous COMMIT     also measure this commit, which is built on first use, and list the figures
@@ -62,7 +65,8 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
   --resume FILE         continue the run in FILE with its options: run its failed and missing cases,
                         or those of --case; the commit must be unchanged
   --json                print all measurements as JSON, and progress on standard error
-  --save                replace all figures in docs/reference/benchmarks.md and the README with this run's
+  --save                replace all figures in docs/reference/benchmarks.md and the README with this run's;
+                        with --case ${DISKS}, only the figures of the simulated disks
   --render              regenerate those pages and the charts from the stored results, and exit
   --help
 
@@ -162,8 +166,11 @@ async function main(args: string[]): Promise<void> {
 
 /** Fails before the first measurement if `--save` could not publish a full run. */
 function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup: Setup): void {
-  if (flags.quick || flags.case.length > 0) {
-    throw new Error("--save replaces all figures, so it needs a run without --quick and --case");
+  const isDisks = flags.case.join() === DISKS;
+  if (flags.quick || (flags.case.length > 0 && !isDisks)) {
+    throw new Error(
+      `--save needs a run without --quick, of the default cases or of --case ${DISKS}`,
+    );
   }
   if (linkOf(flags, "peer") || linkOf(flags, "client")) {
     throw new Error("--save needs a run without a delay or bandwidth option");
@@ -174,7 +181,8 @@ function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup
   if (/^3\.[0-6]\./.test(setup.etcd ?? "")) {
     throw new Error(`--save requires etcd 3.7 or later first on PATH, but found ${setup.etcd}`);
   }
-  for (const scenario of allScenarios.filter(({ name }) => DEFAULT_CASES.includes(name))) {
+  const cases = isDisks ? DISK_CASES : DEFAULT_CASES;
+  for (const scenario of allScenarios.filter(({ name }) => cases.includes(name))) {
     const missing = missingFor(scenario);
     if (missing !== null) throw new Error(`--save requires ${missing}`);
   }
@@ -200,7 +208,13 @@ function report(
     ? JSON.stringify({ ...run, rows }, null, 2)
     : `\n${renderTable(rows, labels)}\n`;
   process.stdout.write(`${output}\n`);
-  if (given.save) print(`wrote ${publish(resultsOf(run)).join(", ")}`);
+  if (given.save) {
+    const isDisks = parseFlags([...run.args]).case.join() === DISKS;
+    const paths = isDisks
+      ? publish(readResults(), resultsOf(run, DISK_CASES))
+      : publish(resultsOf(run));
+    print(`wrote ${paths.join(", ")}`);
+  }
   for (const failure of failures)
     print(`${describeFailure(failure)}: ${failure.message.split("\n", 1)[0]}`);
   if (failures.length > 0)

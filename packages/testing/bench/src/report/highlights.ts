@@ -30,6 +30,16 @@ function one(
   return { title, detail, case: name, figure, ...places };
 }
 
+const SLOW_DISK = "Simulated 500 IOPS disk";
+const XFS = "simulated small-cloud with XFS";
+
+/** The README's rows from the run on simulated disks. XFS is Go etcd's better file system. */
+export const diskHighlights: readonly Highlight[] = [
+  one(SLOW_DISK, "writes, p50", XFS, "300/s, writes, p50"),
+  one(SLOW_DISK, "reads, p50", XFS, "300/s, reads, p50"),
+  one("Simulated fast disk", "writes, p50", "simulated fast", "300/s, writes, p50"),
+];
+
 /** By the name of the page's generated region. */
 export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   deployed: [
@@ -69,7 +79,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   ],
   operations: [
     one("Idle CPU", "after startup", "idle", "CPU after startup", { chart: "costs" }),
-    one("Idle CPU", "11 to 16 s after startup", "idle", "CPU from 11 to 16 s", README),
+    one("Idle CPU", "11 to 16 s after startup", "idle", "CPU from 11 to 16 s"),
     one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
       chart: "costs",
     }),

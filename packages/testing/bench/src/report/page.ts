@@ -3,17 +3,19 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "@kvorum/testkit";
-import { DEFAULT_CASES } from "../case-selection.ts";
+import { DEFAULT_CASES, DISK_CASES } from "../case-selection.ts";
 import { completeCases } from "../recorder.ts";
 import type { RunFile } from "../run-file.ts";
 import { MEMBER_COUNTS } from "../scenarios/member-counts.ts";
 import { renderChart } from "./chart.ts";
-import { type Highlight, highlights } from "./highlights.ts";
-import { type Row, toRows, verdict, withSpread } from "./rows.ts";
+import { diskHighlights, type Highlight, highlights } from "./highlights.ts";
+import { formatValue, type Row, toRows, verdict, withSpread } from "./rows.ts";
 import type { Setup } from "./setup.ts";
 import { renderTable, table } from "./tables.ts";
 
 const RESULTS = "packages/testing/bench/results.json";
+const DISK_RESULTS = "packages/testing/bench/disk-results.json";
+const DISKS_PAGE = "docs/reference/benchmark-disks.md";
 const PAGE = "docs/reference/benchmarks.md";
 const SERVERS = ["kvorum", "etcd"];
 
@@ -21,12 +23,17 @@ export interface Results extends Setup {
   readonly rows: readonly Row[];
 }
 
-/** Returns what is published of a run: Kvorum's and etcd's figures in the complete default cases. */
-export function resultsOf({ setup, progress }: RunFile): Results {
+/** Returns what is published of a run: Kvorum's and etcd's figures in those of `cases` that are complete. */
+export function resultsOf(
+  { setup, progress }: RunFile,
+  cases: readonly string[] = DEFAULT_CASES,
+): Results {
   const complete = completeCases(progress, "previous");
-  const samples = DEFAULT_CASES.filter((name) => complete.includes(name)).flatMap((name) =>
-    progress.samples.filter((one) => one.case === name && SERVERS.includes(one.server)),
-  );
+  const samples = cases
+    .filter((name) => complete.includes(name))
+    .flatMap((name) =>
+      progress.samples.filter((one) => one.case === name && SERVERS.includes(one.server)),
+    );
   return { ...setup, rows: toRows(samples) };
 }
 
@@ -34,15 +41,22 @@ export function readResults(): Results {
   return JSON.parse(read(RESULTS)) as Results;
 }
 
+export function readDiskResults(): Results {
+  return JSON.parse(read(DISK_RESULTS)) as Results;
+}
+
 /** Replaces all published figures. Returns the paths written. */
-export function publish(results: Results): string[] {
-  const files = generateFiles(results);
+export function publish(results: Results, disks: Results = readDiskResults()): string[] {
+  const files = generateFiles(results, disks);
   for (const [path, content] of files) writeFileSync(join(repositoryRoot, path), content);
   return [...files.keys()];
 }
 
 /** Returns the contents of the generated files by path. */
-export function generateFiles(results: Results): Map<string, string> {
+export function generateFiles(
+  results: Results,
+  disks: Results = readDiskResults(),
+): Map<string, string> {
   const { rows, host } = results;
   const all = Object.values(highlights).flat();
   const chart = (name: Highlight["chart"], title: string, better: string): string =>
@@ -60,13 +74,17 @@ export function generateFiles(results: Results): Map<string, string> {
   });
   const inReadme = all.filter((one) => one.isInReadme);
   const versions = `Measured at commit ${results.commit} on Node.js ${results.node}, with Go etcd ${results.etcd}.`;
+  const readmeTable = summary([...inReadme, ...diskHighlights], [...rows, ...disks.rows]);
+  const diskVersions = `The [simulated disks](${DISKS_PAGE}) were measured at commit ${disks.commit}.`;
   return new Map([
     [RESULTS, formatResults(results)],
+    [DISK_RESULTS, formatResults(disks)],
     [PAGE, page],
+    [DISKS_PAGE, fillRegions(DISKS_PAGE, read(DISKS_PAGE), { results: diskTables(disks) })],
     [
       "README.md",
       fillRegions("README.md", read("README.md"), {
-        benchmarks: `${summary(inReadme, rows)}\n\n${versions}`,
+        benchmarks: `${readmeTable}\n\n${versions}\n${diskVersions}`,
       }),
     ],
     ["docs/reference/benchmark-results.md", allResults(results)],
@@ -85,10 +103,13 @@ function formatResults({ rows, ...setup }: Results): string {
   return `${JSON.stringify(setup).slice(0, -1)},"rows":[\n${lines}\n]}\n`;
 }
 
-function describeRun({ rows, date, commit, node, etcd, host, command }: Results): string {
+function describeRun(
+  { rows, date, commit, node, etcd, host, command }: Results,
+  cases: readonly string[] = DEFAULT_CASES,
+): string {
   if (rows.length === 0) return "No run has been published yet.";
   const rounds = Math.max(...rows.map((row) => row.values["kvorum"]?.rounds ?? 0));
-  const missing = DEFAULT_CASES.filter((name) => !rows.some((row) => row.case === name));
+  const missing = cases.filter((name) => !rows.some((row) => row.case === name));
   return [
     `All figures come from one run of \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
     `Host: ${host}. Figures are medians of ${rounds} rounds, with the minimum and maximum in parentheses.`,
@@ -109,6 +130,32 @@ A figure without a range was measured once. A ratio above 1 means that Kvorum is
 
 ${renderTable(results.rows, SERVERS)}
 `;
+}
+
+/** Omits the details of background work, which the JSON file has. */
+function diskTables(disks: Results): string {
+  const omitted = /longest|^\D.*(p50|writes$|flushes|written)/;
+  const rows = disks.rows.filter(({ figure }) => !omitted.test(figure));
+  const names = [...new Set(rows.map(({ figure }) => figure))];
+  const cell = (name: string, figure: string): string => {
+    const row = findRow(rows, name, figure);
+    return SERVERS.map((server) => formatValue(row?.values[server]?.median)).join(" / ");
+  };
+  const everyday = DISK_CASES.filter((name) => findRow(rows, name, "20/s, flushes") !== undefined);
+  const lines = names
+    .filter((figure) => /^\d/.test(figure))
+    .map((figure) => [
+      `${figure}, ${rows.find((row) => row.figure === figure)!.unit}`,
+      ...everyday.map((name) => cell(name, figure)),
+    ]);
+  return [
+    describeRun(disks, DISK_CASES),
+    table(["Kvorum / Go etcd", ...everyday], lines, 1),
+    renderTable(
+      rows.filter((row) => !everyday.includes(row.case)),
+      SERVERS,
+    ),
+  ].join("\n\n");
 }
 
 function findRow(rows: readonly Row[], name: string, figure: string): Row | undefined {

@@ -178,7 +178,9 @@ const backup = scenario("backup", "warm", async ({ site, member, timed, writing 
 
 const scrub = scenario("scrub", "cold", async ({ reboot, rest, writing }) => {
   await reboot();
-  await rest(SCRUB_DELAY_MS - 1000);
+  // After a restart, the first writes prepare a whole WAL segment.
+  await writing("after the restart", () => rest(SCRUB_DELAY_MS / 2));
+  await rest(SCRUB_DELAY_MS / 2 - 1000);
   await writing("scrub", () => rest(10_000));
 });
 

@@ -9,7 +9,7 @@ import { type DiskModel, missingForDisk, mountDisk } from "./simulated-disk.ts";
 const KEYS = 2000;
 const RATES = [20, 100, 300];
 /** Go etcd's commits delay its requests on these disks, so it does best with few of them. */
-const GO_FLAGS = ["--backend-batch-interval=1s"];
+const GO_FLAGS = ["--backend-batch-interval=10s"];
 /** About as long as a sync takes on `small-cloud`. */
 const SYNC_DELAY_MS = 5;
 
@@ -64,7 +64,7 @@ const delayedSyncs: Scenario = {
         pidsOf(cluster).map((pid) => SystemCallFaults.attach(pid, fault)),
       );
       try {
-        figures.push(...(await measure(`${delayMs} ms, 100/s`, 100)));
+        figures.push(...(await measure(`${delayMs} ms, 300/s`, 300)));
       } finally {
         for (const tracer of tracers) await tracer[Symbol.asyncDispose]();
       }
