@@ -51,7 +51,10 @@ export class RecordScrub {
   #verify(pass: Iterator<void, void>): void {
     const { clock } = this.#options;
     const startMs = clock.monotonicMs();
-    if (pass.next().done === true) return this.start(PASS_DELAY_MS);
+    if (pass.next().done === true) {
+      this.start(PASS_DELAY_MS);
+      return;
+    }
     const delayMs = Math.max(SLICE_DELAY_MS, SLOW_SLICE_DELAYS * (clock.monotonicMs() - startMs));
     this.#task.schedule(() => this.#verify(pass), delayMs);
   }
