@@ -1,13 +1,13 @@
 /**
- * Keeps the store within its quota while a member works through a backlog of entries. A replay applies
- * writes much faster than they arrived, but compactions delete records no faster than before.
+ * Delays applying entries if they would push the store over its quota before a pending compaction has
+ * freed space. A member that replays a backlog writes much faster than the compaction deletes, and
+ * the file never shrinks. Without the delay, it would raise NOSPACE although the other members do not.
  *
- * A replay leaves a margin, because the file never shrinks. If the backlog might not fit, applying
- * waits until the pending compaction has freed enough pages. A member that has caught up since that
- * compaction leaves only a page for each entry that it has applied while compactions were pending,
- * because the file also holds partly filled pages and freed pages that are not yet reusable. After
- * the first few entries it also leaves space for further ones, because a write raises NOSPACE if it
- * does not fit between the file's size and the quota.
+ * The required free space depends on the member's state:
+ * - During a replay, it is a multiple of the bytes replayed so far, up to the size of the backlog.
+ * - If the member has caught up since the compaction was requested, it is the size of the waiting
+ *   entries plus a margin. The margin grows with each entry that is applied during the compaction. It
+ *   covers partly filled pages, freed pages that are not yet reusable, and further entries of this size.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -24,9 +24,9 @@ const PAGE_FACTOR = 2;
 /** The share of the free space that a replay may fill while a compaction is pending. */
 const FREE_SPACE_SHARE = 0.5;
 const PAGE_BYTES = 4096;
-/** After this many entries during a compaction, further ones of the same size are expected. */
+/** Beyond this many entries during one compaction, the margin includes the size of each further entry. */
 const FEW_ENTRIES = 3;
-/** Limits the margin of a member that has caught up. */
+/** The largest margin of a member without a backlog, as a share of the quota. */
 const MAX_MARGIN_QUOTA_SHARE = 1 / 16;
 const POLL_MS = 2;
 
@@ -51,14 +51,14 @@ export interface ReplayPacingOptions {
 
 export class ReplayPacing {
   readonly #options: ReplayPacingOptions;
-  /** The entries that were applied since the member caught up, or waited for a whole compaction. */
+  /** The size and number of the entries in the current replay. Waiting out a whole compaction resets them. */
   #bytes = 0;
   #count = 0;
   /** Whether the previous entry was the last one of its backlog. */
   #hasCaughtUp = false;
   /** The store's compact revision when the member last had no backlog. */
   #caughtUpCompactRevision = -1;
-  /** The entries that were applied since there was last no pending compaction. */
+  /** The number of consecutive entries that were applied while a compaction was pending. */
   #overlappingCount = 0;
   #suspensions = 0;
   #isStopped = false;
@@ -88,13 +88,13 @@ export class ReplayPacing {
     return false;
   }
 
-  /** Disables waiting until the returned function is called. A defragmentation blocks commits. */
+  /** Disables waiting until the returned function is called. Use it while commits are blocked, as by a defragmentation. */
   suspend(): () => void {
     this.#suspensions++;
     return () => void this.#suspensions--;
   }
 
-  /** A backlog that has to wait stays in the log until the next startup. */
+  /** Stops polling. Entries that are still waiting are applied from the WAL at the next startup. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -110,7 +110,7 @@ export class ReplayPacing {
     if (backend.sizeBytes >= store.quotaBytes) return true;
     const meanBytes = this.#count === 0 ? 0 : this.#bytes / this.#count;
     const backlogBytes = Math.max(queuedBytes, unappliedCount * meanBytes);
-    // Compactions that follow each other closely share one wait.
+    // `#bytes` spans compactions, so that a series of them causes one wait instead of one each.
     const replayedBytes = Math.min(this.#bytes, backlogBytes) / FREE_SPACE_SHARE;
     let neededBytes = entryBytes + PAGE_FACTOR * (replayedBytes + backend.pendingBytes);
     if (store.compactRevision === this.#caughtUpCompactRevision) {
@@ -121,7 +121,7 @@ export class ReplayPacing {
       neededBytes += Math.min(marginBytes, maxMarginBytes);
     }
     const limitBytes = store.quotaBytes - neededBytes;
-    // The size of the file is cheaper to read.
+    // Check `sizeBytes` first, because `sizeInUseBytes` is more expensive to compute.
     return backend.sizeBytes < limitBytes || backend.sizeInUseBytes < limitBytes;
   }
 
@@ -136,7 +136,8 @@ export class ReplayPacing {
       } else if (store.isCompactionDue && !this.#fits(entryBytes, backlog)) {
         this.#wait(commitsLeft, entryBytes, backlog);
       } else {
-        // The marker keeps the commit from being empty. A failed commit stops the member.
+        // Rewrite the applied index, because an empty batch is not committed. The callback ignores
+        // errors, because a failed commit stops the member.
         backend.setApplied({ index: store.appliedIndex, term: store.appliedTerm, confState: null });
         backend.flush(() => this.#wait(commitsLeft - 1, entryBytes, backlog));
       }
