@@ -52,7 +52,7 @@ after(async () => {
 });
 
 test("the archive and its unit install as the manual describes", async (t) => {
-  await run(`tar xf ${NAME}.tar.gz\n${manual("mv kvorum-v")}cd ${NAME}\n${manual("useradd")}`);
+  await run(`tar xf ${NAME}.tar.gz\n${manual("/usr/local/bin/")}cd ${NAME}\n${manual("useradd")}`);
   assert.equal(await run("etcdctl put greeting hello"), "OK");
   t.diagnostic(await run("systemd-analyze security --threshold=40 etcd | grep Overall"));
 });
@@ -105,7 +105,7 @@ test("a user with sudo runs the steps that kvorum prints unchanged, on two hosts
   t.after(() => second.cutPower());
   await second.boot();
   await second.run(
-    `udevadm settle --timeout=900; tar xf /dev/vda; tar xf ${NAME}.tar.gz\n${manual("mv kvorum-v")}`,
+    `udevadm settle --timeout=900; tar xf /dev/vda; tar xf ${NAME}.tar.gz\n${manual("/usr/local/bin/")}`,
   );
   await run(`systemctl disable --now etcd; systemctl revert etcd; userdel etcd
     rm -rf /etc/etcd /etc/default/etcd /var/{lib,cache}/etcd /etc/systemd/system/etcd.service`);
