@@ -127,6 +127,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     route.started++;
     // A half-close is indistinguishable from a disconnect.
     exchange.respondsAfterHalfClose = route.isUnary && !droppedWithClient.has(route.path);
+    exchange.isWatch = route.path === WATCH_PATH;
     exchange.onGone(() => this.#cancel("closed"));
     exchange.onDrain(() => this.#drained());
     if (deadlineMs !== null) {

@@ -61,6 +61,8 @@ export interface HttpExchange {
    * because a half-close looks like a disconnect. Set it for responses that will be ready soon.
    */
   respondsAfterHalfClose: boolean;
+  /** Set it for a watch, which the client can resume. Shutdown then waits only while the client reads. */
+  isWatch?: boolean;
   /**
    * Registers a callback that runs once if the client disconnects before the response is complete.
    * If the client has already disconnected, the callback runs immediately.

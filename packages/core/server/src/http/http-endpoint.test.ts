@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { until } from "@kvorum/base/testing";
 import type { HttpExchange } from "./exchange.ts";
 import { HttpEndpoint, type UpgradeHandler } from "./http-endpoint.ts";
 
@@ -137,6 +138,31 @@ test("a closing endpoint waits for pending responses, but not for stalled client
     assert.match(await responseText, /done$/);
   }
   await closed;
+});
+
+test("a closing endpoint waits for an unread response, but not for an unread watch", async (t) => {
+  const { endpoint, next, open } = await start(t);
+  const gone: string[] = [];
+  for (const kind of ["response", "watch"]) {
+    const requested = next();
+    const socket = open().on("error", () => {});
+    t.after(() => socket.destroy());
+    socket.write(REQUEST);
+    const exchange = await requested;
+    exchange.isWatch = kind === "watch";
+    exchange.onGone(() => gone.push(kind));
+    exchange.write(Buffer.alloc(32 << 20));
+  }
+  let check = (): void => {};
+  void endpoint.close(1e9, (delayMs, callback) => {
+    if (delayMs < 1e9) check = callback;
+    return { cancel() {} };
+  });
+  await until(() => {
+    check();
+    return gone.length > 0;
+  });
+  assert.deepEqual([gone, endpoint.connectionsCount], [["watch"], 1]);
 });
 
 test("a closing endpoint waits for WebSockets with a pending request", async (t) => {

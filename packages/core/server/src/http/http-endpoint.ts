@@ -179,14 +179,17 @@ export class HttpEndpoint {
 
   /**
    * Returns the total bytes read and written on each connection. Omits connections on which a
-   * complete request is waiting for its response.
+   * complete request is waiting for its response, except watches with unread output.
    */
   #unacknowledgedTraffic(): ReadonlyMap<Duplex, number> {
     const traffic = new Map<Duplex, number>();
     for (const socket of this.#sockets as Set<Socket>) {
       const response = this.#responses.get(socket);
       // A response without a socket is pipelined after the response to a complete request.
-      if (response !== undefined && (response.req.complete || response.socket === null)) continue;
+      const isWaiting =
+        response !== undefined && (response.req.complete || response.socket === null);
+      const isUnread = this.#exchanges.get(socket)?.isWatch === true && socket.writableLength > 0;
+      if (isWaiting && !isUnread) continue;
       // The first message on a WebSocket is a whole request.
       if (socket.bytesRead > (this.#webSockets.get(socket) ?? Number.POSITIVE_INFINITY)) continue;
       traffic.set(socket, socket.bytesRead + takenBytes(socket));

@@ -12,6 +12,7 @@ export function beginEventStream(
   output: ResponseOutput,
   revision: number,
 ): void {
+  exchange.isWatch = true;
   // Keeps nginx from buffering the stream.
   exchange.setHeader("X-Accel-Buffering", "no");
   output.begin(EVENT_STREAM_TYPE, revision);
