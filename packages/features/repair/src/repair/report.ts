@@ -64,7 +64,7 @@ export function describeResult(result: Preview | null): string {
  * @param losses - all losses, of which the first one describes the end of the log.
  */
 export function summarizeLosses(
-  { gaps = [], uncertainKeys = [] }: Source,
+  { gaps = [], uncertainKeys = [], otherLosses = [] }: Source,
   losses: readonly string[],
   result: Preview | null,
 ): readonly string[] {
@@ -82,6 +82,7 @@ export function summarizeLosses(
           `The log's writes to ${count(uncertainKeys.length, "key")} cannot be verified: ${some(uncertainKeys)}`,
         ]),
     ...(losses[0]!.startsWith(INTACT_LOG) ? [] : [losses[0]!]),
+    ...otherLosses,
     "The details follow.",
   ];
 }

@@ -86,13 +86,14 @@ export async function partialSource(
     known.hasLater || (!isAppliedExact && surveyed.lastRevision > (merged?.revision ?? 1));
   if (!isNewer && lastIndex <= (intact?.reach.index ?? 0)) return null;
 
+  const bucketLosses = bucketNames.flatMap((bucket) => {
+    const loss = bucket === "key" ? null : loadBucket(records, bucket);
+    return loss?.gaps.length ? describeBucketLoss(bucket, loss) : [];
+  });
   const losses = [
     ...(gaps.length === 0 ? [] : [describeRevisionLoss(keys.loss, gaps)]),
     ...(uncertainKeys.length === 0 ? [] : [describeUncertainKeys(uncertainKeys)]),
-    ...bucketNames.flatMap((bucket) => {
-      const loss = bucket === "key" ? null : loadBucket(records, bucket);
-      return loss?.gaps.length ? describeBucketLoss(bucket, loss) : [];
-    }),
+    ...bucketLosses,
     ...(result.mayRepeat
       ? [
           `Changes to users, roles, alarms and v2 keys after index ${applied.index} can be missing or applied twice.`,
@@ -127,6 +128,7 @@ export async function partialSource(
     proved: result.proved,
     uncertainKeys,
     gaps,
+    otherLosses: [...bucketLosses, ...(isAuthEnabled && !auth.isEnabled ? [auth.summary] : [])],
     caveats: [
       ...(result.guessedCount === 0
         ? []

@@ -22,6 +22,8 @@ export interface SourceFacts {
   readonly uncertainKeys?: readonly string[];
   /** The revisions that may lack records. */
   readonly gaps?: readonly RevisionGap[];
+  /** The losses outside the keys that a summary must not omit. */
+  readonly otherLosses?: readonly string[];
   /** Set if the log ends before `index`, so that it cannot show whether the last writes are there. */
   readonly isEndUnchecked?: boolean;
   /** What the repair cannot verify. */
