@@ -96,8 +96,10 @@ export interface PeerReceiver {
   /**
    * Delivers Raft messages in the order in which they arrived on their channel. Never includes a
    * MsgSnap or a link heartbeat.
+   * @param backlogMs - for how long every read of the append stream has ended inside a frame. The
+   *   messages may have been queued behind earlier ones for that long.
    */
-  receive(messages: readonly raftpb.Message[]): void;
+  receive(messages: readonly raftpb.Message[], backlogMs?: number): void;
   /**
    * Starts receiving a snapshot. Throws SnapshotRejected if it cannot be accepted now.
    * @param format - the database format; null for bbolt.

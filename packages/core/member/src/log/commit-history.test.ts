@@ -52,3 +52,11 @@ test("a leader's evidence moves back once it learns that it may have been depose
   state.term++;
   assert.equal(history.committedAfterMs(5), 6100);
 });
+
+test("an append that was queued behind others counts as sent before the backlog", () => {
+  const { state, history } = setUp();
+  history.received({ term: 2, commit: 5 }, 4000);
+  assert.equal(history.committedAfterMs(5), 5000);
+  state.term++;
+  assert.equal(history.committedAfterMs(5), 2100);
+});

@@ -4,7 +4,8 @@
  *
  * A leader knows the commit index, and a follower reads it from the leader's appends. A heartbeat is
  * not evidence, because its commit index is capped at the follower's log. An append may have been in
- * flight for up to an election timeout, and for any length of time after a loss of contact.
+ * flight for up to an election timeout plus the backlog of its stream, and for any length of time
+ * after a loss of contact.
  */
 
 /** One minute of writes at the default heartbeat interval. */
@@ -67,10 +68,10 @@ export class CommitHistory {
   }
 
   /** Records the first usable append of each tick. Call before Raft processes the message. */
-  received(append: { readonly term: number; readonly commit: number }): void {
+  received(append: { readonly term: number; readonly commit: number }, backlogMs = 0): void {
     if (this.#hasAppendInTick) return;
     if (append.term !== this.#state.term || append.commit < this.#state.committedIndex) return;
-    this.#hasAppendInTick = this.#observe(append.commit, this.#sentAfterMs.at(-1)!);
+    this.#hasAppendInTick = this.#observe(append.commit, this.#sentAfterMs.at(-1)!, backlogMs);
   }
 
   /**
@@ -83,13 +84,14 @@ export class CommitHistory {
     return found.term === this.#state.term ? found.atMs : found.ifDeposedMs;
   }
 
-  #observe(index: number, atMs: number): boolean {
+  #observe(index: number, atMs: number, backlogMs = 0): boolean {
     const { term, hasCommittedInTerm } = this.#state;
     if (!hasCommittedInTerm) return false;
     const observations = this.#observations;
     if (observations.at(-1)?.index === index) observations.pop();
     else if (observations.length === MAX_OBSERVATIONS) observations.shift();
-    observations.push({ index, term, atMs, ifDeposedMs: this.#sentAfterMs[0]! });
+    const ifDeposedMs = this.#sentAfterMs[0]! - backlogMs;
+    observations.push({ index, term, atMs: atMs - backlogMs, ifDeposedMs });
     return true;
   }
 }

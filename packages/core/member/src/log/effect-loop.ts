@@ -265,14 +265,14 @@ export class EffectLoop {
     this.schedule();
   }
 
-  /** Processes messages from other members. */
-  receive(messages: readonly raftpb.Message[]): void {
+  /** Processes messages from other members. See `PeerReceiver.receive`. */
+  receive(messages: readonly raftpb.Message[], backlogMs = 0): void {
     this.run(() => {
       for (const message of messages) {
         this.#queue.contact.received(message.from);
         if (message.type === MessageType.MsgApp) {
           this.#applying.expect(message.commit);
-          this.commits.received(message);
+          this.commits.received(message, backlogMs);
         }
         if (message.type === MessageType.MsgProp && this.#queue.hold(message)) continue;
         const rejected = rejectedIds(message);

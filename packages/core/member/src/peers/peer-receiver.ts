@@ -25,10 +25,10 @@ export interface PeerReceiverParts {
 export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
   const { store, loop, incoming, outgoing, appends, notices, backlog, selfRemoval } = parts;
   return {
-    receive: (messages) => {
+    receive: (messages, backlogMs) => {
       appends.countReceived(messages);
       notices.received(messages);
-      loop.receive(backlog.admit(messages));
+      loop.receive(backlog.admit(messages), backlogMs);
     },
     openSnapshot: (message, format) => incoming.open(message, format),
     isRemoved: (id) => store.members.isRemoved(id),

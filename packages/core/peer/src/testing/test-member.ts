@@ -88,6 +88,7 @@ export class MemorySink implements SnapshotSink {
 export class RecordingReceiver implements PeerReceiver {
   readonly notes = new Notes();
   readonly batches: (readonly raftpb.Message[])[] = [];
+  readonly backlogsMs: number[] = [];
   readonly sinks: MemorySink[] = [];
   readonly snapshots: raftpb.Message[] = [];
   readonly formats: (string | null)[] = [];
@@ -104,7 +105,8 @@ export class RecordingReceiver implements PeerReceiver {
     return this.batches.flat();
   }
 
-  receive(messages: readonly raftpb.Message[]): void {
+  receive(messages: readonly raftpb.Message[], backlogMs = 0): void {
+    this.backlogsMs.push(backlogMs);
     this.batches.push(messages);
     this.onMessages(messages);
     this.notes.changed();

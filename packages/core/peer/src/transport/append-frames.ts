@@ -109,6 +109,10 @@ export class AppendDecoder implements FrameDecoder {
     this.#maxBytes = options.maxBytes;
   }
 
+  get isInFrame(): boolean {
+    return this.#awaited !== "type";
+  }
+
   decode(chunk: Uint8Array, messages: raftpb.Message[]): void {
     const cursor = this.#cursor;
     cursor.feed(chunk);

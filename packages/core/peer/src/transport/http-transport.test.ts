@@ -172,6 +172,24 @@ test("HttpTransport closes a stream with invalid data, logs the reason, and redi
   await peer.stream("message");
 });
 
+test("HttpTransport reports for how long the append stream has had a backlog", async (t) => {
+  const time = new FakeTime({ isSoonReal: true });
+  const b = await member(t, { id: B, clock: time, timers: time });
+  const peer = await StreamPeer.listen(t);
+  b.transport.addPeer(A, [peer.url]);
+  const stream = await peer.stream("msgapp");
+  // Four appends without entries, of 17 bytes each. The first two chunks end inside a frame.
+  const append = Buffer.concat([Buffer.of(1), Buffer.alloc(16)]);
+  const bytes = Buffer.concat([append, append, append, append]);
+  const ends = [20, 40, 51, 68];
+  for (const [i, end] of ends.entries()) {
+    stream.write(chunk(bytes.subarray(ends[i - 1] ?? 0, end)));
+    await b.until("the append has arrived", () => b.receiver.messages.length > i);
+    time.advance(1000);
+  }
+  assert.deepEqual(b.receiver.backlogsMs, [0, 1000, 2000, 0]);
+});
+
 test("HttpTransport reads a 3.4 member's stream one byte at a time", async (t) => {
   const b = await member(t, { id: B });
   const peer = await StreamPeer.listen(t);

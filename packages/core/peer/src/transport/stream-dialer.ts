@@ -56,6 +56,8 @@ export class StreamDialer implements ResponseSink {
   #socket: Socket | null = null;
   /** When the last byte was received. */
   #lastReadMs = 0;
+  /** The time of the last read that started between two frames. */
+  #busySinceMs = 0;
   /** The URL of the last attempt. */
   #dialled: PeerUrl | null = null;
   #decoder: FrameDecoder | null = null;
@@ -176,6 +178,7 @@ export class StreamDialer implements ResponseSink {
 
   #received(reader: ResponseReader, chunk: Uint8Array): void {
     this.#lastReadMs = this.#context.clock.monotonicMs();
+    if (!this.#decoder?.isInFrame) this.#busySinceMs = this.#lastReadMs;
     let failure: string | null = null;
     try {
       if (reader.feed(chunk)) failure = "EOF";
@@ -241,7 +244,7 @@ export class StreamDialer implements ResponseSink {
       if (this.#admits(message)) messages[admitted++] = message;
     }
     if (admitted < messages.length) messages.length = admitted;
-    if (admitted > 0) receiver.receive(messages);
+    if (admitted > 0) receiver.receive(messages, this.#lastReadMs - this.#busySinceMs);
   }
 
   #admits(message: raftpb.Message): boolean {

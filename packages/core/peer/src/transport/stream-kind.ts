@@ -25,6 +25,8 @@ export interface FrameDecoder {
    * caller resets the count after reading it.
    */
   heartbeatBytes: number;
+  /** Whether the last chunk ended inside a frame. Only the append stream reports it. */
+  readonly isInFrame?: boolean;
   /**
    * Appends the messages that this chunk completes to `messages`. The messages may retain views of
    * the chunk, so the chunk must not be overwritten.
