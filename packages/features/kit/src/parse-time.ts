@@ -33,9 +33,11 @@ export function parsePastTime(
   return timeMs;
 }
 
+/** Go's durations have no unit for days, so a leading number of days is converted to hours. */
 function parseAge(text: string): number {
   try {
-    return Number(parseDuration(text) / 1_000_000n);
+    const duration = text.replace(/^(\d+)d/, (_, days) => `${24 * Number(days)}h`);
+    return Number(parseDuration(duration) / 1_000_000n);
   } catch (error) {
     if (error instanceof ValueError) return Number.NaN;
     throw error;
