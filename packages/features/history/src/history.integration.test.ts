@@ -129,6 +129,18 @@ test("only root may look up the time of any revision", async (t) => {
     [await status(basic("alice", "secret")), await status(basic("root", "pw"))],
     [403, 200],
   );
+  for (const headers of [basic("alice", "secret"), {}]) {
+    for (const path of [
+      "keys/bob/a?at",
+      "range?prefix=bob/&at",
+      "changes?key=bob/a&since",
+      "watch?key=bob/a&since",
+    ]) {
+      const denied = await api.send(`GET /${path}=1s`, { headers });
+      assert.ok([401, 403].includes(denied.status), path);
+      assert.equal(denied.headers["kvorum-possible-revisions"], undefined, path);
+    }
+  }
 });
 
 test("with the flag off there are no times, and the command says why", async (t) => {

@@ -3,6 +3,9 @@
 import {
   type ApiRequest,
   badRequest,
+  type Consistency,
+  type Interval,
+  openView,
   Problem,
   possibleRevisions,
   timeParameter,
@@ -14,10 +17,15 @@ export const at = timeParameter("Read as of the newest revision known to have ex
 export const since = timeParameter("Report the changes that may have been made after this time.");
 export const until = timeParameter("Only changes that may have been made before this time.");
 
-export function revisionOf(request: Request<{ revision?: number; at?: string }>) {
+/** Looks up `at` only once the caller may read `intervals` and this member is up to date. */
+export async function revisionOf(
+  request: Request<Consistency & { at?: string }>,
+  intervals: readonly Interval[],
+) {
   const { revision, at } = request.query;
   if (at === undefined) return revision;
   if (revision !== undefined) throw badRequest("give revision or at, not both");
+  await openView(request.calls, intervals, request.query);
   const { oldest } = possibleRevisions(request, "at", at);
   if (oldest !== null) return oldest;
   throw new Problem("TimeUnknown", "the member does not know which revision was current then");

@@ -71,7 +71,7 @@ export const getKey = route({
   isLongLived: ({ wait }) => wait !== undefined,
   async handle(request) {
     const { target: key, exchange, calls, output } = request;
-    const query = { ...request.query, revision: revisionOf(request) };
+    const query = { ...request.query, revision: await revisionOf(request, [ofKey(key)]) };
     const { ifMatch, ifNoneMatch } = preconditionsOf(exchange);
     const isUnchanged = (entry: mvccpb.KeyValue) =>
       ifNoneMatch !== undefined && matches(ifNoneMatch, entry.modRevision);

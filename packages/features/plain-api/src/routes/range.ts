@@ -87,7 +87,9 @@ export const getRange = route({
     try {
       const consistency = {
         ...query,
-        revision: cursor ? cursor.revision : revisionOf({ query, exchange, calls }),
+        revision: cursor
+          ? cursor.revision
+          : await revisionOf({ query, exchange, calls }, intervals),
       };
       const { revision } = await openView(calls, intervals, consistency);
       const count = query.count === true ? await countKeys(calls, intervals, { revision }) : null;

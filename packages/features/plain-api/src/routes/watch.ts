@@ -86,9 +86,9 @@ export const watch = route({
   isEventStream: true,
   async handle({ query, exchange, calls, output }) {
     const intervals = await followedIntervals(calls, query);
+    const { revision: current } = await openView(calls, intervals);
     const resumeFrom =
       lastEventId(exchange.header("last-event-id")) ?? afterOf({ query, exchange, calls });
-    const { revision: current } = await openView(calls, intervals);
     const problem = resumeFrom === undefined ? null : resumeProblem(calls, resumeFrom, current);
     if (problem !== null && query.snapshot !== true) throw problem;
     if (exchange.method === "HEAD")
