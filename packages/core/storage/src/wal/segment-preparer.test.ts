@@ -25,3 +25,22 @@ test("each slice is synced before the next one, so that no sync delays the log f
   assert.equal(calls.join(" "), "slice sync slice sync slice sync");
   assert.equal(preparer.take(), file);
 });
+
+test("if writes wait for the disk, the rest of a slice is written asynchronously", () => {
+  const lengths = { blocking: 0, asynchronous: 0 };
+  const file = {
+    lock() {},
+    write(_offset: number, _bytes: Uint8Array, length: number) {
+      lengths.blocking += length;
+    },
+    writeAsync(_offset: number, bytes: Uint8Array) {
+      lengths.asynchronous += bytes.length;
+    },
+  };
+  const monotonicMs = (): number => lengths.blocking;
+  const fileSystem = { remove() {}, open: () => file, monotonicMs } as unknown as FileSystem;
+  const roomBytes = WAL_FILL_SLICE_BYTES;
+  const preparer = new SegmentPreparer({ fileSystem, directory: "wal" });
+  preparer.advance({ allowedBytes: roomBytes, roomBytes });
+  assert.deepEqual(lengths, { blocking: 4096, asynchronous: roomBytes - 4096 });
+});

@@ -185,6 +185,19 @@ test("writeCommitIndex() writes nothing while entries are not durable", () => {
   assert.equal(wal.writtenBytes, writtenBytes);
 });
 
+test("writeCommitIndex() writes nothing during a sync", async () => {
+  const wal = create(freshDisk());
+  wal.append({ entries: entries(1, 3), hardState: state(0) });
+  const synced = asyncSync(wal);
+  wal.append({ entries: [], hardState: state(3) });
+  const { writtenBytes } = wal;
+  wal.writeCommitIndex();
+  assert.equal(wal.writtenBytes, writtenBytes);
+  await synced;
+  wal.writeCommitIndex();
+  assert.ok(wal.writtenBytes > writtenBytes);
+});
+
 test("a batch writes entries before the hard state, and omits an unchanged hard state", () => {
   const disk = freshDisk();
   const wal = create(disk);
