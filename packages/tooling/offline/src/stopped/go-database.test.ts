@@ -19,17 +19,18 @@ const bytes = (text: string) => Buffer.from(text);
 /** The values are too long for an inline bucket. */
 const padded = (text: string) => bytes(text.padEnd(1100));
 
-/** Without a value, it deletes the key. */
-type Guarded = readonly [key: string, guard: number, value?: string];
+/** Without a value, it deletes the key. If the guard holds, it also puts `moreCount` other keys. */
+type Guarded = readonly [key: string, guard: number, value?: string, moreCount?: number];
 type Stored = readonly [revision: number, key: string, value: string, version?: number];
 
 function logOf(writes: readonly Guarded[]): LogSurvey {
-  const entries = writes.map(([name, guard, value], i) => {
+  const entries = writes.map(([name, guard, value, moreCount = 0], i) => {
     const key = bytes(name);
     const body = etcdserverpb.encodeTxnRequest({
       compare: [{ key, target: etcdserverpb.CompareTarget.MOD, modRevision: BigInt(guard) }],
       success: [
         value ? { requestPut: { key, value: padded(value) } } : { requestDeleteRange: { key } },
+        ...Array.from({ length: moreCount }, (_, n) => ({ requestPut: { key: bytes(`k${n}`) } })),
       ],
     });
     return {
@@ -135,4 +136,11 @@ test("an update whose predecessor is missing reveals a loss below the compacted 
   assert.equal(findingOf(databaseOf([FIRST, update], 1, 9), writes), "none");
   assert.equal(findingOf(databaseOf([update], 1, 10), writes), "none");
   assert.match(findingOf(databaseOf([update], 1, 9), writes), /earlier version of the key/);
+});
+
+test("large transactions shorten the part of the log that is held in memory", () => {
+  const after = (moreCount: number) =>
+    findingOf(databaseOf([FIRST], 3), [CREATE, ["b", 0, "2"], ["c", 9, "3", moreCount]]);
+  assert.match(after(100), /lacks the write of entry 2/);
+  assert.equal(after(10_000), "none");
 });

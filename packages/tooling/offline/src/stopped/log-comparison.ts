@@ -19,8 +19,10 @@ import {
 import { digestOf, effectOf, isSingleKey, isWrite, type Put, type Write } from "./log-writes.ts";
 import { loadBucket } from "./store-facts.ts";
 
-/** The entries that are compared on either side of the applied index. This bounds the memory. */
+/** The entries that are compared on either side of the applied index. */
 const MAX_ENTRIES = 5000;
+/** Bounds the memory for either side, because one transaction can name many keys. */
+const MAX_OPERATIONS = 10_000;
 const AUTH_ENABLED = utf8ToBytes("authEnabled");
 
 interface Pair {
@@ -82,6 +84,7 @@ class Excerpt {
   compactionIndex = 0;
   /** Authentication or an alarm cannot have rejected later entries. */
   accessIndex = 0;
+  #pendingCount = 0;
 
   *read(log: LogSurvey, applied: number, compacted: number): Generator<number, void> {
     const span = log.spans.findLast(({ first }) => first <= applied + 1);
@@ -90,7 +93,8 @@ class Excerpt {
     this.isCovered = span.first <= applied && applied <= span.last;
     const last = span.last < applied ? Math.min(span.last, log.committedIndex) : span.last;
     if (last < applied || compacted === Infinity) this.compactionIndex = Infinity;
-    const first = Math.max(span.first, Math.min(last, applied) - MAX_ENTRIES);
+    const end = Math.min(last, applied);
+    const first = yield* firstCompared(log, Math.max(span.first, end - MAX_ENTRIES), end);
     for (const entry of log.entries(first, last)) {
       yield 0;
       const [index, effect] = [entry.Index, decodedEffect(entry)];
@@ -113,6 +117,7 @@ class Excerpt {
       let match = this.matches.get(name);
       if (match === undefined) {
         if (index > applied + MAX_ENTRIES) continue;
+        if (index > applied && ++this.#pendingCount > MAX_OPERATIONS) continue;
         match = { put, index: 0, isPending: false, isAnchor: false, record: null };
         this.matches.set(name, match);
         this.#matchesOf(put.key).push(match);
@@ -146,6 +151,24 @@ class Excerpt {
   keepsValue(key: string): boolean {
     return this.matches.has(nameOf(key, null));
   }
+}
+
+/** Returns the index from which the entries up to `last` reach `MAX_OPERATIONS`, or else `first`. */
+function* firstCompared(log: LogSurvey, first: number, last: number): Generator<number, number> {
+  const sizes: { index: number; count: number }[] = [];
+  for (const entry of first <= last ? log.entries(first, last) : []) {
+    yield 0;
+    const effect = decodedEffect(entry);
+    if (!isWrite(effect)) continue;
+    const { puts, deleted, read } = effect;
+    sizes.push({ index: entry.Index, count: puts.length + deleted.length + read.length });
+  }
+  let total = 0;
+  for (const { index, count } of sizes.reverse()) {
+    total += count;
+    if (total >= MAX_OPERATIONS) return index;
+  }
+  return first;
 }
 
 /** An entry that cannot be decoded may have changed anything. Applying it reports the error. */
