@@ -1,6 +1,5 @@
 /** Computes the result of a source and the log, without writing it. */
 
-import { bytesToLatin1 } from "@kvorum/base";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { StoreRecords, Write } from "@kvorum/offline";
 import { mvccpb } from "@kvorum/proto";
@@ -9,6 +8,7 @@ import { MemoryReplay } from "../history/memory-replay.ts";
 import { readWrites } from "../history/replay-limit.ts";
 import { compactedRevision, mainOf, type StoredRecord } from "../history/revisions.ts";
 import { runWork } from "../recover/long-work.ts";
+import { LiveKeys } from "./live-keys.ts";
 import { entriesOf, type Source } from "./source.ts";
 
 export interface Preview {
@@ -34,14 +34,11 @@ export async function preview(
   const writes = await runWork(session, "reading the log", readWrites(entriesOf(source, log)));
   if (writes === null) return null;
   function* replayLog(records: StoreRecords, writes: readonly Write[]) {
-    /** The revision of each key's newest record, which is negative for a deletion. */
-    const newest = new Map<string, number>();
+    const keys = new LiveKeys();
     const add = (record: StoredRecord): void => {
       visit?.(record);
-      const key = bytesToLatin1(mvccpb.decodeKeyValue(record.value).key);
-      const sign = record.key.length === TOMBSTONE_KEY_BYTES ? -1 : 1;
-      if (key !== "" && mainOf(record) >= Math.abs(newest.get(key) ?? 0))
-        newest.set(key, sign * mainOf(record));
+      const { key } = mvccpb.decodeKeyValue(record.value);
+      if (key.length > 0) keys.add(key, mainOf(record), record.key.length === TOMBSTONE_KEY_BYTES);
     };
     for (const record of records.read("key")) {
       add(record);
@@ -55,15 +52,13 @@ export async function preview(
       for (const record of replay.apply(entry)) add(record);
       yield (entry.Index - first) / (last - first + 1);
     }
-    const live = [...newest.values()].filter((revision) => revision > 0);
-    const inGaps = live.filter((main) =>
-      source.gaps?.some(({ after, before }) => after < main && main < before),
-    );
+    const isInGap = (main: number) =>
+      (source.gaps ?? []).some(({ after, before }) => after < main && main < before);
     return {
       revision: replay.revision,
       compacted: compactedRevision(records),
-      keysCount: live.length,
-      inGapsCount: inGaps.length,
+      keysCount: keys.count(),
+      inGapsCount: keys.count(isInGap),
     };
   }
   return await source.read((records) =>
