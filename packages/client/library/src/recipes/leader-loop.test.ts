@@ -12,7 +12,7 @@ const unavailable = (): never => {
   throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
 };
 
-/** Starts `Election.run()`. The `n`th leadership runs `steps[n]`, and any later one returns at once. */
+/** Starts `Election.run()`. The `n`th leadership runs `steps[n]`, and any later one returns immediately. */
 function start(etcd: SmallEtcd, ...steps: ((leadership: Leadership) => unknown)[]) {
   const { store, client } = etcd.connect(null, { callTimeoutMs: 5_000 });
   const stop = new AbortController();

@@ -15,7 +15,7 @@ export const EXPECTED_DIFFERENCES: readonly ExpectedDifference[] = [
   {
     releases: ["0.3.0", "0.4.0", "0.5.0", "0.6.0"],
     finding:
-      /^test failed: unknown options that would change a call's .*Missing expected rejection/s,
+      /^test failed: unknown options that would change a call's .*role name not found.*"read and write"/s,
     wrongResult: 'grantPermission() rejected "readwrite", which etcdctl accepts',
   },
   {
