@@ -27,8 +27,8 @@ function start(environment: Record<string, string>, ...flags: readonly string[])
 
 test("no variable of a disabled feature prevents startup", () => {
   const flags = extensions.flatMap((extension) => Object.keys(extension.flags));
-  // Any value of these flags enables the feature.
-  const switches = ["join", "backup-url", "listen-dns-urls"];
+  // Any value of the first three flags enables the feature. The last feature is on by default.
+  const switches = ["join", "backup-url", "listen-dns-urls", "enable-revision-times"];
   for (const flag of flags.filter((name) => !switches.includes(name))) {
     const name = `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
     const off = flag === "enable-plain-api" ? [] : ["--enable-plain-api=false"];
@@ -49,6 +49,7 @@ test("an invalid variable of an enabled feature, or a stray flag, prevents start
   );
   assert.equal(start({ ETCD_BACKUP_RETENTION: "5" }, "--backup-interval=1h").action, "exit");
   assert.equal(start({ ETCD_JOIN: "5" }).action, "exit");
+  assert.equal(start({ ETCD_ENABLE_REVISION_TIMES: "5" }).action, "exit");
 });
 
 test("ETCD_ROOT_PASSWORD produces a warning that does not contain the password", () => {
