@@ -3,13 +3,14 @@ import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
 import type { Backend } from "./backend-port.ts";
 import { scanInSlices } from "./mvcc/sliced-scan.ts";
+import { ReadTimer } from "./read-timer.ts";
 import { MemoryBackend } from "./testing/memory-backend.ts";
 import { bytes, finish, rangeRequest, StoreHarness } from "./testing/store-harness.ts";
 import { CatchUpPass } from "./watch/catch-up-pass.ts";
 
 const KEYS = 100;
 const COLD_READ_MS = 4;
-/** The timer starts after the first record, and reads the clock after every third one. */
+/** The timer starts after the first record, and reads the clock after the third and the seventh. */
 const MAX_SLICE_MS = 7 * COLD_READ_MS;
 const ALL = rangeRequest("k", { rangeEnd: "l" });
 
@@ -81,4 +82,19 @@ test("HashKV, scans, watch catch-up and compaction yield while they wait for the
   }
   runCold(compact());
   assert.equal(store.counters.compactedRevisionsTotal, KEYS);
+});
+
+test("cached records share clock reads, and a slice that becomes slow still ends soon", () => {
+  let [elapsedMs, clockReads] = [0, 0];
+  const timer = new ReadTimer({
+    nowMs() {
+      clockReads++;
+      return elapsedMs;
+    },
+  });
+  for (let i = 0; i < 1000; i++) assert.equal(timer.count(), false);
+  assert.ok(clockReads < 70, `${clockReads} clock reads`);
+  do elapsedMs += COLD_READ_MS;
+  while (!timer.count());
+  assert.ok(elapsedMs <= 18 * COLD_READ_MS, `${elapsedMs} ms`);
 });
