@@ -9,8 +9,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import { type ClusterMember, TemporaryDirectory } from "@kvorum/testkit";
+import { runLoadProcess } from "../../load-process.ts";
 import { CountingClient } from "../counting-client.ts";
-import { invoke, LIMIT_MS, reached, revisionOf } from "../large-store-fixture.ts";
+import { invoke, LIMIT_MS, reached, revisionOf, SHAPE } from "../large-store-fixture.ts";
 import type { Figure, Scenario, ScenarioSite } from "../scenario.ts";
 import { Latencies, sendDuring } from "./fixed-rate.ts";
 import { KEY_PREFIX, MixedLoad, startDeviceMeter } from "./mixed-load.ts";
@@ -184,6 +185,26 @@ const scrub = scenario("scrub", "cold", async ({ reboot, rest, writing }) => {
   await writing("scrub", () => rest(10_000));
 });
 
+const checkpoint = scenario("checkpoint", "warm", async ({ site, member, rest, writing }) => {
+  // A checkpoint grows with the number of keys.
+  await runLoadProcess({
+    kind: "prefill",
+    port: member.place.clientPort,
+    seed: site.options.seed,
+    ...SHAPE,
+    keysCount: site.options.isQuick ? 1000 : 1_000_000,
+    valueBytes: 8,
+    connections: 1,
+    streams: 8,
+    txnPuts: 100,
+  });
+  await rest(10_000);
+  // This compaction deletes nothing, but a large store writes a checkpoint after each one.
+  await writing("checkpoint", () =>
+    invoke(member, "KV/Compact", { revision: 2 }).then(() => rest(3000)),
+  );
+});
+
 const coldCache = scenario("reboot", "cold", async ({ member, probing, reboot, timed }) => {
   await timed("restart", reboot);
   await probing("watch catch-up", () => catchUp(member));
@@ -201,4 +222,5 @@ export const backgroundDiskScenarios: readonly Scenario[] = [
   { ...transfers, runsOnce: true },
   { ...backup, runsOnce: true, needsFlag: "--backup-url" },
   { ...scrub, runsOnce: true },
+  { ...checkpoint, runsOnce: true },
 ];
