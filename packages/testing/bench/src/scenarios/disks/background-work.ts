@@ -198,7 +198,11 @@ const checkpoint = scenario("checkpoint", "warm", async ({ site, member, rest, w
     streams: 8,
     txnPuts: 100,
   });
-  await rest(10_000);
+  // A running member would postpone the next checkpoint, because it has just written one.
+  await member.stop(LIMIT_MS);
+  member.launch();
+  await member.serving(LIMIT_MS);
+  await writing("after the restart", () => rest(6000));
   // This compaction deletes nothing, but a large store writes a checkpoint after each one.
   await writing("checkpoint", () =>
     invoke(member, "KV/Compact", { revision: 2 }).then(() => rest(3000)),
