@@ -51,6 +51,19 @@ for (const release of storedReleases()) {
     });
   }
 
+  if (spawnSync("tar", ["tzf", join(folder, "clean.tar.gz")]).stdout.includes("kvorum.times")) {
+    test(`the revision times that ${release} recorded are kept`, async () => {
+      await using member = await prepareMember(kvorumServer()!);
+      unpackData(join(folder, "clean.tar.gz"), member);
+      await member.start();
+      const response = await fetch(`${member.clientUrl}/api/v1/revisions/20`);
+      const body = await response.text();
+      const { earliest, latest } = JSON.parse(body).time;
+      // Without the table, `earliest` is null.
+      assert.ok(Date.parse(latest) - Date.parse(earliest) < 60_000, body);
+    });
+  }
+
   const snapshot = join(folder, "snapshot.db.gz");
   test(`a snapshot saved by ${release} restores with all its data`, () =>
     checkRestore(folder, (scratch) => {
