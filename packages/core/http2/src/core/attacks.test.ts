@@ -542,6 +542,20 @@ test("shutdown waits for a slow reader and for an unread response, but not for a
   }
 });
 
+test("shutdown waits for an unread HTTP response", () => {
+  const harness = peer({ onHttpRequest: (call) => call.respond(200, [], new Uint8Array(200_000)) });
+  const fields: Fields = [
+    [":method", "GET"],
+    [":scheme", "https"],
+    [":path", "/"],
+    [":authority", "localhost"],
+  ];
+  harness.send(headers(1, fields, END_HEADERS | END_STREAM));
+  harness.connection.isLeaving = true;
+  harness.advance(3 * DEFAULT_LIMITS.closeTimeoutMs);
+  assert.equal(harness.connection.isEnded, false);
+});
+
 test("slow read: a socket that accepts no data for a minute is closed", () => {
   const harness = peer({ isStuck: true });
   harness.request(1, UNARY, new Uint8Array(1_000));

@@ -478,12 +478,12 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   }
 
   /**
-   * Whether all remaining streams are finished bidirectional streams, such as watches, that the peer
+   * Whether all remaining streams are finished resumable streams, such as watches, that the peer
    * has stopped reading. Clients resume those after a disconnect, but not after a canceled stream.
    */
   #hasOnlyUnreadStreams(nowMs: number): boolean {
-    for (const { outbox, resetsWhenUnread } of this.streams.open.values()) {
-      if (outbox === null || outbox.ending === null || resetsWhenUnread) return false;
+    for (const { outbox, isResumable } of this.streams.open.values()) {
+      if (outbox === null || outbox.ending === null || !isResumable) return false;
       const progressMs = Math.max(outbox.progressMs, this.writer.progressMs);
       if (nowMs - progressMs < this.limits.closeTimeoutMs) return false;
     }

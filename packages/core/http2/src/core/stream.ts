@@ -61,6 +61,8 @@ export abstract class Http2Stream {
   outbox: Outbox | null = null;
   /** Whether `outputStallTimeoutMs` applies even before the response is complete. */
   resetsWhenUnread = false;
+  /** True for a bidirectional gRPC stream, such as a watch, which the client can resume elsewhere. */
+  isResumable = false;
 
   constructor(id: number, stallRule: StallRule, nowTick: number) {
     this.id = id;

@@ -94,6 +94,7 @@ export class ServerCall
     // A response that the client does not read ties up the handler's resources, so the stream is
     // reset. Bidirectional calls are exempt, because a watch can catch up later.
     this.resetsWhenUnread = !route.isBidi;
+    this.isResumable = route.isBidi;
   }
 
   // ---- CallContext.
