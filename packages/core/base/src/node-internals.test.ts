@@ -8,7 +8,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from "node:tls";
 import {
   allowHttpHalfOpen,
   descriptorOf,
@@ -78,6 +78,29 @@ test("takenBytes() shows the progress of a write that has not completed", async 
   client.resume();
   while (socket.writableLength > 0) await setImmediate();
   assert.equal(takenBytes(socket), bytes.length);
+});
+
+test("takenBytes() shows the progress of a TLS write that has not completed", async (t) => {
+  const { client, socket } = await connection(t);
+  const psk = Buffer.alloc(32, 1);
+  const server = createTlsServer({ pskCallback: () => psk, ciphers: "PSK" });
+  server.emit("connection", socket);
+  const reader = connectTls({
+    socket: client,
+    ciphers: "PSK",
+    pskCallback: () => ({ psk, identity: "reader" }),
+    checkServerIdentity: () => undefined,
+  });
+  const [secure] = (await once(server, "secureConnection")) as [TLSSocket];
+  const bytes = Buffer.alloc(64 << 20);
+  secure.write(bytes);
+  let readBytes = 0;
+  for await (const chunk of reader.iterator({ destroyOnReturn: false })) {
+    readBytes += (chunk as Buffer).length;
+    if (readBytes > 1 << 20) break;
+  }
+  const taken = takenBytes(secure);
+  assert.ok(taken >= readBytes && taken < bytes.length, `${taken} bytes`);
 });
 
 test("rawSocketOf() returns the connection below a TLS socket", async (t) => {

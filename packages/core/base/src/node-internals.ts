@@ -85,7 +85,8 @@ export function descriptorOf(socket: Socket): () => number {
  * write completes, so they cannot distinguish a slow client from a stalled one.
  */
 export function takenBytes(socket: Socket): number {
-  const handle = handleOf(socket);
+  // A TLS handle also counts only whole writes.
+  const handle = handleOf(rawSocketOf(socket as TLSSocket) ?? socket);
   return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
 }
 
