@@ -191,3 +191,9 @@ test("a compaction is not paced with explicit flags, near the quota, or while it
     assert.equal(pacedCompaction(options).deletionsIn100Ms(), 10_000);
   }
 });
+
+test("a compaction is not paced while the client of a physical compaction waits for it", () => {
+  const { deletionsIn100Ms, jobs } = pacedCompaction();
+  jobs.whenDone(5, () => {});
+  assert.equal(deletionsIn100Ms(), 10_000);
+});

@@ -111,7 +111,9 @@ export class CompactionJobs {
   /** Returns the number of revisions that the next batch may delete, or 0 if it has to wait. */
   #admitDeletions(): number {
     const { backend, isNearQuota, settings, store } = this.#options;
-    if (settings.pacesCompactions !== true || this.isUrgent || isNearQuota()) {
+    // The client of a physical compaction is waiting, usually with a timeout of a few seconds.
+    const isAwaited = this.isUrgent || this.#waiting.length > 0;
+    if (settings.pacesCompactions !== true || isAwaited || isNearQuota()) {
       this.#window = null;
       return Number.POSITIVE_INFINITY;
     }
