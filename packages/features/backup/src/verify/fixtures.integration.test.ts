@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import {
@@ -14,6 +15,7 @@ import {
   summarize,
 } from "@kvorum/archive";
 import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
+import { openJobs } from "../writer/jobs.ts";
 import { verifyChain } from "./verify.ts";
 
 async function openFixture(t: TestContext, name = "v1") {
@@ -62,6 +64,25 @@ test("verification reports a snapshot that the replay does not reproduce", async
     problems[0]!.message,
     /f\.json differs from the replay .* authRevision is \d instead of 99/,
   );
+});
+
+test("a member's verification writes its temporary files in steps, and a command's does not", async (t) => {
+  const { context, chains } = await openFixture(t);
+  const chain = chains[0]!;
+  const nowMs = chain.end!.timeMs;
+  const handle = await open(process.execPath);
+  await handle.close();
+  // `writeInSteps` calls this method once for each step.
+  const steps = t.mock.method(Object.getPrototypeOf(handle), "writeFile");
+  await verifyChain(context, chain, { nowMs });
+  assert.equal(steps.mock.callCount(), 0);
+  const jobs = openJobs({
+    clock: { wallMs: () => nowMs },
+    load: context.load,
+    openArchive: async () => context.archive,
+  } as never);
+  await jobs.verify({} as never, { workDirectory: context.workDirectory } as never, chain.name);
+  assert.notEqual(steps.mock.callCount(), 0);
 });
 
 test("a later format version is rejected with the advice to upgrade", () => {

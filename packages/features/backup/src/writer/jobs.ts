@@ -11,7 +11,9 @@ import type { BackupSettings, JobCalls, MemberFacts } from "./protocol.ts";
 import { uploadFull } from "./upload-full.ts";
 
 export function openJobs(environment: JobEnvironment): JobCalls {
-  const { clock, load, openArchive } = environment;
+  const { clock, openArchive } = environment;
+  const load: JobEnvironment["load"] = (options) =>
+    environment.load({ ...options, sharesDisk: true });
   const contextOf = async (settings: BackupSettings, member: MemberFacts) => ({
     archive: await openArchive(settings, member),
     workDirectory: member.workDirectory,

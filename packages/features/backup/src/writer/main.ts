@@ -42,9 +42,7 @@ const environment: ArchiverEnvironment = {
 const channel = process as Channel;
 const never = new Promise<Error>(() => {});
 if (process.argv.at(-1) === "job") {
-  const load: typeof OfflineStore.load = (options) =>
-    OfflineStore.load({ ...options, sharesDisk: true });
-  connect(channel, openJobs({ ...shared, load, openSpooled }), never);
+  connect(channel, openJobs({ ...shared, load: OfflineStore.load, openSpooled }), never);
 } else {
   const handlers = {};
   const member = connect<MemberCalls>(channel, handlers, never);

@@ -30,8 +30,6 @@ import type { LoadOptions, ReplayState } from "./replay-state.ts";
 import { digestOf, openStore } from "./state-digest.ts";
 import { writeInSteps } from "./stepped-write.ts";
 
-type OfflineLoadOptions = LoadOptions & { readonly sharesDisk?: boolean };
-
 const fileSystem = new NodeFileSystem();
 /** A store takes up to twice the space of the bbolt file from which it is built. */
 const SPACE_FACTOR = 3;
@@ -43,11 +41,8 @@ export class OfflineStore implements ReplayState {
   #store: Store;
   #settings: ApplySettings | null;
 
-  /**
-   * @param options.sharesDisk - whether a running member uses the work directory's disk.
-   * @throws ObjectError if a file of the snapshot is missing or corrupt.
-   */
-  static async load(options: OfflineLoadOptions): Promise<OfflineStore> {
+  /** @throws ObjectError if a file of the snapshot is missing or corrupt. */
+  static async load(options: LoadOptions): Promise<OfflineStore> {
     const { full, settings, sharesDisk } = options;
     const directory = await mkdtemp(join(options.workDirectory, "replay-"));
     try {
@@ -182,7 +177,7 @@ export class OfflineStore implements ReplayState {
  * corruption is not mistaken for a wrong private key.
  */
 async function unpack(
-  { archive, full, onBytes, sharesDisk }: OfflineLoadOptions,
+  { archive, full, onBytes, sharesDisk }: LoadOptions,
   part: "db" | "v2",
   path: string,
 ): Promise<void> {

@@ -27,6 +27,8 @@ export interface LoadOptions {
   /** The apply settings of the first segment. Passing them avoids reopening the store. */
   readonly settings: ApplySettings | null;
   readonly workDirectory: string;
+  /** Whether a running member uses the work directory's disk. */
+  readonly sharesDisk?: boolean;
   readonly onBytes: (count: number) => void;
 }
 
