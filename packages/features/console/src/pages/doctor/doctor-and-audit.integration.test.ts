@@ -83,6 +83,9 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     const past = await fixture.open(t, "keys?key=app/timed&revision=1", { user: ALICE });
     const local = new Date(between.getTime() - between.getTimezoneOffset() * 60_000);
     const typed = local.toISOString().slice(0, 19).replace(/:00$/, "");
+    await past.getByLabel("Time", { exact: true }).fill("2999-01-02T03:04:05");
+    await past.getByRole("button", { name: "Go", exact: true }).click();
+    await past.getByText("This time is in the future").waitFor();
     await past.getByLabel("Time", { exact: true }).fill(typed);
     await past.getByRole("button", { name: "Go", exact: true }).click();
     await past.getByText(`As they were at revision ${revision}`).waitFor();

@@ -85,7 +85,11 @@ export async function readableRevisions(signal: AbortSignal) {
 /** The oldest and the newest revision that may have been the current one at a time. */
 export async function revisionsAt(time: Date): Promise<{ oldest: number; newest: number }> {
   const query = { at: time.toISOString(), permitted: true, limit: 1, values: false, stale: true };
-  const { headers } = await request("GET", "range", { query });
+  const { headers } = await request("GET", "range", { query }).catch((error: unknown) => {
+    // The member's message names the query parameter, which the user does not see.
+    const isFuture = isProblem(error, "BadRequest") && error.message.includes("in the future");
+    throw isFuture ? new Error("This time is in the future, by the member's clock") : error;
+  });
   const [oldest, newest] = headers.get("Kvorum-Possible-Revisions")!.split("-").map(Number);
   return { oldest: oldest!, newest: newest! };
 }
