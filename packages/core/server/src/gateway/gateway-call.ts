@@ -301,7 +301,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #longLine(message: Uint8Array): Iterable<TextChunk> {
     const { exchange, limits, method } = this.#options;
     const chunks = lineChunks(jsonChunks(method.response, message));
-    if (this.path !== WATCH_PATH || exchange.isConversation) return chunks;
+    if (this.path !== WATCH_PATH || exchange.hasChunks !== true) return chunks;
     return asOneChunk(chunks, limits.maxWatchChunkBytes);
   }
 

@@ -360,6 +360,39 @@ test("a large watch message is one HTTP chunk", async () => {
   assert.equal(JSON.parse(firstChunk!).result.events.length, events.length);
 });
 
+test("a large watch message is not buffered if the protocol has no HTTP chunks", async () => {
+  const events = Array(400).fill({ kv: { value: new Uint8Array(1000) } });
+  onWatch = (call) => {
+    call.send(etcdserverpb.encodeWatchResponse({ events }));
+    call.end();
+  };
+  let hasEnded = false;
+  let writes = 0;
+  const exchange: Partial<HttpExchange> = {
+    method: "POST",
+    headers: [],
+    header: () => undefined,
+    setHeader: () => {},
+    onGone: () => {},
+    onDrain: () => {},
+    readBody(reader) {
+      reader.onChunk(Buffer.from("{}"));
+      reader.onEnd();
+    },
+    begin: () => {},
+    write(data) {
+      if (data.length > 0) writes++;
+      return true;
+    },
+    end() {
+      hasEnded = true;
+    },
+  };
+  harness.edges.gateway!.handle(exchange as HttpExchange, "/v3/watch");
+  while (!hasEnded) await turn();
+  assert.ok(writes > 1, `${writes} writes`);
+});
+
 test("watch messages that are sent together are separate HTTP chunks", async () => {
   onWatch = (call) => {
     for (const watchId of [1n, 2n, 3n]) call.send(etcdserverpb.encodeWatchResponse({ watchId }));

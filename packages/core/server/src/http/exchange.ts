@@ -32,6 +32,8 @@ export interface HttpExchange {
    * body is treated as the whole request.
    */
   readonly isConversation: boolean;
+  /** True over HTTP/1.1, where the client sees each `write` as one HTTP chunk. */
+  readonly hasChunks?: boolean;
 
   /** Adds a response header. Must be called before the response starts. */
   setHeader(name: string, value: string): void;

@@ -9,6 +9,7 @@ import { LINGER_MS } from "./limits.ts";
 
 export class NodeExchange implements HttpExchange {
   readonly isConversation = false;
+  readonly hasChunks = true;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #maxQueuedBytes: number;
