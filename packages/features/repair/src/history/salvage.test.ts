@@ -186,6 +186,12 @@ test("with consent, a guard on a lost revision holds, and an outdated guard fail
   assert.deepEqual([guessed.gaps, guessed.uncertainKeys], [certain.gaps, ['"a"']]);
 });
 
+test("without consent, the entries after a skipped one are still planned", () => {
+  const requests = [put("z"), put("a"), put("b"), put("c"), update("a", 3n, "1"), put("d")];
+  const { skipped, lastIndex, proved } = run(requests, { lost: [3], logFrom: 4, applied: 3 });
+  assert.deepEqual([[...skipped], lastIndex, proved.revision], [[5], 6, 1]);
+});
+
 test("guards still hold after a guess has shifted the revisions", () => {
   const deletion: Request = [
     RequestField.DELETE_RANGE,

@@ -141,12 +141,12 @@ function* planTail(
     isExact &&= write === undefined || isCertain(write, certainty, replay.loaded);
     const isSure = isExact || write === undefined || !dependsOnLoss(write, certainty);
     if (!isSure) uncertain.add(entry.Index);
-    if (!isSure && !(mayGuess && certainty.isAccessKnown)) skipped.add(entry.Index);
-    else {
+    // The replay needs consecutive entries, so without guesses it stops at the first uncertain one.
+    if (isExact || (mayGuess && certainty.isAccessKnown)) {
       const { comparisons } = guesser.apply(entry, isExact || write === undefined);
       assert(!isExact || comparisons.length === 0, "a certain entry was guessed");
       if (comparisons.length > 0) assumed.set(entry.Index, comparisons);
-    }
+    } else if (!isSure) skipped.add(entry.Index);
     if (isExact) proved = { index: entry.Index, revision: replay.revision };
   }
   return { uncertain, skipped, assumed, proved };
