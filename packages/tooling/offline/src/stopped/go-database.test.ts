@@ -18,26 +18,37 @@ const PAGE = 4096;
 const bytes = (text: string) => Buffer.from(text);
 /** The values are too long for an inline bucket. */
 const padded = (text: string) => bytes(text.padEnd(1100));
+const KEEP = "keep";
 
-/** Without a value, it deletes the key. If the guard holds, it also puts `moreCount` other keys. */
+/**
+ * Without a value, it deletes the key, and with `KEEP`, it puts the key's current value. If the guard
+ * holds, it also puts `moreCount` other keys.
+ */
 type Guarded = readonly [key: string, guard: number, value?: string, moreCount?: number];
 type Stored = readonly [revision: number, key: string, value: string, version?: number];
+/** Replaces the entry at `index`. */
+type Compaction = { readonly index: number; readonly revision: number };
 
-function logOf(writes: readonly Guarded[]): LogSurvey {
+function logOf(writes: readonly Guarded[], compaction?: Compaction): LogSurvey {
   const entries = writes.map(([name, guard, value, moreCount = 0], i) => {
     const key = bytes(name);
+    const put = value === KEEP ? { key, ignoreValue: true } : { key, value: padded(value ?? "") };
     const body = etcdserverpb.encodeTxnRequest({
       compare: [{ key, target: etcdserverpb.CompareTarget.MOD, modRevision: BigInt(guard) }],
       success: [
-        value ? { requestPut: { key, value: padded(value) } } : { requestDeleteRange: { key } },
+        value ? { requestPut: put } : { requestDeleteRange: { key } },
         ...Array.from({ length: moreCount }, (_, n) => ({ requestPut: { key: bytes(`k${n}`) } })),
       ],
     });
+    const [field, request] =
+      compaction?.index === i + 1
+        ? [RequestField.COMPACTION, etcdserverpb.encodeCompactionRequest(compaction)]
+        : [RequestField.TXN, body];
     return {
       Index: i + 1,
       Term: 2,
       Type: 0,
-      Data: wrapRequest(RequestField.TXN, body, { prefix: 1 }, i + 1),
+      Data: wrapRequest(field, request, { prefix: 1 }, i + 1),
     };
   });
   const at = { fileSystem: new MemoryFileSystem(), directory: "/wal" };
@@ -82,10 +93,10 @@ function withFreeLeaf(content: Buffer, record: Stored): Buffer {
   return Buffer.concat([content, leaf]);
 }
 
-function findingOf(content: Buffer, writes: readonly Guarded[]): string {
+function findingOf(content: Buffer, writes: readonly Guarded[], compaction?: Compaction): string {
   const read = (offset: number, length: number) => content.subarray(offset, offset + length);
   const file = { path: "db", sizeBytes: () => content.length, read };
-  const result = runToEnd(verifyGoDatabase(file, logOf(writes)));
+  const result = runToEnd(verifyGoDatabase(file, logOf(writes, compaction)));
   assert.ok(!(result instanceof CorruptionError));
   return result.corruption?.message ?? "none";
 }
@@ -136,6 +147,23 @@ test("an update whose predecessor is missing reveals a loss below the compacted 
   assert.equal(findingOf(databaseOf([FIRST, update], 1, 9), writes), "none");
   assert.equal(findingOf(databaseOf([update], 1, 10), writes), "none");
   assert.match(findingOf(databaseOf([update], 1, 9), writes), /earlier version of the key/);
+});
+
+test("a put that keeps its value does not make compacted writes look missing", () => {
+  const writes: Guarded[] = [CREATE, ["b", 0, "1"], ["b", 3], ["", 0], ["a", 2, KEEP]];
+  const database = databaseOf([FIRST, [5, "a", "1", 2]], 5, 4);
+  assert.equal(findingOf(database, writes, { index: 4, revision: 4 }), "none");
+});
+
+test("a failed update that repeats an old value does not make other old values look changed", () => {
+  // The records up to revision 4 are from before the log.
+  const records: Stored[] = [FIRST, [3, "a", "2", 2], [4, "b", "x"], [5, "b", "y", 2]];
+  const writes: Guarded[] = [
+    ["a", 2, "2"],
+    ["b", 0, "z"],
+    ["b", 4, "y"],
+  ];
+  assert.equal(findingOf(databaseOf(records, 3), writes), "none");
 });
 
 test("large transactions shorten the part of the log that is held in memory", () => {

@@ -56,7 +56,7 @@ interface Match {
   index: number;
   /** Whether an entry after the applied index has it. */
   isPending: boolean;
-  /** Whether that entry is unconditional or an update, so that no older write explains a record. */
+  /** Whether that entry is unconditional or an update, so that it has most likely written the record. */
   isAnchor: boolean;
   /** The key of the newest matching record. */
   record: Uint8Array | null;
@@ -229,7 +229,10 @@ export function* compareWithLog(task: {
   const accessIndex = mayReject(database) ? Infinity : excerpt.accessIndex;
   // A record above the compacted revision shows that the entries after its put are not compacted.
   const uncompacted = stored.reduce(
-    (index, match) => (revisionOf(match.record) > compacted ? Math.min(index, match.index) : index),
+    (least, { index, put, record }) =>
+      revisionOf(record) > compacted && !excerpt.keepsValue(put.key)
+        ? Math.min(least, index)
+        : least,
     excerpt.compactionIndex,
   );
   const lacking = new Set([
@@ -242,12 +245,14 @@ export function* compareWithLog(task: {
       lacking.add(index);
   }
 
-  // Every record after an anchor's was written by an entry of the excerpt.
-  const anchored = stored.reduce(
-    (revision, { isAnchor, index, record }) =>
-      isAnchor && index > accessIndex ? Math.min(revision, revisionOf(record)) : revision,
-    Infinity,
-  );
+  // Every record after `anchored` was written by an entry of the excerpt. It is the median, because a
+  // failed update can repeat the value of a record from before the excerpt.
+  const anchors = stored
+    .flatMap(({ isAnchor, index, record }) =>
+      isAnchor && index > accessIndex ? revisionOf(record) : [],
+    )
+    .sort((a, b) => a - b);
+  const anchored = anchors[anchors.length >>> 1] ?? Infinity;
   const highestOf = (list: readonly Match[]) =>
     list.reduce<Uint8Array | null>(
       (best, { record }) => (revisionOf(record) > revisionOf(best) ? record : best),
