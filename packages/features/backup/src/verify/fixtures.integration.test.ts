@@ -66,7 +66,7 @@ test("verification reports a snapshot that the replay does not reproduce", async
   );
 });
 
-test("a member's verification writes its temporary files in steps, and a command's does not", async (t) => {
+test("only a member's verification writes its temporary files with writeInSteps()", async (t) => {
   const { context, chains } = await openFixture(t);
   const chain = chains[0]!;
   const nowMs = chain.end!.timeMs;
