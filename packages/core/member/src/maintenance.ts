@@ -86,8 +86,8 @@ export class StateMaintenance implements Maintenance {
       .finally(background.pacing.suspend());
   }
 
-  whenCompacted(revision: number, done: () => void): void {
-    this.#options.background.compactions.whenDone(revision, done);
+  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void {
+    this.#options.background.compactions.whenDone(revision, done, timeoutMs);
   }
 
   wakeCatchUp(): void {

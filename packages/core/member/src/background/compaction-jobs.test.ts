@@ -192,8 +192,11 @@ test("a compaction is not paced with explicit flags, near the quota, or while it
   }
 });
 
-test("a compaction is not paced while the client of a physical compaction waits for it", () => {
-  const { deletionsIn100Ms, jobs } = pacedCompaction();
-  jobs.whenDone(5, () => {});
-  assert.equal(deletionsIn100Ms(), 10_000);
+test("a physical compaction is paced unless its client has a short timeout", () => {
+  const pacedCount = pacedCompaction().deletionsIn100Ms();
+  for (const timeoutMs of [5000, 600_000, null]) {
+    const { deletionsIn100Ms, jobs } = pacedCompaction();
+    jobs.whenDone(5, () => {}, timeoutMs);
+    assert.equal(deletionsIn100Ms(), timeoutMs === 5000 ? 10_000 : pacedCount);
+  }
 });

@@ -22,6 +22,8 @@ const BATCHES_PER_COMMIT = 2;
 const COMMIT_CHECK_MS = 2;
 /** A large store checks the time after this many revisions, because each may need a disk read. */
 const STEP_REVISIONS = 25;
+/** Pacing could make a physical compaction exceed such a timeout. etcdctl's default is 5 s. */
+const SHORT_TIMEOUT_MS = 60_000;
 
 export interface CompactionJobsOptions extends PacedTaskOptions {
   readonly store: Store;
@@ -56,7 +58,7 @@ export class CompactionJobs {
   #window: DeletionWindow | null = null;
   /** The store's count of deleted revisions when the batch started, and at which it has to stop. */
   #batchDeletions = { start: 0, end: 0 };
-  #waiting: { readonly revision: number; readonly done: () => void }[] = [];
+  #waiting: { revision: number; done: () => void; timeoutMs: number }[] = [];
 
   constructor(options: CompactionJobsOptions) {
     this.#options = options;
@@ -83,9 +85,9 @@ export class CompactionJobs {
    * Calls `done` once the compacted revisions up to `revision` have been deleted. If they are
    * already deleted, `done` is called synchronously.
    */
-  whenDone(revision: number, done: () => void): void {
+  whenDone(revision: number, done: () => void, timeoutMs: number | null = null): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
-    else this.#waiting.push({ revision, done });
+    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
   }
 
   stop(): void {
@@ -111,8 +113,8 @@ export class CompactionJobs {
   /** Returns the number of revisions that the next batch may delete, or 0 if it has to wait. */
   #admitDeletions(): number {
     const { backend, isNearQuota, settings, store } = this.#options;
-    // The client of a physical compaction is waiting, usually with a timeout of a few seconds.
-    const isAwaited = this.isUrgent || this.#waiting.length > 0;
+    const isAwaited =
+      this.isUrgent || this.#waiting.some(({ timeoutMs }) => timeoutMs <= SHORT_TIMEOUT_MS);
     if (settings.pacesCompactions !== true || isAwaited || isNearQuota()) {
       this.#window = null;
       return Number.POSITIVE_INFINITY;

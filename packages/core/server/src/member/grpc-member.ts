@@ -241,8 +241,8 @@ export class GrpcMember implements ServedMember {
   defragment(): Promise<void> {
     return this.replica.maintenance.defragment();
   }
-  whenCompacted(revision: number, done: () => void): void {
-    this.replica.maintenance.whenCompacted(revision, done);
+  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void {
+    this.replica.maintenance.whenCompacted(revision, done, timeoutMs);
   }
   wakeCatchUp(): void {
     this.replica.maintenance.wakeCatchUp();
