@@ -31,7 +31,7 @@ export interface Maintenance {
    * Calls `done` once the compaction at `revision` has deleted its obsolete records and the backend
    * has committed those deletions.
    */
-  whenCompacted(revision: number, done: () => void): void;
+  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void;
   /** Call when a watcher may have history to read, or a blocked watcher can accept events again. */
   wakeCatchUp(): void;
 }

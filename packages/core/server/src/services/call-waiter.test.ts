@@ -31,7 +31,8 @@ function make() {
       appliedTerm: 1,
       nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,
-      whenCompacted: (revision, done, timeoutMs) => void waiting.push({ revision, done, timeoutMs }),
+      whenCompacted: (revision, done, timeoutMs) =>
+        void waiting.push({ revision, done, timeoutMs }),
     },
     {
       deadlineMs: 5000,
