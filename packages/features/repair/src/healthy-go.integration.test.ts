@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
@@ -19,13 +19,23 @@ import {
   until,
 } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
-import { GO_FLAGS } from "./testing/power-cut/recording.ts";
+import { GO_FLAGS, PAGE } from "./testing/power-cut/recording.ts";
 
 const skip = skipWithout("etcd", "etcdctl", "etcd-3.5", "etcd-3.6", "etcd-3.7");
 const VERSIONS = ["3.4", "3.5", "3.6", "3.7"] as const;
 
 const repair = (directory: string, ...flags: string[]) =>
   runKvorum(["repair", "--data-dir", directory, ...flags]);
+
+function tearLastRecord(directory: string): void {
+  const { walDirectory } = dataLayout(directory);
+  const path = join(walDirectory, readdirSync(walDirectory).find((name) => name.endsWith(".wal"))!);
+  const content = readFileSync(path).subarray(0, 1 << 16);
+  let end = 0;
+  while (content.readUInt32LE(end) > 0)
+    end += 8 + content.readUInt32LE(end) + (content[end + 7]! & 7);
+  writeFileSync(path, content.subarray(0, end - 8));
+}
 
 /** Runs until the member exits. Values repeat, and some guards fail, which makes matches ambiguous. */
 async function write(client: RawClient, random: SeededRandom, done: () => void): Promise<never> {
@@ -137,15 +147,37 @@ test("intact data is rewritten only on request, or with a torn WAL, and never bl
   assert.match(stdout, /^Damage: .*\nResult: +1 key, .*\nLoses: .*\nNext: .*--apply --out/s);
   assert.doesNotMatch(stdout, /v2/);
 
-  const { walDirectory } = dataLayout(directory);
-  const path = join(walDirectory, readdirSync(walDirectory).find((name) => name.endsWith(".wal"))!);
-  const content = readFileSync(path).subarray(0, 1 << 16);
-  let end = 0;
-  while (content.readUInt32LE(end) > 0)
-    end += 8 + content.readUInt32LE(end) + (content[end + 7]! & 7);
-  writeFileSync(path, content.subarray(0, end - 8));
+  tearLastRecord(directory);
   const torn = await repair(directory);
   assert.deepEqual([torn.exit, /torn record/.test(torn.stdout)], [0, true]);
   assert.match((await repair(directory, ...apply)).stderr, /do not respond/);
   assert.match((await repair(directory, ...apply, "--others-lost")).stdout, /Repaired: /);
+});
+
+test("after a torn WAL record, the plan uses the pages of a lost commit", { skip }, async () => {
+  using parent = TemporaryDirectory.create({ name: "healthy-go" });
+  const [earlier, later] = [join(parent.path, "earlier"), join(parent.path, "later")];
+  const put = async (dataDirectory: string, key: string) => {
+    const command = goServer("3.5")!;
+    await using member = await MemberProcess.start({ command, dataDirectory, flags: GO_FLAGS });
+    const client = await RawClient.connect({ port: member.clientPort });
+    // The value is too long for an inline bucket.
+    await client.invoke("KV/Put", { key: Buffer.from(key), value: Buffer.alloc(1100) });
+    client.close();
+    await member.stop();
+  };
+  await put(earlier, "first");
+  cpSync(earlier, later, { recursive: true });
+  await put(later, "second");
+  const content = readFileSync(dataLayout(later).bboltFile);
+  const leaf = content.subarray(Math.floor(content.indexOf("second") / PAGE) * PAGE);
+  const { bboltFile } = dataLayout(earlier);
+  leaf.writeUInt32LE(readFileSync(bboltFile).length / PAGE);
+  appendFileSync(bboltFile, leaf.subarray(0, PAGE));
+  tearLastRecord(earlier);
+
+  const { stdout } = await repair(earlier, "--rewrite");
+  assert.match(stdout, /Result: +1 key, .*traces of revision 3.*--keep-readable/s);
+  assert.doesNotMatch(stdout, /No known write/);
+  assert.match((await repair(earlier, "--rewrite", "--keep-readable")).stdout, /Result: +2 keys/);
 });

@@ -22,7 +22,8 @@ export async function findSources(
   if (store === null) return sources;
   // The pages outside an intact commit can hold later revisions than the log does.
   const lastRevision = found.go?.database?.newest.lastRevision ?? 0;
-  const isSuspect = store.corruption !== null || log.highest.index < store.applied.index;
+  const isSuspect =
+    store.corruption !== null || log.highest.index < store.applied.index || log.isTorn;
   const reached =
     intact && isSuspect && lastRevision > 0 ? await preview(session, intact, log) : null;
   const hasLater = lastRevision > (reached?.revision ?? Infinity);

@@ -82,7 +82,7 @@ export function* verifyGoDatabase(
   const base = placed[0] ?? opened!;
   const isRootLost = !isOpenable && (mayBeEmptied || !base.isAppliedExact) && placed.length === 0;
   const newest =
-    isOpenable && (log === null || log.highest.index >= base.applied.index)
+    isOpenable && (log === null || (log.highest.index >= base.applied.index && !log.isTorn))
       ? { ...base, isFallback: false, lastRevision: base.comparison.lastRevision }
       : yield* readEverything(file, base, { isRootLost, isOpened: base === opened }, log);
   const isEmptied = mayBeEmptied && newest.lastRevision > opened.comparison.lastRevision;
@@ -214,7 +214,13 @@ function* readEverything(
     ...(known.isRootLost ? { directory: "lost" } : {}),
     isStartLost:
       lacksCompacted || (base.corruption !== null && (yield* hasEarlierRevisions(base.records))),
-    isEndLost: first.isEndLost || first.isAhead !== "no" || !first.isCovered || !known.isOpened,
+    isEndLost:
+      first.isEndLost ||
+      first.isAhead !== "no" ||
+      !first.isCovered ||
+      !known.isOpened ||
+      // A power cut that tears the WAL can also lose the meta page of a later commit.
+      (base.corruption === null && log?.isTorn === true),
   };
   function* compare() {
     const database = new BboltRecords(file, commit, doubts);
