@@ -9,7 +9,7 @@ import { ApplyDifferences } from "./apply-differences.ts";
 import { changesClusterState, replayClusterState, writeClusterState } from "./cluster-state.ts";
 
 const NO_CHECKSUMS =
-  "bbolt's records have no checksums, so a changed value is detected only if the WAL has the write.";
+  "bbolt's records have no checksums, so a changed value is detected only if the WAL has the write, and not always then.";
 
 /** The release that wrote the data, or null if no file records it. */
 export const releaseOf = ({ clusterVersion }: GoFindings): Release | null =>

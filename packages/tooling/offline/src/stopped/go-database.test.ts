@@ -104,6 +104,15 @@ function findingOf(content: Buffer, writes: readonly Guarded[], compaction?: Com
 const CREATE: Guarded = ["a", 0, "1"];
 const FIRST: Stored = [2, "a", "1"];
 
+/** Returns ten successful updates of a key whose first version has the mod revision `from`. */
+function updatesOf(key: string, from: number) {
+  const steps = Array.from({ length: 10 }, (_, i) => i);
+  return {
+    writes: steps.map((i): Guarded => [key, from + i, `u${i}`]),
+    records: steps.map((i): Stored => [from + i + 1, key, `u${i}`, i + 2]),
+  };
+}
+
 test("a guarded write is missing only if its guard must have held", () => {
   const after = (write: Guarded, hasAuth = false) =>
     findingOf(databaseOf([FIRST], 2, 0, hasAuth), [CREATE, write]);
@@ -134,11 +143,12 @@ test("a free page is evidence only if it holds the put of an applied entry", () 
 });
 
 test("the log reveals a changed value, and records that the applied index does not include", () => {
-  const writes: Guarded[] = [CREATE, ["a", 2, "2"], ["a", 3, "3"]];
-  const records = (last: string): Stored[] => [FIRST, [3, "a", "2", 2], [4, "a", last, 3]];
-  assert.equal(findingOf(databaseOf(records("3"), 3), writes), "none");
-  assert.match(findingOf(databaseOf(records("x"), 3), writes), /differs from the one in the WAL/);
-  assert.match(findingOf(databaseOf(records("3"), 2), writes), /holds later writes/);
+  const updates = updatesOf("a", 2);
+  const writes: Guarded[] = [CREATE, ...updates.writes, ["a", 12, "3"]];
+  const records = (last: string): Stored[] => [FIRST, ...updates.records, [13, "a", last, 12]];
+  assert.equal(findingOf(databaseOf(records("3"), 12), writes), "none");
+  assert.match(findingOf(databaseOf(records("x"), 12), writes), /differs from the one in the WAL/);
+  assert.match(findingOf(databaseOf(records("3"), 11), writes), /holds later writes/);
 });
 
 test("an update whose predecessor is missing reveals a loss below the compacted revision", () => {
@@ -157,13 +167,14 @@ test("a put that keeps its value does not make compacted writes look missing", (
 
 test("a failed update that repeats an old value does not make other old values look changed", () => {
   // The records up to revision 4 are from before the log.
-  const records: Stored[] = [FIRST, [3, "a", "2", 2], [4, "b", "x"], [5, "b", "y", 2]];
-  const writes: Guarded[] = [
+  const old: Stored[] = [FIRST, [3, "a", "2", 2], [4, "b", "x"]];
+  const failed: Guarded[] = [
     ["a", 2, "2"],
     ["b", 0, "z"],
-    ["b", 4, "y"],
   ];
-  assert.equal(findingOf(databaseOf(records, 3), writes), "none");
+  assert.equal(findingOf(databaseOf(old, 2), failed), "none");
+  const { records, writes } = updatesOf("b", 4);
+  assert.equal(findingOf(databaseOf([...old, ...records], 12), [...failed, ...writes]), "none");
 });
 
 test("large transactions shorten the part of the log that is held in memory", () => {

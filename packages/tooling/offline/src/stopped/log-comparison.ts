@@ -23,6 +23,8 @@ import { loadBucket } from "./store-facts.ts";
 const MAX_ENTRIES = 5000;
 /** Bounds the memory for either side, because one transaction can name many keys. */
 const MAX_OPERATIONS = 10_000;
+/** With fewer anchors, their median can be a failed retry of an update from before the excerpt. */
+const MIN_ANCHORS = 10;
 const AUTH_ENABLED = utf8ToBytes("authEnabled");
 
 interface Pair {
@@ -252,7 +254,7 @@ export function* compareWithLog(task: {
       isAnchor && index > accessIndex ? revisionOf(record) : [],
     )
     .sort((a, b) => a - b);
-  const anchored = anchors[anchors.length >>> 1] ?? Infinity;
+  const anchored = anchors.length < MIN_ANCHORS ? Infinity : anchors[anchors.length >>> 1]!;
   const highestOf = (list: readonly Match[]) =>
     list.reduce<Uint8Array | null>(
       (best, { record }) => (revisionOf(record) > revisionOf(best) ? record : best),
