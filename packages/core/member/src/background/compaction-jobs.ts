@@ -84,10 +84,11 @@ export class CompactionJobs {
   /**
    * Calls `done` once the compacted revisions up to `revision` have been deleted. If they are
    * already deleted, `done` is called synchronously.
+   * @param timeoutMs - null is treated as short, because HTTP clients rarely send their timeout.
    */
   whenDone(revision: number, done: () => void, timeoutMs: number | null = null): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
-    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? 0 });
   }
 
   stop(): void {
