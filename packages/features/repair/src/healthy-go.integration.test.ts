@@ -27,6 +27,14 @@ const VERSIONS = ["3.4", "3.5", "3.6", "3.7"] as const;
 const repair = (directory: string, ...flags: string[]) =>
   runKvorum(["repair", "--data-dir", directory, ...flags]);
 
+function restore(file: string, directory: string): void {
+  const flags = ["--skip-hash-check", "--name=m1", "--initial-cluster=m1=http://localhost:2380"];
+  execFileSync("etcdctl", ["snapshot", "restore", file, ...flags, "--data-dir", directory], {
+    env: { ...process.env, ETCDCTL_API: "3" },
+    stdio: "pipe",
+  });
+}
+
 function tearLastRecord(directory: string): void {
   const { walDirectory } = dataLayout(directory);
   const path = join(walDirectory, readdirSync(walDirectory).find((name) => name.endsWith(".wal"))!);
@@ -99,23 +107,7 @@ test("no damage is found after SIGKILL, a restore or a repair", { skip }, async 
     // The free pages of this file hold revisions of the earlier history.
     const file = dataLayout(at("first")).bboltFile;
     if (version >= "3.6") continue;
-    execFileSync(
-      "etcdctl",
-      [
-        "snapshot",
-        "restore",
-        file,
-        "--skip-hash-check",
-        "--name=m1",
-        "--initial-cluster=m1=http://localhost:2380",
-        "--data-dir",
-        at("restored"),
-      ],
-      {
-        env: { ...process.env, ETCDCTL_API: "3" },
-        stdio: "pipe",
-      },
-    );
+    restore(file, at("restored"));
     await requireHealthy("restored");
     await runAndKill("restored");
   }
@@ -171,13 +163,29 @@ test("after a torn WAL record, the plan uses the pages of a lost commit", { skip
   await put(later, "second");
   const content = readFileSync(dataLayout(later).bboltFile);
   const leaf = content.subarray(Math.floor(content.indexOf("second") / PAGE) * PAGE);
-  const { bboltFile } = dataLayout(earlier);
-  leaf.writeUInt32LE(readFileSync(bboltFile).length / PAGE);
-  appendFileSync(bboltFile, leaf.subarray(0, PAGE));
-  tearLastRecord(earlier);
+  const addPageAndTear = (directory: string) => {
+    const { bboltFile } = dataLayout(directory);
+    leaf.writeUInt32LE(readFileSync(bboltFile).length / PAGE);
+    appendFileSync(bboltFile, leaf.subarray(0, PAGE));
+    tearLastRecord(directory);
+  };
+  const restored = join(parent.path, "restored");
+  restore(dataLayout(earlier).bboltFile, restored);
+  addPageAndTear(earlier);
 
   const { stdout } = await repair(earlier, "--rewrite");
   assert.match(stdout, /Result: +1 key, .*traces of revision 3.*--keep-readable/s);
   assert.doesNotMatch(stdout, /No known write/);
   assert.match((await repair(earlier, "--rewrite", "--keep-readable")).stdout, /Result: +2 keys/);
+
+  // A snapshot that was saved during writes has such pages too. They are not the restored member's.
+  await using member = await MemberProcess.start({
+    command: goServer("3.5")!,
+    dataDirectory: restored,
+    flags: GO_FLAGS,
+  });
+  await member.stop();
+  addPageAndTear(restored);
+  const plan = await repair(restored, "--rewrite", "--keep-readable");
+  assert.match(plan.stdout, /Result: +1 key, .*No known write/s);
 });

@@ -58,6 +58,12 @@ const problem = (file: ReadableFile, what: string) =>
   new CorruptionError(what, { file: file.path, offset: 0 });
 
 /**
+ * A power cut that tears the WAL can also lose the meta page of a later commit. After a restore,
+ * later revisions in free pages are no evidence: a snapshot that is saved during writes has them.
+ */
+const mayHaveLostCommit = (log: LogSurvey) => log.isTorn && log.startsEmpty;
+
+/**
  * Returns the corruption if no part of the file is readable. Yields the completed fraction.
  * @param log - the member's log, if the file is its `db`.
  */
@@ -82,7 +88,8 @@ export function* verifyGoDatabase(
   const base = placed[0] ?? opened!;
   const isRootLost = !isOpenable && (mayBeEmptied || !base.isAppliedExact) && placed.length === 0;
   const newest =
-    isOpenable && (log === null || (log.highest.index >= base.applied.index && !log.isTorn))
+    isOpenable &&
+    (log === null || (log.highest.index >= base.applied.index && !mayHaveLostCommit(log)))
       ? { ...base, isFallback: false, lastRevision: base.comparison.lastRevision }
       : yield* readEverything(file, base, { isRootLost, isOpened: base === opened }, log);
   const isEmptied = mayBeEmptied && newest.lastRevision > opened.comparison.lastRevision;
@@ -219,8 +226,7 @@ function* readEverything(
       first.isAhead !== "no" ||
       !first.isCovered ||
       !known.isOpened ||
-      // A power cut that tears the WAL can also lose the meta page of a later commit.
-      (base.corruption === null && log?.isTorn === true),
+      (base.corruption === null && log !== null && mayHaveLostCommit(log)),
   };
   function* compare() {
     const database = new BboltRecords(file, commit, doubts);
