@@ -192,11 +192,11 @@ test("a compaction is not paced with explicit flags, near the quota, or while it
   }
 });
 
-test("a physical compaction is paced only if its client sends a long timeout", () => {
+test("a physical compaction is paced unless its client has a short timeout", () => {
   const pacedCount = pacedCompaction().deletionsIn100Ms();
-  for (const timeoutMs of [5000, 600_000, null]) {
+  for (const timeoutMs of [5000, 60_000, null]) {
     const { deletionsIn100Ms, jobs } = pacedCompaction();
     jobs.whenDone(5, () => {}, timeoutMs);
-    assert.equal(deletionsIn100Ms(), timeoutMs === 600_000 ? pacedCount : 10_000);
+    assert.equal(deletionsIn100Ms(), timeoutMs === 5000 ? 10_000 : pacedCount);
   }
 });

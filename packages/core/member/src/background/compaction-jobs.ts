@@ -22,7 +22,7 @@ const BATCHES_PER_COMMIT = 2;
 const COMMIT_CHECK_MS = 2;
 /** A large store checks the time after this many revisions, because each may need a disk read. */
 const STEP_REVISIONS = 25;
-/** Pacing could make a physical compaction exceed such a timeout. etcdctl's default is 5 s. */
+/** Pacing could make a physical compaction exceed a shorter timeout. etcdctl's default is 5 s. */
 const SHORT_TIMEOUT_MS = 60_000;
 
 export interface CompactionJobsOptions extends PacedTaskOptions {
@@ -84,11 +84,10 @@ export class CompactionJobs {
   /**
    * Calls `done` once the compacted revisions up to `revision` have been deleted. If they are
    * already deleted, `done` is called synchronously.
-   * @param timeoutMs - null is treated as short, because HTTP clients rarely send their timeout.
    */
   whenDone(revision: number, done: () => void, timeoutMs: number | null = null): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
-    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? 0 });
+    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
   }
 
   stop(): void {
@@ -115,7 +114,7 @@ export class CompactionJobs {
   #admitDeletions(): number {
     const { backend, isNearQuota, settings, store } = this.#options;
     const isAwaited =
-      this.isUrgent || this.#waiting.some(({ timeoutMs }) => timeoutMs <= SHORT_TIMEOUT_MS);
+      this.isUrgent || this.#waiting.some(({ timeoutMs }) => timeoutMs < SHORT_TIMEOUT_MS);
     if (settings.pacesCompactions !== true || isAwaited || isNearQuota()) {
       this.#window = null;
       return Number.POSITIVE_INFINITY;
