@@ -100,6 +100,9 @@ test("takenBytes() shows the progress of a TLS write that has not completed", as
     if (readBytes > 1 << 20) break;
   }
   const taken = takenBytes(secure);
+  // Closing the raw sockets first would fail the pending write with an error event.
+  secure.destroy();
+  reader.destroy();
   assert.ok(taken >= readBytes && taken < bytes.length, `${taken} bytes`);
 });
 
