@@ -59,6 +59,8 @@ export const BACKGROUND = [
   "features/backup/src/simulation",
   "testing/sim/src/planted/planted-bugs",
   "testing/sim/src/progress/progress",
+  "testing/sim/src/progress/redirected-calls",
+  "testing/sim/src/progress/redirected-streams",
   "testing/sim/src/run/recovery-drill",
   "testing/sim/src/run/shrink",
 ];
