@@ -40,7 +40,6 @@ export const QUICK = [
   "testing/end-to-end/src/interop/grpc-js",
   "testing/end-to-end/src/interop/tracing",
   "testing/end-to-end/src/release/shipped-forms",
-  "testing/end-to-end/src/stored-releases/stored-releases",
   "testing/test-server/src/manual",
   "testing/test-server/src/public-api",
 ];
@@ -65,7 +64,7 @@ export const BACKGROUND = [
   "testing/sim/src/run/shrink",
 ];
 
-/** Tests that take over a minute. They start first, in this order. */
+/** The longest tests of a full run and of a plain `npm test`. They start first, in this order. */
 export const LONGEST = [
   "testing/end-to-end/src/compatibility/gate",
   "testing/end-to-end/src/durability/durability",
@@ -78,4 +77,6 @@ export const LONGEST = [
   "testing/end-to-end/src/fault-matrix/selection",
   "testing/bench/src/scenarios/scenarios",
   "commands/etcdutl/src/take-over",
+  "features/limits/src/limits",
+  "testing/end-to-end/src/release/shipped-forms",
 ];

@@ -9,7 +9,7 @@ import { packagesFolder, root, sourcesOf, workspaceOf, workspaces } from "./work
 
 export const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [OPTION]...]
 
-Without arguments, runs the checks, all unit tests and one end-to-end test of each feature.
+Without arguments, checks the types, and runs all unit tests and one test of each feature.
 
   PACKAGE         all tests of a package, such as store or features/kit
   DIRECTORY       all tests below a directory, such as packages/core/store/src/mvcc
@@ -17,7 +17,7 @@ Without arguments, runs the checks, all unit tests and one end-to-end test of ea
   --all           every test. If CI is set, a missing third-party program is a failure
   --changed       only the packages that unpushed or uncommitted changes affect
   --unit          skip the integration tests
-  --skip-checks   skip formatting, lint and the other checks of npm run check
+  --skip-checks   skip npm run check, which otherwise runs first with --all or --changed
   --name PATTERN  only the tests whose names match this regular expression`;
 
 export class SelectionError extends Error {}
@@ -96,7 +96,7 @@ export function selectTests(args, { cwd = root, listChanges = changedFiles } = {
   return {
     files,
     namePattern: values.name,
-    runsChecks: !isNarrowed && !values["skip-checks"],
+    runsChecks: (values.all || values.changed) === true && !isNarrowed && !values["skip-checks"],
     wantsAll: values.all === true,
     wantsHelp: values.help === true,
   };

@@ -1,5 +1,4 @@
-// npm test: installs, builds, runs the checks and then the tests. See test-selection.mjs for the
-// arguments.
+// npm test: installs, builds and runs the tests. See test-selection.mjs for the arguments.
 //
 // Unit tests run first. Each process runs several test files of one package, because loading a
 // package takes longer than most of its tests. Integration tests (*.integration.test.ts), which
@@ -58,7 +57,7 @@ const TEST_TIMEOUT_MS = 10 * 60_000;
  */
 const BACKGROUND_TIMEOUT_MS = 25 * 60_000;
 
-const FILES_PER_GROUP = 12;
+const FILES_PER_GROUP = 24;
 
 const cache = join(root, "node_modules", ".cache");
 mkdirSync(cache, { recursive: true });

@@ -51,6 +51,18 @@ test("npm test runs an integration test of each feature, and the slow tests only
   }
 });
 
+test("npm test runs the linters only with --all or --changed", () => {
+  const runsChecks = (...args: string[]) => selectTests(args, { listChanges: () => [] }).runsChecks;
+  assert.deepEqual(
+    [runsChecks(), runsChecks("--all"), runsChecks("--changed")],
+    [false, true, true],
+  );
+  assert.deepEqual(
+    [runsChecks("--all", "--skip-checks"), runsChecks("--all", "base")],
+    [false, false],
+  );
+});
+
 test("npm test --changed selects the changed packages and their dependents", () => {
   const files = selected(["--changed"], ["packages/features/audit/src/start.ts"]);
   assert.ok(files.includes("features/audit/src/audit.integration.test.ts"));
