@@ -108,7 +108,7 @@ test("a user with sudo runs the steps that kvorum prints unchanged, on two hosts
     `udevadm settle --timeout=900; tar xf /dev/vda; tar xf ${NAME}.tar.gz\n${manual("/usr/local/bin/")}`,
   );
   await run(`systemctl disable --now etcd; systemctl revert etcd; userdel etcd
-    rm -rf /etc/etcd /etc/default/etcd /var/{lib,cache}/etcd /etc/systemd/system/etcd.service`);
+    rm -rf /etc/etcd /etc/default/etcd /var/{lib,cache,backups}/etcd /etc/systemd/system/etcd.service`);
   await prepareHosts([guest, second]);
   const user = new UserShell(guest);
 
