@@ -184,6 +184,7 @@ test("with consent, a guard on a lost revision holds, and an outdated guard fail
   const [certain, guessed] = [run(stored, options), run(stored, { ...options, mayGuess: true })];
   assert.deepEqual([certain.added, guessed.added], [[], ["a v1"]]);
   assert.deepEqual([guessed.gaps, guessed.uncertainKeys], [certain.gaps, ['"a"']]);
+  assert.deepEqual([certain.guessedCount, guessed.guessedCount], [0, 1]);
 });
 
 test("without consent, the entries after a skipped one are still planned", () => {

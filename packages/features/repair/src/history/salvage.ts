@@ -8,7 +8,7 @@ import { withRevisions } from "./key-survey.ts";
 import { MemoryReplay } from "./memory-replay.ts";
 import type { Position } from "./positions.ts";
 import { type Certainty, isCertain, type Reproduction } from "./reproduction.ts";
-import type { RevisionGap, StoredRecord } from "./revisions.ts";
+import { mainOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 import { uncertainKeysOf } from "./uncertain-keys.ts";
 import { readWindow, type SalvageTask, type Window } from "./window.ts";
 
@@ -78,6 +78,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   const known = positions.findLast((at) => at.revision <= revision && at.index <= lastIndex);
   const isLater = (at: number) => !isAppliedExact && at > applied.index && at <= lastIndex;
   const included = [...window.writes.keys()].filter((at) => at <= stored);
+  const guessedRevisions = new Set(guesses.flatMap((guess) => guess.added.map(mainOf)));
   return {
     added,
     leases: isAppliedExact ? null : leases,
@@ -87,7 +88,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
     isShortened: window.isShortened,
     skipped: new Set([...included, ...tail.skipped]),
     assumed: tail.assumed,
-    guessedCount: tail.uncertain.size - tail.skipped.size,
+    guessedCount: guessedRevisions.size + tail.uncertain.size - tail.skipped.size,
     proved: gaps.length === 0 && isContinued ? tail.proved : (known ?? { index: null, revision }),
     uncertainKeys,
     mayRepeat:

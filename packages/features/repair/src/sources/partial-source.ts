@@ -133,7 +133,7 @@ export async function partialSource(
       ...(result.guessedCount === 0
         ? []
         : [
-            `The outcomes of ${count(result.guessedCount, "write")} in the log depend on lost records. Each is applied as it most likely was.`,
+            `The outcomes of ${count(result.guessedCount, "write")} in the log depend on lost records. Each is applied as it most likely was, so a write that had failed can take effect.`,
           ]),
       ...(result.isShortened && gaps.length > 0 ? [LARGER_HEAP] : []),
     ],

@@ -17,6 +17,7 @@ export interface PrintedPlan {
   readonly losses?: readonly string[];
   readonly warnings?: readonly string[];
   readonly uncertainKeys?: readonly string[];
+  readonly caveats?: readonly string[];
   readonly keptIndex?: number;
   readonly keysCount?: number | null;
   readonly proved?: { readonly index: number | null; readonly revision: number };
@@ -73,7 +74,10 @@ export function checkSalvage(
   ];
   const isInGap = (revision: number) =>
     gaps.some(([, from = 0, to = Infinity]) => Number(from) <= revision && revision <= Number(to));
+  const hasGuessed = plan.caveats?.some((caveat) => caveat.includes("most likely")) === true;
   for (const key of new Set([...actual.keys.keys(), ...expected.keys.keys()])) {
+    // A wrong guess applies a write that had failed, so the plan must name that very key.
+    if (hasGuessed && uncertainKeys.includes(JSON.stringify(key))) continue;
     const value = actual.keys.get(key)?.value;
     const valueAt = (state: State) => state.keys.get(key)?.value;
     assert.ok(
