@@ -210,3 +210,10 @@ test("a key with a readable later write is not named", () => {
   const requests = [put("z"), put("a"), put("b"), update("a", 3n, "1"), put("c"), put("a", "2")];
   assert.deepEqual(run(requests, { lost: [3, 5], logFrom: 3 }).uncertainKeys, []);
 });
+
+test("a key is named if a guess supersedes its last readable record", () => {
+  const requests = [put("else", ""), put("then", ""), put("a"), put("b"), put("else", "")];
+  requests.push(put("c"), branch("a", 0n), put("d"));
+  const result = run(requests, { lost: [4, 8], logFrom: 5, mayGuess: true });
+  assert.deepEqual([result.added, result.uncertainKeys], [["then v2"], ['"then"']]);
+});

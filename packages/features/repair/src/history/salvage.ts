@@ -64,11 +64,13 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   }));
   const isLost = (at: number) =>
     !isReproduced(at) && bounds.some(({ from, to }) => at > from && at <= to);
+  const guessed = guesses.flatMap((guess) => guess.added);
   const uncertainKeys = yield* uncertainKeysOf({
     records: withRevisions(
       task.records,
       reproductions.flatMap((done) => done.added),
     ),
+    guessed,
     writes: window.writes,
     stored,
     lostUpTo: certainty.lostUpTo,
@@ -78,7 +80,6 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   const known = positions.findLast((at) => at.revision <= revision && at.index <= lastIndex);
   const isLater = (at: number) => !isAppliedExact && at > applied.index && at <= lastIndex;
   const included = [...window.writes.keys()].filter((at) => at <= stored);
-  const guessedRevisions = new Set(guesses.flatMap((guess) => guess.added.map(mainOf)));
   return {
     added,
     leases: isAppliedExact ? null : leases,
@@ -88,7 +89,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
     isShortened: window.isShortened,
     skipped: new Set([...included, ...tail.skipped]),
     assumed: tail.assumed,
-    guessedCount: guessedRevisions.size + tail.uncertain.size - tail.skipped.size,
+    guessedCount: new Set(guessed.map(mainOf)).size + tail.uncertain.size - tail.skipped.size,
     proved: gaps.length === 0 && isContinued ? tail.proved : (known ?? { index: null, revision }),
     uncertainKeys,
     mayRepeat:

@@ -2,7 +2,7 @@
 
 import { bytesToUtf8, latin1ToBytes } from "@kvorum/base";
 import { END_OF_KEYS, isSingleKey, type StoreRecords, type Write } from "@kvorum/offline";
-import { changeOf, mainOf } from "./revisions.ts";
+import { changeOf, mainOf, type StoredRecord } from "./revisions.ts";
 
 const quoted = (key: string) => JSON.stringify(bytesToUtf8(latin1ToBytes(key)));
 
@@ -19,6 +19,7 @@ export function* keysAfter(records: StoreRecords, revision: number): Generator<n
 export function* uncertainKeysOf(task: {
   /** The records that are readable or were reproduced with certainty. */
   readonly records: StoreRecords;
+  readonly guessed: readonly StoredRecord[];
   readonly writes: ReadonlyMap<number, Write>;
   /** The last entry whose changes belong in the records. */
   readonly stored: number;
@@ -41,6 +42,10 @@ export function* uncertainKeysOf(task: {
     const { key, value } = changeOf(record);
     if (lastValues.has(key) && mainOf(record) >= (newest.get(key)?.revision ?? 0))
       newest.set(key, { revision: mainOf(record), value });
+  }
+  for (const record of task.guessed) {
+    const { key } = changeOf(record);
+    if (mainOf(record) > (newest.get(key)?.revision ?? 0)) newest.delete(key);
   }
   /** Whether the record of the key's last change is there. */
   const isSettled = (key: string): boolean => {

@@ -52,7 +52,7 @@ export const hasSameValues = (a: State, b: State): boolean =>
 
 /** @param intactIndex - the highest index that an intact source of this member had. */
 export function checkSalvage(
-  { ledger }: History,
+  { ledger, entries }: History,
   plan: PrintedPlan,
   actual: State,
   intactIndex: number,
@@ -76,12 +76,14 @@ export function checkSalvage(
     gaps.some(([, from = 0, to = Infinity]) => Number(from) <= revision && revision <= Number(to));
   const hasGuessed = plan.caveats?.some((caveat) => caveat.includes("most likely")) === true;
   for (const key of new Set([...actual.keys.keys(), ...expected.keys.keys()])) {
-    // A wrong guess applies a write that had failed, so the plan must name that very key.
-    if (hasGuessed && uncertainKeys.includes(JSON.stringify(key))) continue;
     const value = actual.keys.get(key)?.value;
     const valueAt = (state: State) => state.keys.get(key)?.value;
+    // A wrong guess applies a write that had failed, so the plan must name that very key.
+    const isGuess = hasGuessed && uncertainKeys.includes(JSON.stringify(key));
     assert.ok(
-      value === undefined || ledger.some((state) => valueAt(state) === value),
+      value === undefined ||
+        ledger.some((state) => valueAt(state) === value) ||
+        (isGuess && entries.some((entry) => mentions(entry, key, value))),
       `${key} never had ${value}`,
     );
     // The store can hold later writes than the plan promises.
@@ -102,6 +104,12 @@ export function checkSalvage(
       `the loss of ${key} at index ${changedAt} is not named`,
     );
   }
+}
+
+/** @param value - as in `State`, where the start of the value precedes the first slash. */
+function mentions({ Data }: History["entries"][number], key: string, value: string): boolean {
+  const data = Buffer.from(Data ?? []);
+  return data.includes(key) && data.includes(value.split("/")[0]!);
 }
 
 function isNamed(key: string, names: readonly string[]): boolean {
