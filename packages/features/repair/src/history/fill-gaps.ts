@@ -128,10 +128,11 @@ function nextStart({ keys }: SalvageTask, later: readonly Position[], end: Posit
 }
 
 function remainingGaps(
-  { keys, applied, isAppliedExact }: SalvageTask,
+  task: SalvageTask,
   { lastStored }: Window,
   reproductions: readonly Reproduction[],
 ): readonly RevisionGap[] {
+  const { keys, applied, isAppliedExact } = task;
   const { lastRevision, loss } = keys;
   const addedCount = reproductions.reduce((sum, { added }) => sum + added.length, 0);
   const missingCount =
@@ -139,7 +140,7 @@ function remainingGaps(
       ? loss.lostCount - loss.foundCount - addedCount
       : null;
   // A record that a search has found may be one that a compaction had deleted.
-  if (missingCount === 0 && loss.foundCount === 0) return [];
+  if (missingCount === 0 && loss.foundCount === 0 && !mayHideLoss(task, reproductions)) return [];
   let { gaps } = keys;
   let to = 0;
   for (const { start, end } of reproductions) {
@@ -154,6 +155,21 @@ function remainingGaps(
   // If the count shows further losses, they precede the first reproduction.
   if (gaps.length > 0 || missingCount === null || missingCount <= 0) return gaps;
   return [{ after: 0, before: (reproductions[0]?.start.revision ?? lastRevision) + 1 }];
+}
+
+/**
+ * Whether a record after the last readable one may stand in the count for a gap that no replay has
+ * reached. A replay creates such a record if a transaction had failed because of a lost key.
+ */
+function mayHideLoss({ keys, compacted }: SalvageTask, reproductions: readonly Reproduction[]) {
+  const isReached = ({ after, before }: RevisionGap) =>
+    reproductions.some(({ start, end }) => before > start.revision && after <= end.revision);
+  // surveyKeys() lists the compacted revisions without evidence of a loss there.
+  const isAssumed = ({ after, before }: RevisionGap) => after === 0 && before === compacted + 1;
+  return (
+    reproductions.some(({ end }) => end.revision > keys.lastRevision) &&
+    keys.gaps.some((gap) => !isReached(gap) && !isAssumed(gap))
+  );
 }
 
 function* readChanges(records: StoreRecords, fromRevision: number) {

@@ -217,3 +217,24 @@ test("a key is named if a guess supersedes its last readable record", () => {
   const result = run(requests, { lost: [4, 8], logFrom: 5, mayGuess: true });
   assert.deepEqual([result.added, result.uncertainKeys], [["then v2"], ['"then"']]);
 });
+
+const FAILED_CREATION: Request[] = [
+  ...[put("z"), put("a"), put("b"), put("y"), put("p"), put("q")],
+  [
+    RequestField.TXN,
+    etcdserverpb.encodeTxnRequest({
+      compare: [{ key: utf8ToBytes("a"), target: etcdserverpb.CompareTarget.MOD, modRevision: 0n }],
+      success: [{ requestPut: pair("owner", "") }],
+    }),
+  ],
+];
+
+test("a failed write does not make up for a lost record", () => {
+  const { added, gaps } = run(FAILED_CREATION, { lost: [3], logFrom: 5 });
+  assert.deepEqual([added, gaps], [[], [{ after: 2, before: 4 }]]);
+});
+
+test("a guess after the last readable revision is named", () => {
+  const result = run(FAILED_CREATION, { lost: [3, 4], logFrom: 5, mayGuess: true });
+  assert.deepEqual([result.added, result.uncertainKeys], [["owner v1"], ['"owner"']]);
+});

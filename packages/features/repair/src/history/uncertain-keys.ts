@@ -28,7 +28,7 @@ export function* uncertainKeysOf(task: {
 }): Generator<number, string[]> {
   const { writes, stored, lostUpTo } = task;
   const uncertain = [...writes].filter(([index]) => task.isUncertain(index));
-  if (uncertain.length === 0) return [];
+  if (uncertain.length === 0 && task.guessed.length === 0) return [];
   /** The value of the last stored put of each key. Undefined if a deletion may have followed. */
   const lastValues = new Map<string, number | null | undefined>();
   for (const [index, { puts, deleted }] of writes) {
@@ -42,10 +42,6 @@ export function* uncertainKeysOf(task: {
     const { key, value } = changeOf(record);
     if (lastValues.has(key) && mainOf(record) >= (newest.get(key)?.revision ?? 0))
       newest.set(key, { revision: mainOf(record), value });
-  }
-  for (const record of task.guessed) {
-    const { key } = changeOf(record);
-    if (mainOf(record) > (newest.get(key)?.revision ?? 0)) newest.delete(key);
   }
   /** Whether the record of the key's last change is there. */
   const isSettled = (key: string): boolean => {
@@ -63,5 +59,9 @@ export function* uncertainKeysOf(task: {
       ),
     ...(revoked === null ? [] : [`the keys of lease ${BigInt.asUintN(64, revoked).toString(16)}`]),
   ]);
+  for (const record of task.guessed) {
+    const { key } = changeOf(record);
+    if (mainOf(record) > (newest.get(key)?.revision ?? 0)) names.push(quoted(key));
+  }
   return [...new Set(names)];
 }
