@@ -3,7 +3,7 @@
 import { assert } from "@kvorum/base";
 import { loadBucket, type StoreRecords } from "@kvorum/offline";
 import type { BucketName } from "@kvorum/storage";
-import { withRevisions } from "./key-survey.ts";
+import { type KeySurvey, unreadableGaps, withRevisions } from "./key-survey.ts";
 import { findPositions, type Position } from "./positions.ts";
 import { type Certainty, type Reproduction, reproduce } from "./reproduction.ts";
 import { type Change, changeOf, mainOf, type RevisionGap, withoutRevisions } from "./revisions.ts";
@@ -128,11 +128,10 @@ function nextStart({ keys }: SalvageTask, later: readonly Position[], end: Posit
 }
 
 function remainingGaps(
-  task: SalvageTask,
+  { keys, applied, isAppliedExact }: SalvageTask,
   { lastStored }: Window,
   reproductions: readonly Reproduction[],
 ): readonly RevisionGap[] {
-  const { keys, applied, isAppliedExact } = task;
   const { lastRevision, loss } = keys;
   const addedCount = reproductions.reduce((sum, { added }) => sum + added.length, 0);
   const missingCount =
@@ -140,7 +139,7 @@ function remainingGaps(
       ? loss.lostCount - loss.foundCount - addedCount
       : null;
   // A record that a search has found may be one that a compaction had deleted.
-  if (missingCount === 0 && loss.foundCount === 0 && !mayHideLoss(task, reproductions)) return [];
+  if (missingCount === 0 && loss.foundCount === 0 && !mayHideLoss(keys, reproductions)) return [];
   let { gaps } = keys;
   let to = 0;
   for (const { start, end } of reproductions) {
@@ -161,14 +160,15 @@ function remainingGaps(
  * Whether a record after the last readable one may stand in the count for a gap that no replay has
  * reached. A replay creates such a record if a transaction had failed because of a lost key.
  */
-function mayHideLoss({ keys, compacted }: SalvageTask, reproductions: readonly Reproduction[]) {
+function mayHideLoss(keys: KeySurvey, reproductions: readonly Reproduction[]) {
   const isReached = ({ after, before }: RevisionGap) =>
     reproductions.some(({ start, end }) => before > start.revision && after <= end.revision);
-  // surveyKeys() lists the compacted revisions without evidence of a loss there.
-  const isAssumed = ({ after, before }: RevisionGap) => after === 0 && before === compacted + 1;
+  // A gap that a backup has narrowed may lack nothing.
+  const isUnchanged = ({ after, before }: RevisionGap) =>
+    keys.gaps.some((gap) => gap.after === after && gap.before === before);
   return (
     reproductions.some(({ end }) => end.revision > keys.lastRevision) &&
-    keys.gaps.some((gap) => !isReached(gap) && !isAssumed(gap))
+    unreadableGaps(keys.loss).some((gap) => !isReached(gap) && isUnchanged(gap))
   );
 }
 

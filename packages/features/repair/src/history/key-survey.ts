@@ -34,10 +34,7 @@ export function* surveyKeys(
     if (++count % YIELD_RECORDS === 0) yield bytes / sizeBytes;
   }
   const loss = step.value;
-  let gaps = loss.gaps.map(({ after, before }) => ({
-    after: after === null ? 0 : readUint64(after, 0),
-    before: before === null ? Infinity : readUint64(before, 0),
-  }));
+  let gaps = unreadableGaps(loss);
   // If the tree is readable but has too few records, only the runs can locate the loss.
   const isUnlocated = gaps[0]?.after === 0 && gaps[0].before === Infinity;
   const isOnlyStale = isUnlocated && loss.lostCount !== null && count > loss.foundCount;
@@ -51,6 +48,13 @@ export function* surveyKeys(
   }
   return { loss, gaps: gaps.sort((a, b) => a.after - b.after), lastRevision };
 }
+
+/** The gaps in which the store's reader has found damage. */
+export const unreadableGaps = (loss: BucketLoss): RevisionGap[] =>
+  loss.gaps.map(({ after, before }) => ({
+    after: after === null ? 0 : readUint64(after, 0),
+    before: before === null ? Infinity : readUint64(before, 0),
+  }));
 
 /** Identifies a record by its revision, whether or not it is a tombstone. */
 export const revisionName = ({ key }: StoredRecord): string =>

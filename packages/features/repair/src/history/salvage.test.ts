@@ -7,7 +7,7 @@ import { etcdserverpb, mvccpb, type raftpb } from "@kvorum/proto";
 import { LogSurvey, MemoryBackend, MemoryFileSystem, Wal } from "@kvorum/storage";
 import { RequestField, wrapRequest } from "@kvorum/store";
 import { applyEntry } from "../testing/history.ts";
-import { surveyKeys } from "./key-survey.ts";
+import { type KeySurvey, surveyKeys } from "./key-survey.ts";
 import { readWrites } from "./replay-limit.ts";
 import { mainOf, type StoredRecord } from "./revisions.ts";
 import { salvage } from "./salvage.ts";
@@ -51,6 +51,7 @@ function run(
     applied = requests.length,
     maxOperations = Infinity,
     mayGuess = false,
+    merged = (keys: KeySurvey) => keys,
   },
 ) {
   const entries = requests.map(
@@ -101,7 +102,7 @@ function run(
   const result = runToEnd(
     salvage({
       ...task,
-      keys: runToEnd(surveyKeys(records, 0, 1)),
+      keys: merged(runToEnd(surveyKeys(records, 0, 1))),
       log: runToEnd(LogSurvey.read(at)),
     }),
   );
@@ -232,6 +233,13 @@ const FAILED_CREATION: Request[] = [
 test("a failed write does not make up for a lost record", () => {
   const { added, gaps } = run(FAILED_CREATION, { lost: [3], logFrom: 5 });
   assert.deepEqual([added, gaps], [[], [{ after: 2, before: 4 }]]);
+});
+
+test("the count proves the rest of a gap that a backup has filled", () => {
+  const merged = (keys: KeySurvey) => ({ ...keys, gaps: [{ after: 2, before: 3 }, ...keys.gaps] });
+  const requests = [..."abcdef"].map((key) => put(key));
+  const { added, gaps } = run(requests, { lost: [7], logFrom: 5, merged });
+  assert.deepEqual([added, gaps], [["f v1"], []]);
 });
 
 test("a guess after the last readable revision is named", () => {
