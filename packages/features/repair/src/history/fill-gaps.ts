@@ -157,7 +157,7 @@ function remainingGaps(
 }
 
 /**
- * Whether a record after the last readable one may stand in the count for a gap that no replay has
+ * Whether a record after the last readable one may offset the loss in a gap that no replay has
  * reached. A replay creates such a record if a transaction had failed because of a lost key.
  */
 function mayHideLoss(keys: KeySurvey, reproductions: readonly Reproduction[]) {
