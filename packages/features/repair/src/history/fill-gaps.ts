@@ -163,12 +163,9 @@ function remainingGaps(
 function mayHideLoss(keys: KeySurvey, reproductions: readonly Reproduction[]) {
   const isReached = ({ after, before }: RevisionGap) =>
     reproductions.some(({ start, end }) => before > start.revision && after <= end.revision);
-  // A gap that a backup has narrowed may lack nothing.
-  const isUnchanged = ({ after, before }: RevisionGap) =>
-    keys.gaps.some((gap) => gap.after === after && gap.before === before);
   return (
     reproductions.some(({ end }) => end.revision > keys.lastRevision) &&
-    unreadableGaps(keys.loss).some((gap) => !isReached(gap) && isUnchanged(gap))
+    unreadableGaps(keys.loss).some((gap) => !isReached(gap))
   );
 }
 

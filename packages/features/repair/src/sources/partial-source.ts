@@ -193,7 +193,8 @@ async function merge(
     records: withRevisions(withoutRecords(records, deleted), added),
     keys: {
       gaps: left,
-      loss: added.length === 0 ? loss : { ...loss, lostCount },
+      // The added records may have filled any of the reader's gaps.
+      loss: added.length === 0 ? loss : { ...loss, lostCount, gaps: [] },
       lastRevision: Math.max(keys.lastRevision, source.revision),
     },
   };
