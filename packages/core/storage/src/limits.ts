@@ -21,8 +21,11 @@ export const WAL_INITIAL_SPACE_BYTES = 4_000_000;
  * slice takes about a millisecond.
  */
 export const WAL_FILL_SLICE_BYTES = 1 << 20;
-/** After this many milliseconds, the rest of a slice is written with one asynchronous call. */
-export const WAL_FILL_SLICE_MS = 5;
+/**
+ * After this many milliseconds, the rest of a slice is written with one asynchronous call. A slow or
+ * busy CPU needs up to 15 ms even if no write waits for the disk.
+ */
+export const WAL_FILL_SLICE_MS = 25;
 
 /**
  * The next segment is zero-filled this many times faster than the current segment is written. The

@@ -20,8 +20,12 @@ test("zeros are written in small aligned chunks, because each becomes one folio"
   ]);
 });
 
+test("a slow CPU alone does not end the small writes", () => {
+  assert.equal(fill(0, 1 << 20, 0.06).length, 256);
+});
+
 test("if writes wait for the disk, the remaining zeros are left to one write", () => {
-  assert.deepEqual(fill(0, 1_000_000, 10), [
+  assert.deepEqual(fill(0, 1_000_000, 30), [
     [0, 4096],
     [4096, 995_904],
   ]);
