@@ -71,7 +71,7 @@ const LINE_LIMIT_MS = 60_000;
  * logins, because password checks are expensive.
  */
 const LONG_TIMEOUTS = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } as const;
-/** Factor by which a command's explicit timeouts are multiplied when it is retried. */
+/** Factor by which a command's explicit timeouts and SILENT_SECONDS are multiplied in a retry. */
 const LONGER_TIMEOUTS = 20;
 /**
  * The run is aborted after this many commands have hung. Otherwise, a hung member would make every
@@ -148,13 +148,18 @@ interface RunContext {
 
 const CLOSED = "127.0.0.1:1";
 
+/** Whether the command has no expected output to wait for. */
+const isSilent = (line: GoldenLine): boolean =>
+  line.recorded === false || (line.exit === TIMED_OUT_EXIT && !line.stdout);
+
 async function runLine(line: GoldenLine, context: RunContext): Promise<GoldenOutcome> {
   const outcome = await runLineOnce(line, context, {
     pipedSeconds: PIPED_SECONDS,
     timeoutFactor: 1,
   });
-  const isHurried = /^timeout \d+ .*\||-timeout=\d/.test(line.cmd);
-  // On a busy host the command may have timed out too early, so retry with longer timeouts.
+  const isHurried = isSilent(line) || /^timeout \d+ .*\||-timeout=\d/.test(line.cmd);
+  // On a busy host the command may have timed out too early, so retry with longer timeouts. Like
+  // Go's etcdctl, a silent command logs a warning if it is interrupted during its first request.
   return isHurried && outcome.result === "different"
     ? await runLineOnce(line, context, {
         pipedSeconds: OUTPUT_LIMIT_SECONDS,
@@ -176,9 +181,8 @@ async function runLineOnce(
     isTimed && line.exit === TIMED_OUT_EXIT && line.recorded !== false && line.stdout
       ? normalise(line.stdout, context)
       : null;
-  const isSilent = line.recorded === false || (line.exit === TIMED_OUT_EXIT && awaited === null);
-  const seconds = isSilent
-    ? SILENT_SECONDS
+  const seconds = isSilent(line)
+    ? SILENT_SECONDS * timeoutFactor
     : line.cmd.includes("|") && awaited === null
       ? pipedSeconds
       : OUTPUT_LIMIT_SECONDS;
