@@ -1,8 +1,8 @@
 /** The etcdctl entry point. */
 
-import { ProcessTerminal, processArguments } from "@kvorum/command-kit";
+import { exitProcess, ProcessTerminal, processArguments } from "@kvorum/command-kit";
 import { run } from "./run.ts";
 
 // Output is written synchronously, so exiting without draining the event loop loses nothing. The
 // promise is not awaited because the bundle cannot use top-level await.
-void run(processArguments(), new ProcessTerminal()).then((exitCode) => process.exit(exitCode));
+void run(processArguments(), new ProcessTerminal()).then(exitProcess);

@@ -1,7 +1,7 @@
 /** The entry point of the subcommands of `kvorum`. */
 
-import { ProcessTerminal, processArguments } from "@kvorum/command-kit";
+import { exitProcess, ProcessTerminal, processArguments } from "@kvorum/command-kit";
 import { run } from "./run.ts";
 
 // Output is written synchronously, so exiting loses nothing. A bundle cannot use top-level await.
-void run(processArguments(), new ProcessTerminal()).then((exitCode) => process.exit(exitCode));
+void run(processArguments(), new ProcessTerminal()).then(exitProcess);

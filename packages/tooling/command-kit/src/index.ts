@@ -19,6 +19,7 @@ export {
   invalidInput,
   parseOrFail,
 } from "./exit.ts";
+export { exitProcess } from "./exit-process.ts";
 export { bool, duration, int, list, text, uint } from "./flag-kinds.ts";
 export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";

@@ -7,6 +7,7 @@ import { readFileSync, readSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { bytesToText, LineReader } from "@kvorum/base";
 import { CommandError, ExitCode } from "./exit.ts";
+import { exitProcess } from "./exit-process.ts";
 import { HiddenInput } from "./hidden-input.ts";
 import type { ChildResult, Terminal } from "./terminal.ts";
 
@@ -33,7 +34,7 @@ function writeAll(descriptor: number, data: string | Uint8Array): void {
       bytes = bytes.subarray(writeSync(descriptor, bytes.subarray(0, MAX_WRITE_BYTES)));
     } catch (error) {
       if (isErrno(error, "EAGAIN")) waitForDescriptor();
-      else if (isErrno(error, "EPIPE")) process.exit(SIGPIPE_EXIT_CODE);
+      else if (isErrno(error, "EPIPE")) exitProcess(SIGPIPE_EXIT_CODE);
       else throw streamFailure(descriptor === 1 ? "stdout" : "stderr", error);
     }
   }

@@ -1,0 +1,24 @@
+/**
+ * Ends a command's process. `process.exit()` waits for V8's compiler threads, but no longer runs a
+ * garbage collection that one of them is waiting for, so it can hang forever (nodejs/node#54918).
+ */
+
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+/**
+ * A compiler thread waits for a collection if memory exceeds V8's current limit by at least this
+ * much. Smaller processes skip the collection, which would add several milliseconds to each command.
+ */
+const OVERSHOOT_BYTES = 32 << 20;
+
+/** Exits without draining the event loop. After heavy work, it first collects the garbage. */
+export function exitProcess(exitCode: number): never {
+  const { heapUsed, external } = process.memoryUsage();
+  if (heapUsed + external > OVERSHOOT_BYTES) {
+    // `gc` is a global in contexts that are created while this flag is set.
+    setFlagsFromString("--expose-gc");
+    runInNewContext("globalThis.gc?.()");
+  }
+  process.exit(exitCode);
+}
