@@ -3,7 +3,7 @@
  * garbage collection that one of them is waiting for, so it can hang forever (nodejs/node#54918).
  */
 
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 /**
@@ -14,8 +14,9 @@ const OVERSHOOT_BYTES = 32 << 20;
 
 /** Exits without draining the event loop. After heavy work, it first collects the garbage. */
 export function exitProcess(exitCode: number): never {
-  const { heapUsed, external } = process.memoryUsage();
-  if (heapUsed + external > OVERSHOOT_BYTES) {
+  // Unlike `process.memoryUsage()`, this works without /proc.
+  const heap = getHeapStatistics();
+  if (heap.used_heap_size + heap.external_memory > OVERSHOOT_BYTES) {
     // `gc` is a global in contexts that are created while this flag is set.
     setFlagsFromString("--expose-gc");
     runInNewContext("globalThis.gc?.()");
