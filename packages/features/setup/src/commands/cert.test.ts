@@ -164,11 +164,11 @@ test("renew takes folders, and says what it expects instead of another file", as
 
 /** Writes root.pem with these extensions, its intermediate CA in lower.pem, and both in bundle.pem. */
 function intermediateCa(space: Workspace, rootExtensions: string): (file: string) => string[] {
-  const script = `request() { openssl req -newkey ed25519 -nodes -subj /CN=$1 -keyout $1.key; }
+  const script = `request() { openssl req -newkey ed25519 -nodes -subj /CN=$1 -keyout $1.key -out $1.csr; }
     printf '${rootExtensions}' > root.ext
     echo basicConstraints=CA:true > lower.ext
-    request root | openssl x509 -req -signkey root.key -extfile root.ext > root.pem
-    request lower | openssl x509 -req -CA root.pem -CAkey root.key -set_serial 7 -days 500 -extfile lower.ext > lower.pem
+    request root; openssl x509 -req -in root.csr -signkey root.key -extfile root.ext > root.pem
+    request lower; openssl x509 -req -in lower.csr -CA root.pem -CAkey root.key -set_serial 7 -days 500 -extfile lower.ext > lower.pem
     cat lower.pem root.pem > bundle.pem`;
   execFileSync("sh", ["-ec", script], { cwd: space.outside("."), stdio: "pipe" });
   space.nowMs = Date.now();
