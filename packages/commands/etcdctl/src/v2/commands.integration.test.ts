@@ -185,19 +185,14 @@ interface Result {
   readonly stderr: string;
 }
 
-/** On a busy host, hashing a password takes longer than the default timeout of 2 s. */
-function globalFlags(endpoint: string): string[] {
-  return ["--endpoints", `http://${endpoint}`, "--timeout=60s", "--total-timeout=60s"];
-}
-
 async function runOurs(endpoint: string, words: readonly string[]): Promise<Result> {
   const terminal = new ScriptedTerminal();
-  const exit = await runV2([...globalFlags(endpoint), ...words], terminal);
+  const exit = await runV2(["--endpoints", `http://${endpoint}`, ...words], terminal);
   return { exit, stdout: terminal.stdout, stderr: terminal.stderr };
 }
 
 function runDebian(endpoint: string, words: readonly string[]): Promise<Result> {
-  const child = spawn("etcdctl", [...globalFlags(endpoint), ...words], {
+  const child = spawn("etcdctl", ["--endpoints", `http://${endpoint}`, ...words], {
     env: { PATH: process.env["PATH"], ETCDCTL_API: "2" },
     stdio: ["ignore", "pipe", "pipe"],
   });
