@@ -45,7 +45,7 @@ export const QUICK = [
 ];
 
 /** Tests that do not depend on real time. They run at a lower priority, in this order. */
-export const BACKGROUND = [
+const BACKGROUND = [
   "testing/sim/src/run/many-seeds",
   "testing/end-to-end/src/release/npm-package",
   "testing/end-to-end/src/release/npm-versions",
@@ -64,13 +64,29 @@ export const BACKGROUND = [
   "testing/sim/src/run/shrink",
 ];
 
-/** The longest tests of a full run and of a plain `npm test`. They start first, in this order. */
-export const LONGEST = [
+/**
+ * Tests that keep two cores busy by themselves. They run one at a time, because a test next to one
+ * of them can get too little CPU time to meet a client's default timeout.
+ */
+const ALONE = [
   "testing/end-to-end/src/compatibility/gate",
-  "testing/end-to-end/src/durability/durability",
   "testing/bench/src/comparison",
   "testing/end-to-end/src/monitoring/alerts",
   "testing/end-to-end/src/migration/round-trip",
+];
+
+/** Splits integration tests into the background tests, those that run alone, and the others. */
+export function lanesOf(files) {
+  const [background, alone] = [BACKGROUND, ALONE].map((names) =>
+    names.map(testFile).filter((file) => files.includes(file)),
+  );
+  const paired = files.filter((file) => !background.includes(file) && !alone.includes(file));
+  return { background, alone, paired };
+}
+
+/** The longest tests of a full run and of a plain `npm test`. They start first, in this order. */
+export const LONGEST = [
+  "testing/end-to-end/src/durability/durability",
   "testing/end-to-end/src/cluster/crash",
   "testing/end-to-end/src/cluster/mixed",
   "testing/end-to-end/src/cluster/network-faults",

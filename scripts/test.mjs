@@ -2,9 +2,9 @@
 //
 // Unit tests run first. Each process runs several test files of one package, because loading a
 // package takes longer than most of its tests. Integration tests (*.integration.test.ts), which
-// start processes, run next. Each file gets its own process, two files run at a time, and the
-// longest files start first. Tests that do not depend on real time, such as the simulator, run in
-// the background at a lower priority throughout.
+// start processes, run next. Each file gets its own process. The files that need two cores run one
+// at a time, and then the others run two at a time, longest first. Tests that do not depend on real
+// time, such as the simulator, run in the background at a lower priority throughout.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import { constants, setPriority } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { installAndBuild, run, unsetExtraCaCertificates } from "./setup.mjs";
-import { BACKGROUND, isIntegrationTest, LONGEST, testFile } from "./test-plan.mjs";
+import { isIntegrationTest, LONGEST, lanesOf, testFile } from "./test-plan.mjs";
 import { SelectionError, selectTests, USAGE } from "./test-selection.mjs";
 import { unexpectedSkips } from "./test-skips.mjs";
 import { outputOf, root, workspaceOf } from "./workspaces.mjs";
@@ -40,7 +40,7 @@ if (all.length === 0) {
 }
 
 const integration = all.filter(isIntegrationTest);
-const background = BACKGROUND.map(testFile).filter((file) => integration.includes(file));
+const { background, alone, paired } = lanesOf(integration);
 const unit = all.filter((file) => !isIntegrationTest(file));
 
 // Unit tests need neither the bundles nor the type declarations.
@@ -143,15 +143,15 @@ async function runTests(files, concurrency, { inBackground = false } = {}) {
   return status;
 }
 
-const foreground = integration.filter((file) => !background.includes(file));
 const backgroundRun = runTests(ordered(background, "background", BACKGROUND_TIMEOUT_MS), 1, {
-  inBackground: foreground.length + unit.length > 0,
+  inBackground: all.length > background.length,
 });
 console.log(`unit tests: ${unit.length} files`);
 const statuses = [await runTests(grouped(unit), 2)];
 console.log(`integration tests: ${integration.length} files`);
 statuses.push(
-  await runTests(ordered(foreground, "integration", TEST_TIMEOUT_MS), 2),
+  await runTests(ordered(alone, "alone", TEST_TIMEOUT_MS), 1),
+  await runTests(ordered(paired, "integration", TEST_TIMEOUT_MS), 2),
   await backgroundRun,
 );
 

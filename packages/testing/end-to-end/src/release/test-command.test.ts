@@ -51,6 +51,15 @@ test("npm test runs an integration test of each feature, and the slow tests only
   }
 });
 
+test("each integration test runs once, and the compatibility gate runs alone", async () => {
+  const { isIntegrationTest, lanesOf } = await import(pathToFileURL(script("test-plan.mjs")).href);
+  const files = selectTests(["--all"], {}).files.filter(isIntegrationTest);
+  const { background, alone, paired } = lanesOf(files);
+  assert.deepEqual([...background, ...alone, ...paired].sort(), files.toSorted());
+  assert.ok(alone.some((file: string) => file.endsWith("gate.integration.test.ts")));
+  assert.deepEqual(lanesOf(paired), { background: [], alone: [], paired });
+});
+
 test("npm test runs the linters only with --all or --changed", () => {
   const runsChecks = (...args: string[]) => selectTests(args, { listChanges: () => [] }).runsChecks;
   assert.deepEqual(
