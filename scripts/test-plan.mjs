@@ -48,10 +48,8 @@ export const QUICK = [
 const BACKGROUND = [
   "testing/sim/src/run/many-seeds",
   "testing/end-to-end/src/release/npm-package",
-  "testing/end-to-end/src/release/npm-versions",
   "testing/end-to-end/src/faults/bad-requests",
   "testing/end-to-end/src/v2/differential",
-  "commands/etcdctl/src/v2/commands",
   "testing/end-to-end/src/differential/differential",
   "core/server/src/gateway-golden",
   "core/storage/src/wal/crash-states",
@@ -65,14 +63,15 @@ const BACKGROUND = [
 ];
 
 /**
- * Tests that keep two cores busy by themselves. They run one at a time, because a test next to one
- * of them can get too little CPU time to meet a client's default timeout.
+ * Tests that need most of two cores. They run one at a time, because next to another test, either
+ * can get too little CPU time to meet its timeouts.
  */
 const ALONE = [
   "testing/end-to-end/src/compatibility/gate",
   "testing/bench/src/comparison",
   "testing/end-to-end/src/monitoring/alerts",
   "testing/end-to-end/src/migration/round-trip",
+  "testing/end-to-end/src/release/npm-versions",
 ];
 
 /** Splits integration tests into the background tests, those that run alone, and the others. */
