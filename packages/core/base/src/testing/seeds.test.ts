@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseSeeds, testSeed, testSeeds } from "./seeds.ts";
+import { parseSeeds, searchSeeds, testSeed, testSeeds } from "./seeds.ts";
 
 test("KVORUM_SEEDS is a count or a range, and overrides the default", () => {
   assert.deepEqual(testSeeds("1-2", {}), [1, 2]);
@@ -18,4 +18,11 @@ test("testSeed() rejects several seeds instead of running only one of them", () 
   assert.equal(testSeed(31, {}), 31);
   assert.equal(testSeed(31, { KVORUM_SEEDS: "7-7" }), 7);
   assert.throws(() => testSeed(31, { KVORUM_SEEDS: "7" }), /KVORUM_SEEDS=7-7/);
+});
+
+test("searchSeeds() adds two seeds from the commit, unless KVORUM_SEEDS selects the seeds", () => {
+  const commit = { KVORUM_TEST_COMMIT: "00000ff0000100abcdef" };
+  assert.deepEqual(searchSeeds("2", {}), [1, 2]);
+  assert.deepEqual(searchSeeds("2", commit), [1, 2, 255, 256]);
+  assert.deepEqual(searchSeeds("2", { ...commit, KVORUM_SEEDS: "255-255" }), [255]);
 });

@@ -22,6 +22,18 @@ export function testSeeds(fallback: string, environment = process.env): number[]
   return parseSeeds(environment["KVORUM_SEEDS"] ?? fallback);
 }
 
+/**
+ * Returns the seeds of a deterministic search for faults: those of `testSeeds(fallback)`, and two
+ * that depend on the commit under test, so that each commit tries new cases. The test runner sets
+ * KVORUM_TEST_COMMIT. KVORUM_SEEDS replaces all of these seeds.
+ */
+export function searchSeeds(fallback: string, environment = process.env): number[] {
+  const seeds = testSeeds(fallback, environment);
+  const commit = environment["KVORUM_TEST_COMMIT"];
+  if (commit === undefined || environment["KVORUM_SEEDS"] !== undefined) return seeds;
+  return [...seeds, ...[0, 7].map((at) => Number.parseInt(commit.slice(at, at + 7), 16))];
+}
+
 /** Returns the seed of a test that runs only one. Throws if KVORUM_SEEDS selects several. */
 export function testSeed(fallback: number, environment = process.env): number {
   const seeds = testSeeds(`${fallback}-${fallback}`, environment);
