@@ -1,31 +1,50 @@
 // Turns the arguments of `npm test` into test files. An argument that matches nothing is an error,
 // so that a typo cannot pass as a successful run.
 
-import { basename, join, resolve, sep } from "node:path";
+import { basename, resolve, sep } from "node:path";
 import { parseArgs } from "node:util";
 import { affectedWorkspaces, changedFiles } from "./test-changes.mjs";
-import { isIntegrationTest, QUICK, testFile } from "./test-plan.mjs";
 import { packagesFolder, root, sourcesOf, workspaceOf, workspaces } from "./workspaces.mjs";
 
-export const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [OPTION]...]
+const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [OPTION]...]
 
-Without arguments, checks the types, and runs all unit tests and one test of each feature.
+Without arguments, checks the types, and runs the unit tests and the smoke tests.
 
-  PACKAGE         all tests of a package, such as store or features/kit
-  DIRECTORY       all tests below a directory, such as packages/core/store/src/mvcc
-  FILE            one test file, such as packages/core/base/src/scheduler.test.ts
-  --all           every test. If CI is set, a missing third-party program is a failure
+  PACKAGE         the tests of a package, such as store or features/kit, without its drills
+  DIRECTORY       the same for a directory, such as packages/core/store/src/mvcc
+  FILE            one test file of any tier, such as packages/core/base/src/scheduler.test.ts.
+                  Its suffix is optional
+  --unit          only the unit tests
+  --integration   also the integration tests. If CI is set, an unexpected skip is a failure
+  --all           also the drills, and the long form of every other test
   --changed       only the packages that unpushed or uncommitted changes affect
-  --unit          skip the integration tests
-  --skip-checks   skip npm run check, which otherwise runs first with --all or --changed
+  --skip-checks   skip npm run check, which otherwise runs first with the last three options
   --name PATTERN  only the tests whose names match this regular expression`;
 
-export class SelectionError extends Error {}
+class SelectionError extends Error {}
+
+/** In order of cost. A file's suffix names its tier, and a run includes the cheaper tiers. */
+const TIERS = ["unit", "smoke", "integration", "drill"];
+const SUFFIX = /(\.alone)?(?:\.(smoke|integration|drill))?\.test\.ts$/;
+const tierOf = (file) => SUFFIX.exec(file)[2] ?? "unit";
+const isWithin = (tier, file) => TIERS.indexOf(tierOf(file)) <= TIERS.indexOf(tier);
+const stemOf = (path) => path.replace(SUFFIX, "");
+
+/** Separates the unit tests, the files that need two cores (`*.alone.*`) and the other files. */
+export function lanesOf(files) {
+  const lanes = { unit: [], alone: [], concurrent: [] };
+  for (const file of files) {
+    const isAlone = SUFFIX.exec(file)[1] !== undefined;
+    lanes[isAlone ? "alone" : tierOf(file) === "unit" ? "unit" : "concurrent"].push(file);
+  }
+  return lanes;
+}
 
 function parse(args) {
   const options = {
     all: { type: "boolean" },
     changed: { type: "boolean" },
+    integration: { type: "boolean" },
     unit: { type: "boolean" },
     "skip-checks": { type: "boolean" },
     name: { type: "string" },
@@ -42,35 +61,30 @@ function parse(args) {
   }
 }
 
-function matching(tests, target, cwd) {
+function matching(tests, target, { cwd, tier }) {
   const named = workspaces.filter(({ id }) => basename(id) === target).map(({ folder }) => folder);
-  const paths = [
-    ...named,
-    join(packagesFolder, target),
-    resolve(cwd, target),
-    resolve(root, target),
-  ];
+  const paths = [...named, ...[packagesFolder, cwd, root].map((base) => resolve(base, target))];
+  const exact = tests.filter((file) => paths.includes(file));
+  if (exact.length > 0) return exact;
   const found = tests.filter((file) =>
-    paths.some((path) => file === path || file.startsWith(path + sep)),
+    paths.some(
+      (path) =>
+        stemOf(file) === stemOf(path) || (file.startsWith(path + sep) && isWithin(tier, file)),
+    ),
   );
-  if (found.length === 0) {
-    throw new SelectionError(`"${target}" is not a package, a test file or a directory of tests`);
-  }
-  return found;
+  if (found.length > 0) return found;
+  throw new SelectionError(
+    `"${target}" is not a package, a test file or a directory of ${tier} tests`,
+  );
 }
 
-/** Returns the unit tests and the integration tests that are quick or that `isWanted` accepts. */
-function quickTests(tests, isWanted = () => false) {
-  const quick = QUICK.map(testFile);
-  return tests.filter((file) => !isIntegrationTest(file) || quick.includes(file) || isWanted(file));
-}
-
-/** Selects every test of the changed packages, and the quick tests of those that depend on them. */
-function affectedTests(tests, files, wantsAll) {
+/** Selects the tests of the changed packages, and the quick tests of those that depend on them. */
+function affectedTests(tests, files, wantsMore) {
   const changed = new Set(files.map(workspaceOf));
   const affected = affectedWorkspaces(files);
-  const candidates = tests.filter((file) => affected.has(workspaceOf(file)));
-  return quickTests(candidates, (file) => wantsAll || changed.has(workspaceOf(file)));
+  return tests
+    .filter((file) => affected.has(workspaceOf(file)))
+    .filter((file) => wantsMore || isWithin("smoke", file) || changed.has(workspaceOf(file)));
 }
 
 /**
@@ -82,22 +96,36 @@ function affectedTests(tests, files, wantsAll) {
 export function selectTests(args, { cwd = root, listChanges = changedFiles } = {}) {
   const { values, positionals } = parse(args);
   const isNarrowed = positionals.length > 0 || values.name !== undefined;
-  let files = workspaces
-    .flatMap(sourcesOf)
-    .filter((file) => file.endsWith(".test.ts"))
-    .sort();
-  if (positionals.length > 0) {
-    files = [...new Set(positionals.flatMap((target) => matching(files, target, cwd)))];
-  }
-  if (values.unit) files = files.filter((file) => !isIntegrationTest(file));
+  const wantsMore = values.all || values.integration;
+  const isWide = wantsMore || values.changed || isNarrowed;
+  const tier = values.all ? "drill" : isWide ? "integration" : "smoke";
+  const tests = workspaces.flatMap(sourcesOf).filter((file) => SUFFIX.test(file));
+  let files =
+    positionals.length > 0
+      ? [...new Set(positionals.flatMap((target) => matching(tests, target, { cwd, tier })))]
+      : tests.filter((file) => isWithin(tier, file));
+  if (values.unit) files = files.filter((file) => tierOf(file) === "unit");
   if (files.length === 0) throw new SelectionError("--unit excludes every selected test");
-  if (values.changed) files = affectedTests(files, listChanges(), values.all);
-  else if (!isNarrowed && !values.all) files = quickTests(files);
+  if (values.changed) files = affectedTests(files, listChanges(), wantsMore);
   return {
-    files,
+    files: files.sort(),
+    tier,
     namePattern: values.name,
-    runsChecks: (values.all || values.changed) === true && !isNarrowed && !values["skip-checks"],
-    wantsAll: values.all === true,
+    runsChecks: isWide && !isNarrowed && !values["skip-checks"],
     wantsHelp: values.help === true,
   };
+}
+
+/** Returns the selection of the command line, or exits if there is nothing to run. */
+export function readArguments() {
+  try {
+    const selection = selectTests(process.argv.slice(2), { cwd: process.env.INIT_CWD });
+    if (!selection.wantsHelp && selection.files.length > 0) return selection;
+    console.log(selection.wantsHelp ? USAGE : "npm test: nothing has changed");
+    process.exit(0);
+  } catch (error) {
+    if (!(error instanceof SelectionError)) throw error;
+    console.error(`npm test: ${error.message}\n\n${USAGE}`);
+    process.exit(2);
+  }
 }

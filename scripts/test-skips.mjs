@@ -1,8 +1,8 @@
-// The skipped tests that CI accepts. With CI set, any other skip fails `npm test -- --all`.
+// The skipped tests that CI accepts. With CI set, any other skip fails the run.
 
 /** Each of these tests takes minutes. CONTRIBUTING.md lists them with their variables. */
 const ON_REQUEST = /\bset KVORUM_(SLOW_PEERS|SLOW_DISKS|GO_TESTS|ISOLATION_DRILL|SPACE_SOAK)=1/;
-/** The recordings of etcd's behavior are not part of the repository, so a plain clone lacks them. */
+/** Upstream's Raft scripts are not part of the repository, so a plain clone lacks them. */
 const SHARED_FILES = /\bshared files missing: /;
 
 /**

@@ -1,170 +1,115 @@
 // npm test: installs, builds and runs the tests. See test-selection.mjs for the arguments.
 //
-// Unit tests run first. Each process runs several test files of one package, because loading a
-// package takes longer than most of its tests. Integration tests (*.integration.test.ts), which
-// start processes, run next. Each file gets its own process. The files that need two cores run one
-// at a time, and then the others run two at a time, longest first. Tests that do not depend on real
-// time, such as the simulator, run in the background at a lower priority throughout.
+// Unit tests run first. Each process runs several of one package, because loading a package takes
+// longer than most of its tests. Every other file gets its own process.
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { constants, setPriority } from "node:os";
-import { join } from "node:path";
+import { getPriority, setPriority } from "node:os";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { installAndBuild, run, unsetExtraCaCertificates } from "./setup.mjs";
-import { isIntegrationTest, LONGEST, lanesOf, testFile } from "./test-plan.mjs";
-import { SelectionError, selectTests, USAGE } from "./test-selection.mjs";
+import { lanesOf, readArguments } from "./test-selection.mjs";
 import { unexpectedSkips } from "./test-skips.mjs";
-import { outputOf, root, workspaceOf } from "./workspaces.mjs";
+import { outputOf, packagesFolder, root, workspaceOf } from "./workspaces.mjs";
 
-function readArguments() {
-  try {
-    return selectTests(process.argv.slice(2), { cwd: process.env.INIT_CWD });
-  } catch (error) {
-    if (!(error instanceof SelectionError)) throw error;
-    console.error(`npm test: ${error.message}\n\n${USAGE}`);
-    process.exit(2);
-  }
-}
+/** Only detects a hang, in a test or in a whole file. */
+const TIMEOUT_MS = 20 * 60_000;
+const FILES_PER_GROUP = 24;
 
-const { files: all, namePattern, runsChecks, wantsAll, wantsHelp } = readArguments();
-if (wantsHelp) {
-  console.log(USAGE);
-  process.exit(0);
-}
-
-if (all.length === 0) {
-  console.log("npm test: nothing has changed");
-  process.exit(0);
-}
-
-const integration = all.filter(isIntegrationTest);
-const { background, alone, paired } = lanesOf(integration);
-const unit = all.filter((file) => !isIntegrationTest(file));
+const { files, tier, namePattern, runsChecks } = readArguments();
+const { unit, alone, concurrent } = lanesOf(files);
 
 // Unit tests need neither the bundles nor the type declarations.
-const bundles = runsChecks || integration.length > 0;
+const bundles = runsChecks || files.length > unit.length;
 await installAndBuild({ bundles, types: bundles ? "check" : "skip" });
 unsetExtraCaCertificates();
 if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
 
-/** Timeout for a test and for a whole file. The slowest file takes about three minutes. */
-const TEST_TIMEOUT_MS = 10 * 60_000;
-/**
- * Timeout for background tests. It is longer because they get only the CPU time that the other
- * tests do not use.
- */
-const BACKGROUND_TIMEOUT_MS = 25 * 60_000;
-
-const FILES_PER_GROUP = 24;
+// A member that inherits niceness 0 raises its priority, and would starve the tests and Go etcd.
+setPriority(Math.max(1, getPriority()));
+if (tier === "drill") process.env.KVORUM_DRILLS = "1";
+if (tier !== "smoke") {
+  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { cwd: root });
+  if (status === 0) process.env.KVORUM_TEST_COMMIT = String(stdout).trim();
+}
 
 const cache = join(root, "node_modules", ".cache");
 mkdirSync(cache, { recursive: true });
 const folder = mkdtempSync(join(cache, "kvorum-tests-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+const timesFile = join(folder, "times");
+writeFileSync(timesFile, "");
 
-const importOf = (file) => `import ${JSON.stringify(pathToFileURL(outputOf(file)).href)};\n`;
-
-/** Code that fails a file that never exits. Since Node.js 24, --test-timeout applies only to tests. */
-const deadline = (ms) =>
-  `setTimeout(() => { console.error("the file timed out"); process.exit(1); }, ${ms}).unref();\n`;
-
-/** Writes entry files that each import up to FILES_PER_GROUP test files of one package. */
-function grouped(files) {
-  const groups = [];
-  let last = { name: "", count: 0, lines: [] };
-  for (const file of files) {
-    const name = workspaceOf(file).id.replaceAll("/", "-");
-    if (name !== last.name || last.lines.length === FILES_PER_GROUP) {
-      last = { name, count: name === last.name ? last.count + 1 : 1, lines: [] };
-      groups.push(last);
-    }
-    last.lines.push(importOf(file));
-  }
-  return groups.map(({ name, count, lines }) => {
-    const path = join(folder, `${name}-${count}.mjs`);
-    writeFileSync(path, lines.join("") + deadline(TEST_TIMEOUT_MS));
-    return path;
-  });
+/** Writes a module that runs test files, records its duration, and fails if it never exits. */
+function entry(name, sources) {
+  const path = join(folder, `${name.replaceAll(/[/ ]/g, "-")}.mjs`);
+  const quote = JSON.stringify;
+  const code = `import { appendFileSync } from "node:fs";
+${sources.map((file) => `import ${quote(pathToFileURL(outputOf(file)).href)};`).join("\n")}
+process.on("exit", () => appendFileSync(${quote(timesFile)}, process.uptime() + ${quote(`\t${name}\n`)}));
+setTimeout(() => { console.error("the file timed out"); process.exit(1); }, ${TIMEOUT_MS}).unref();`;
+  writeFileSync(path, code);
+  return path;
 }
 
-/** Writes one numbered entry file per test file, because the runner sorts files by name. */
-function ordered(files, lane, timeoutMs) {
-  const rank = (file) => {
-    const at = LONGEST.map(testFile).indexOf(file);
-    return at === -1 ? LONGEST.length : at;
-  };
-  const sorted = files.toSorted((a, b) => rank(a) - rank(b));
-  return sorted.map((file, i) => {
-    const path = join(folder, `${lane}-${String(i).padStart(3, "0")}.mjs`);
-    writeFileSync(path, importOf(file) + deadline(timeoutMs));
-    return path;
+const single = (file) => entry(relative(packagesFolder, file), [file]);
+
+function grouped(sources) {
+  return [...new Set(sources.map(workspaceOf))].flatMap((workspace) => {
+    const pending = sources.filter((file) => workspaceOf(file) === workspace);
+    return Array.from({ length: Math.ceil(pending.length / FILES_PER_GROUP) }, (_, i) =>
+      entry(`${workspace.id} unit tests ${i + 1}`, pending.splice(0, FILES_PER_GROUP)),
+    );
   });
 }
 
 const total = { passed: 0, failed: 0, skipped: 0 };
 const skips = [];
 
-/**
- * Runs files with the Node.js test runner, adds the results to `total` and returns its exit code.
- * @param options.inBackground - run at a lower priority and print the output after the last test.
- */
-async function runTests(files, concurrency, { inBackground = false } = {}) {
-  if (files.length === 0) return 0;
-  const countsFile = `${files[0]}.counts`;
-  const runner = spawn(
-    process.execPath,
-    [
-      "--test",
-      "--enable-source-maps",
-      `--test-concurrency=${concurrency}`,
-      `--test-timeout=${inBackground ? BACKGROUND_TIMEOUT_MS : TEST_TIMEOUT_MS}`,
-      "--test-reporter=spec",
-      "--test-reporter-destination=stdout",
-      `--test-reporter=${new URL("test-counter.mjs", import.meta.url)}`,
-      `--test-reporter-destination=${countsFile}`,
-      ...(namePattern === undefined ? [] : [`--test-name-pattern=${namePattern}`]),
-      ...files,
-    ],
-    { cwd: root, stdio: inBackground ? ["ignore", "pipe", "inherit"] : "inherit" },
-  );
-  const output = [];
-  if (inBackground) {
-    setPriority(runner.pid, constants.priority.PRIORITY_BELOW_NORMAL);
-    runner.stdout.on("data", (chunk) => output.push(chunk));
-  }
-  const [status] = await once(runner, "close");
-  process.stdout.write(Buffer.concat(output));
-  if (status === null) return 1;
+function fail(message) {
+  console.error(`npm test: ${message}`);
+  process.exitCode = 1;
+}
+
+/** Runs entries with the Node.js test runner, and adds the results to `total`. */
+function runTests(entries, concurrency) {
+  if (entries.length === 0) return;
+  const countsFile = `${entries[0]}.counts`;
+  const args = [
+    "--test",
+    "--enable-source-maps",
+    `--test-concurrency=${concurrency}`,
+    `--test-timeout=${TIMEOUT_MS}`,
+    "--test-reporter=spec",
+    "--test-reporter-destination=stdout",
+    `--test-reporter=${new URL("test-counter.mjs", import.meta.url)}`,
+    `--test-reporter-destination=${countsFile}`,
+    ...(namePattern === undefined ? [] : [`--test-name-pattern=${namePattern}`]),
+    ...entries,
+  ];
+  const { status, signal } = spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" });
+  if (status === null) return fail(`the test runner was stopped by ${signal}`);
+  if (status !== 0) process.exitCode = 1;
   const counts = JSON.parse(readFileSync(countsFile, "utf8"));
   for (const outcome of Object.keys(total)) total[outcome] += counts[outcome];
   skips.push(...counts.skips);
-  return status;
 }
 
-const backgroundRun = runTests(ordered(background, "background", BACKGROUND_TIMEOUT_MS), 1, {
-  inBackground: all.length > background.length,
-});
-console.log(`unit tests: ${unit.length} files`);
-const statuses = [await runTests(grouped(unit), 2)];
-console.log(`integration tests: ${integration.length} files`);
-statuses.push(
-  await runTests(ordered(alone, "alone", TEST_TIMEOUT_MS), 1),
-  await runTests(ordered(paired, "integration", TEST_TIMEOUT_MS), 2),
-  await backgroundRun,
-);
+runTests(grouped(unit), 2);
+runTests(alone.map(single), 1);
+// These tests often wait for timers and disks, so a third process keeps two cores busy.
+runTests(concurrent.map(single), 3);
 
+const times = [...readFileSync(timesFile, "utf8").matchAll(/(.+)\t(.+)/g)];
+console.log("slowest files:");
+for (const [, seconds, name] of times.sort((a, b) => b[1] - a[1]).slice(0, 10)) {
+  console.log(`${Number(seconds).toFixed(1).padStart(7)} s  ${name}`);
+}
+
+if (total.passed + total.failed + total.skipped === 0) fail("the selection contains no test");
+if (process.env.CI && tier !== "smoke") {
+  const unexpected = unexpectedSkips(skips, { hasShared: existsSync(join(root, "..", "shared")) });
+  if (unexpected.length > 0) fail(`CI must run these skipped tests:\n  ${unexpected.join("\n  ")}`);
+}
 console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
-if (total.passed + total.failed + total.skipped === 0) {
-  const reason = namePattern === undefined ? "" : ` matches --name ${JSON.stringify(namePattern)}`;
-  console.error(`npm test: no test in the selected files${reason}`);
-  statuses.push(1);
-}
-const hasShared = existsSync(join(root, "..", "shared"));
-const unexpected = wantsAll && process.env.CI ? unexpectedSkips(skips, { hasShared }) : [];
-if (unexpected.length > 0) {
-  console.error(`npm test: CI must run these skipped tests:\n  ${unexpected.join("\n  ")}`);
-  statuses.push(1);
-}
-process.exitCode = statuses.find((status) => status !== 0) ?? 0;

@@ -6,15 +6,16 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { nodeDirectory } from "../node-runtimes.mjs";
 import { install, output } from "../setup.mjs";
-import { testFile } from "../test-plan.mjs";
 import { root } from "../workspaces.mjs";
 
-const tests = (...names) => ["test", "--", ...names.map(testFile)];
+/** Runs the long form of test files. Their names have no suffix, so a file may change its tier. */
+const tests = (...names) => ["test", "--", "--all", ...names];
 
 /** The arguments of `npm run` for each check, and its additional environment variables. */
 const CHECKS = {
-  upgrade: { args: tests("testing/end-to-end/src/cluster/rolling-upgrade") },
-  // CI runs these tests with fewer repetitions.
+  // Every test, including the drills and the rolling upgrade. With CI set, a skip is a failure.
+  drills: { args: tests(), variables: { CI: "true" } },
+  // The drills run these tests with fewer repetitions.
   soak: {
     args: tests(
       "testing/sim/src/run/many-seeds",
@@ -28,7 +29,7 @@ const CHECKS = {
     args: tests("features/space/src/space-recovery"),
     variables: { KVORUM_SPACE_SOAK: "1" },
   },
-  // CI builds a Git URL only with the newest npm.
+  // The drills build a Git URL only with the newest npm.
   install: {
     args: tests(
       "testing/end-to-end/src/release/npm-package",

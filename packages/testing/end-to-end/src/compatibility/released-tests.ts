@@ -53,6 +53,15 @@ const SLOW = {
 /** This test checks the release's own repository. */
 const EXCLUDED = "the generated pages and blocks are up to date";
 const CONCURRENCY = 2;
+/** A file's tier can differ between releases. */
+const TIER_SUFFIXES = [
+  ".smoke",
+  ".integration",
+  ".alone.integration",
+  ".drill",
+  ".alone.drill",
+  "",
+];
 
 export async function runReleasedTests(comparison: Comparison): Promise<Finding[]> {
   using directory = TemporaryDirectory.create({ name: "overlay" });
@@ -71,9 +80,9 @@ export async function runReleasedTests(comparison: Comparison): Promise<Finding[
 }
 
 async function runFile(root: string, name: string, { log, skip }: Comparison): Promise<Finding[]> {
-  const file = [".integration.test.js", ".test.js"]
-    .map((suffix) => join(root, "packages", name + suffix))
-    .find(existsSync);
+  const file = TIER_SUFFIXES.map((suffix) =>
+    join(root, "packages", `${name}${suffix}.test.js`),
+  ).find(existsSync);
   if (file === undefined) return [{ text: `the release has no test file ${name}` }];
   const startMs = performance.now();
   const flags = [

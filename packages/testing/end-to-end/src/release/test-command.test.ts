@@ -21,29 +21,47 @@ test("npm test fails if an argument selects no test", () => {
   }
 });
 
-const { selectTests } = await import(pathToFileURL(script("test-selection.mjs")).href);
+const { lanesOf, selectTests } = await import(pathToFileURL(script("test-selection.mjs")).href);
 const selected = (args: string[], changes: string[] = []): string[] =>
   selectTests(args, { listChanges: () => changes.map((path) => join(root, path)) }).files.map(
     (file: string) => relative(join(root, "packages"), file),
   );
 const THIS_TEST = "testing/end-to-end/src/release/test-command.test.ts";
 const SLOW_TEST = "testing/end-to-end/src/cluster/crash.integration.test.ts";
+const DRILL = "testing/end-to-end/src/release/arm64.drill.test.ts";
 
 test("npm test selects the tests of a file, a directory or a package", () => {
   assert.deepEqual(selected([`packages/${THIS_TEST}`]), [THIS_TEST]);
   for (const target of ["end-to-end", "testing", "packages/testing/end-to-end/src/release"]) {
     const files = selected([target, "--unit"]);
-    assert.ok(files.includes(THIS_TEST) && files.every((file) => !/integration/.test(file)));
+    assert.ok(
+      files.includes(THIS_TEST) &&
+        files.every((file) => !/\.(smoke|integration|drill)\./.test(file)),
+    );
   }
 });
 
-test("npm test runs an integration test of each feature, and the slow tests only with --all", () => {
+test("npm test selects a file by its name in any tier", () => {
+  for (const suffix of ["", ".integration.test.ts", ".drill.test.ts"]) {
+    assert.deepEqual(selected([`testing/end-to-end/src/release/arm64${suffix}`]), [DRILL]);
+  }
+});
+
+test("each option adds a tier, and a package excludes its drills", () => {
+  const tiers = (...args: string[]) =>
+    [THIS_TEST, SLOW_TEST, DRILL].map((file) => selected(args).includes(file));
+  assert.deepEqual(tiers(), [true, false, false]);
+  assert.deepEqual(tiers("--integration"), [true, true, false]);
+  assert.deepEqual(tiers("--all"), [true, true, true]);
+  assert.deepEqual(tiers("end-to-end"), [true, true, false]);
+  assert.deepEqual(tiers("end-to-end", "--all"), [true, true, true]);
+});
+
+test("npm test runs a smoke test of each feature", () => {
   const quick = selected([]);
-  assert.ok(quick.includes(THIS_TEST) && !quick.includes(SLOW_TEST));
-  assert.ok(selected(["--all"]).includes(SLOW_TEST));
   const features = readdirSync(join(root, "packages/features"));
   for (const name of features.filter((one) => !["kit", "registry"].includes(one))) {
-    const pattern = RegExp(`/${name}\\b.*integration`);
+    const pattern = RegExp(`/${name}\\b.*smoke`);
     assert.ok(
       quick.some((file) => pattern.test(file)),
       name,
@@ -51,20 +69,19 @@ test("npm test runs an integration test of each feature, and the slow tests only
   }
 });
 
-test("each integration test runs once, and the compatibility gate runs alone", async () => {
-  const { isIntegrationTest, lanesOf } = await import(pathToFileURL(script("test-plan.mjs")).href);
-  const files = selectTests(["--all"], {}).files.filter(isIntegrationTest);
-  const { background, alone, paired } = lanesOf(files);
-  assert.deepEqual([...background, ...alone, ...paired].sort(), files.toSorted());
-  assert.ok(alone.some((file: string) => file.endsWith("gate.integration.test.ts")));
-  assert.deepEqual(lanesOf(paired), { background: [], alone: [], paired });
+test("each file runs once, and the compatibility gate runs alone", () => {
+  const { files } = selectTests(["--all"], {});
+  const { unit, alone, concurrent } = lanesOf(files);
+  assert.deepEqual([...unit, ...alone, ...concurrent].sort(), files);
+  assert.deepEqual(unit, selectTests(["--unit"], {}).files);
+  assert.ok(alone.some((file: string) => file.includes("compatibility/gate.")));
 });
 
-test("npm test runs the linters only with --all or --changed", () => {
+test("npm test runs the linters only with --integration, --all or --changed", () => {
   const runsChecks = (...args: string[]) => selectTests(args, { listChanges: () => [] }).runsChecks;
   assert.deepEqual(
-    [runsChecks(), runsChecks("--all"), runsChecks("--changed")],
-    [false, true, true],
+    [runsChecks(), runsChecks("--integration"), runsChecks("--all"), runsChecks("--changed")],
+    [false, true, true, true],
   );
   assert.deepEqual(
     [runsChecks("--all", "--skip-checks"), runsChecks("--all", "base")],
