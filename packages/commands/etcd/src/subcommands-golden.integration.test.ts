@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readSharedJsonLines, repositoryRoot, skipWithoutShared } from "@kvorum/testkit";
+import { recordedCommands, repositoryRoot } from "@kvorum/base/testing";
 
 interface GoldenLine {
   readonly n: number;
@@ -17,11 +17,10 @@ interface GoldenLine {
   readonly exit?: number;
 }
 
-const RECORDING = "golden/start-errors-3.7.1.jsonl";
 const main = join(repositoryRoot, "packages/commands/etcd/dist/main.js");
 
-test("subcommand output matches the recordings", { skip: skipWithoutShared(RECORDING) }, () => {
-  const lines = (readSharedJsonLines(RECORDING) as readonly GoldenLine[]).filter(
+test("subcommand output matches the recordings", () => {
+  const lines = (recordedCommands("start-errors") as readonly GoldenLine[]).filter(
     ({ cmd, exit }) => /^etcd (gateway|grpc-proxy)/.test(cmd) && exit !== undefined,
   );
   assert.equal(lines.length, 5);

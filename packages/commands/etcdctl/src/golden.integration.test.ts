@@ -19,7 +19,6 @@ import {
   type GoldenOutcome,
   loadGoldenLines,
   runGoldenLines,
-  skipWithoutGoldenLines,
 } from "./testing/golden.ts";
 import { startMember } from "./testing/recorded-member.ts";
 
@@ -55,7 +54,7 @@ function suite(
   scenarios: readonly string[],
   missing: string,
 ): void {
-  const skip = skipWithoutGoldenLines || (command === null && missing);
+  const skip = command === null && missing;
   describe(title, { skip, concurrency: SCENARIOS_AT_ONCE }, () => {
     for (const scenario of scenarios) {
       describe(scenario, () => {
@@ -68,9 +67,7 @@ function suite(
 
         test(`prints what etcdctl 3.7.1 printed`, async () => {
           outcomes = await runGoldenLines({
-            lines: lines!.filter(
-              (line) => line.scenario === scenario && !ENDLESS_LINES.has(line.n),
-            ),
+            lines: lines.filter((line) => line.scenario === scenario && !ENDLESS_LINES.has(line.n)),
             endpoint: member.endpoint,
             etcdctl,
           });

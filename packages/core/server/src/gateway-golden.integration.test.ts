@@ -5,16 +5,13 @@
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
+import { recordedCommands } from "@kvorum/base/testing";
 import { startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
-
-const RECORDING = "golden/gateway-3.7.1.jsonl";
-const golden = sharedPath(RECORDING);
 
 interface GoldenLine {
   readonly n: number;
@@ -61,12 +58,7 @@ function runShell(command: string, cwd: string): Promise<{ stdout: string; exit:
   });
 }
 
-const missing =
-  golden === null
-    ? skipWithoutShared(RECORDING)
-    : spawnSync("curl", ["--version"]).error !== undefined
-      ? "curl is not installed"
-      : false;
+const missing = spawnSync("curl", ["--version"]).error !== undefined && "curl is not installed";
 
 test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   skip: missing,
@@ -79,12 +71,11 @@ test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   });
   const server = await startServer(config, testLogger());
   try {
-    const lines = readFileSync(golden!, "utf8").trim().split("\n");
+    const lines = recordedCommands("gateway") as GoldenLine[];
     const startMs = performance.now();
     let checked = 0;
     const different: string[] = [];
-    for (const text of lines) {
-      const line = JSON.parse(text) as GoldenLine;
+    for (const line of lines) {
       const command = line.cmd.replaceAll("127.0.0.1:2379", `127.0.0.1:${server.clientPorts[0]}`);
       const { stdout, exit } = await runShell(command, directory);
       if (line.recorded === false || line.unstable || typeof line.stdout !== "string") continue;

@@ -7,12 +7,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OUTPUT_FORMATS, type Rendering, render } from "@kvorum/command-kit";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { loadGoldenLines, skipWithoutGoldenLines } from "../testing/golden.ts";
+import { loadGoldenLines } from "../testing/golden.ts";
 import { delRendering, getRendering } from "./kv.ts";
 import { memberListRendering } from "./member.ts";
 
 const lines = loadGoldenLines();
-const skip = skipWithoutGoldenLines;
 const plain = { isHex: false };
 
 const commands: [string, (bytes: Uint8Array) => Rendering][] = [
@@ -25,8 +24,8 @@ const commands: [string, (bytes: Uint8Array) => Rendering][] = [
 ];
 
 for (const [command, rendering] of commands) {
-  test(`render() reproduces the recorded output of "${command}"`, { skip }, () => {
-    const printed = (words: string) => lines!.find((line) => line.cmd === words)?.stdout ?? null;
+  test(`render() reproduces the recorded output of "${command}"`, () => {
+    const printed = (words: string) => lines.find((line) => line.cmd === words)?.stdout ?? null;
     const dump = printed(`${command} -w protobuf | od -An -tx1 | tr -d "\\n"`);
     assert.ok(dump !== null);
     const bytes = Uint8Array.from(Buffer.from(dump.replaceAll(" ", ""), "hex"));

@@ -12,12 +12,7 @@ import { spawn } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  freePorts,
-  readSharedJsonLines,
-  repositoryRoot,
-  skipWithoutShared,
-} from "@kvorum/base/testing";
+import { freePorts, recordedCommands, repositoryRoot } from "@kvorum/base/testing";
 import { runWords } from "./run-words.ts";
 
 export interface GoldenLine {
@@ -81,13 +76,8 @@ const MAX_UNENDED_LINES = 3;
 
 /** The repository root, resolved relative to the compiled file. */
 
-const RECORDING = "golden/etcdctl-3.7.1.jsonl";
-
-export const skipWithoutGoldenLines = skipWithoutShared(RECORDING);
-
-/** Returns the recorded lines, or null if the recordings are not available. */
-export function loadGoldenLines(): readonly GoldenLine[] | null {
-  return skipWithoutGoldenLines ? null : (readSharedJsonLines(RECORDING) as GoldenLine[]);
+export function loadGoldenLines(): readonly GoldenLine[] {
+  return recordedCommands("etcdctl") as GoldenLine[];
 }
 
 /**

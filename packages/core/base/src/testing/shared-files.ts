@@ -1,7 +1,6 @@
 /**
- * Files outside the repository that tests read but never copy: recorded output of etcd 3.7.1 and
- * test data from other implementations. They are stored in `../shared`, relative to the repository
- * root. Tests that need them are skipped if they are missing.
+ * Test data from other projects that is not part of this repository. It is stored in `../shared`,
+ * relative to the repository root. Tests that need it are skipped if it is missing.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -21,17 +20,6 @@ export function sharedPath(relative: string): string | null {
 export function skipWithoutShared(...relatives: readonly string[]): string | false {
   const missing = relatives.filter((relative) => sharedPath(relative) === null);
   return missing.length === 0 ? false : `shared files missing: ${missing.join(", ")}`;
-}
-
-/** Parses a shared JSON Lines file, such as `golden/x.jsonl`. */
-export function readSharedJsonLines(relative: string): unknown[] {
-  const path = sharedPath(relative);
-  if (path === null) throw new Error(`no shared file ${relative}`);
-  const records: unknown[] = [];
-  for (const line of readFileSync(path, "utf8").split("\n")) {
-    if (line.trim() !== "") records.push(JSON.parse(line));
-  }
-  return records;
 }
 
 function findRoot(start: string): string {

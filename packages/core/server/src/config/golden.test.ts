@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import type { Clock } from "@kvorum/base";
-import { FakeTime, sharedPath, skipWithoutShared } from "@kvorum/base/testing";
+import { FakeTime, recordedCommands } from "@kvorum/base/testing";
 import type { LogSink } from "@kvorum/telemetry";
 import { decideStart } from "../command/start-command.ts";
 import { checkFreshStart } from "./start-checks.ts";
@@ -112,26 +112,15 @@ async function run(command: string, directory: string) {
   return { exit, stdout, stderr, errors };
 }
 
-const RECORDING = "golden/start-errors-3.7.1.jsonl";
-const file = sharedPath(RECORDING);
-
-if (file === null) {
-  test("settings are rejected as in etcd 3.7.1", { skip: skipWithoutShared(RECORDING) }, () => {});
-} else {
-  const golden = readFileSync(file, "utf8")
-    .split("\n")
-    .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as GoldenLine);
-  for (const line of golden) {
-    const reason = notComparable.get(line.n);
-    const name = `etcd 3.7.1 line ${line.n}: ${line.cmd}`;
-    if (reason === undefined) test(name, () => compare(line));
-    else {
-      // Assert that the output still differs, so that a line that starts to match gets removed from
-      // the list.
-      test(`${name} (differs: ${reason})`, () =>
-        assert.rejects(compare(line), assert.AssertionError));
-    }
+for (const line of recordedCommands("start-errors") as GoldenLine[]) {
+  const reason = notComparable.get(line.n);
+  const name = `etcd 3.7.1 line ${line.n}: ${line.cmd}`;
+  if (reason === undefined) test(name, () => compare(line));
+  else {
+    // Assert that the output still differs, so that a line that starts to match gets removed from
+    // the list.
+    test(`${name} (differs: ${reason})`, () =>
+      assert.rejects(compare(line), assert.AssertionError));
   }
 }
 

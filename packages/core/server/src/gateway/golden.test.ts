@@ -5,9 +5,8 @@
  */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
+import { recordedCommands } from "@kvorum/base/testing";
 import type { StreamCall, UnaryCall } from "@kvorum/http2";
 import { Harness, headerOf } from "../testing/gateway-harness.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
@@ -86,20 +85,12 @@ function parseCommand(command: string): Recorded | null {
   };
 }
 
-const RECORDING = "golden/gateway-3.7.1.jsonl";
-const file = sharedPath(RECORDING);
-if (file === null) {
-  test("the gateway responds as etcd 3.7.1 does", { skip: skipWithoutShared(RECORDING) }, () => {});
-} else {
-  for (const text of readFileSync(file, "utf8").split("\n")) {
-    if (text === "") continue;
-    const line = JSON.parse(text) as GoldenLine;
-    const request = parseCommand(line.cmd);
-    if (line.recorded === false || line.stdout === undefined || request === null) continue;
-    if (!request.target.startsWith("/v3/")) continue;
-    test(`etcd 3.7.1 line ${line.n}: ${request.method} ${request.target} ${request.body}`, () =>
-      compare(line, request));
-  }
+for (const line of recordedCommands("gateway") as GoldenLine[]) {
+  const request = parseCommand(line.cmd);
+  if (line.recorded === false || line.stdout === undefined || request === null) continue;
+  if (!request.target.startsWith("/v3/")) continue;
+  test(`etcd 3.7.1 line ${line.n}: ${request.method} ${request.target} ${request.body}`, () =>
+    compare(line, request));
 }
 
 async function compare(line: GoldenLine, request: Recorded): Promise<void> {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { sharedPath, skipWithoutShared } from "@kvorum/base/testing";
+import { recordedLines } from "@kvorum/base/testing";
 import {
   Counter,
   formatGoFloat,
@@ -60,16 +59,10 @@ function fullPage(): string {
   return registry.expose();
 }
 
-const RECORDING = "golden/metrics-3.7.1.tsv";
-const file = sharedPath(RECORDING);
-const skip = skipWithoutShared(RECORDING);
-
-test("every metric family of etcd 3.7.1 has the same name, type, labels and bucket bounds", {
-  skip,
-}, () => {
+test("every metric family of etcd 3.7.1 has the same name, type, labels and bucket bounds", () => {
   const ours = parsePage(fullPage());
-  for (const line of readFileSync(file!, "utf8").split("\n")) {
-    if (line === "" || line.startsWith("#")) continue;
+  for (const line of recordedLines("metrics-3.7.1.tsv")) {
+    if (line.startsWith("#")) continue;
     const [name, type, labels, bounds] = line.split("\t");
     if (missing.has(name!)) {
       assert.equal(ours.has(name!), false, `${name} is listed as missing, but is there`);
