@@ -47,6 +47,10 @@ export interface MemberProcessEnvironment {
   readonly report: (error: unknown) => void;
 }
 
+/** Only tests may omit a dependency. */
+type WiredEnvironment = MemberEnvironment &
+  Required<Omit<MemberEnvironment, keyof MemberProcessEnvironment["proposalHooks"]>>;
+
 export async function openMember(
   config: ServerConfig,
   logger: Logger,
@@ -125,7 +129,7 @@ export async function openMember(
         return ports.peers?.transport(memberId, opened.transport) ?? opened.transport;
       },
       peerRequests,
-    },
+    } satisfies WiredEnvironment,
     bootstrap,
     { failed: report, removed: () => report(new MemberRemoved()) },
   );
@@ -156,6 +160,6 @@ function diskStorage(
     expectedBytes,
     openCommitThread,
     nowMs: () => performance.now(),
-  });
+  } satisfies Required<Parameters<typeof lmdbEngine>[0]>);
   return { fileSystem, engine };
 }

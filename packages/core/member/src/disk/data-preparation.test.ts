@@ -42,7 +42,7 @@ const logger = Logger.create({
   sinks: [],
   clock: { monotonicMs: () => 0, wallMs: () => 0 },
 });
-const engine = lmdbEngine({ fileSystem, timers });
+const engine = lmdbEngine({ nowMs: () => 0, fileSystem, timers });
 const settings = {
   forceNewCluster: false,
   quotaBackendBytes: 0,
@@ -690,7 +690,11 @@ test("prepareData() restarts or completes after a crash at any disk mutation", a
     const places = { dataDir, walDir: null };
     const dying = failingAt(change);
     const ports = { fileSystem: dying.fileSystem, clock: timers, timers };
-    const attempt = prepareData(settings, places, { ...ports, logger, engine: lmdbEngine(ports) });
+    const attempt = prepareData(settings, places, {
+      ...ports,
+      logger,
+      engine: lmdbEngine({ ...ports, nowMs: () => 0 }),
+    });
     const isDone = await attempt.then(
       () => true,
       (error: unknown) => {

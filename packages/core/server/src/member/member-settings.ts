@@ -5,7 +5,13 @@ import type { ServerConfig } from "../config/server-config.ts";
 import { parseCompactionRetention } from "../config/start-checks.ts";
 import type { MemberSettings } from "./grpc-member.ts";
 
-export function toMemberSettings(config: ServerConfig): MemberSettings {
+/** The settings that only the simulator overrides. */
+type SimulatorSetting = "largeStoreBytes" | "readSizes" | "jobSliceMs" | "flowLimits";
+
+/** Every other setting is required here, so that the type checker reports a missing one. */
+export function toMemberSettings(
+  config: ServerConfig,
+): Required<Omit<MemberSettings, SimulatorSetting>> {
   return {
     name: config.name,
     serverVersion: SERVER_VERSION,

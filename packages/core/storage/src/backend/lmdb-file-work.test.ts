@@ -19,6 +19,7 @@ after(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const RECORDS = 4000;
 const engine = lmdbEngine({
+  nowMs: () => 0,
   fileSystem: new NodeFileSystem(),
   timers: new FakeTime({ isSoonReal: true }),
 });
@@ -80,7 +81,11 @@ test("a defragmentation queued after a copy still shrinks the store", async () =
 
 test("a copy of a sparse store reads the live file if a compact copy could fill the disk", async () => {
   const fileSystem = new NodeFileSystem();
-  const crowded = lmdbEngine({ fileSystem, timers: new FakeTime({ isSoonReal: true }) });
+  const crowded = lmdbEngine({
+    nowMs: () => 0,
+    fileSystem,
+    timers: new FakeTime({ isSoonReal: true }),
+  });
   const directory = join(root, "crowded");
   fs.mkdirSync(directory);
   const backend = crowded.open({ directory, onFailure: (error) => assert.fail(String(error)) });
@@ -208,7 +213,7 @@ test("a partly free store is copied compactly if its live file could grow past t
     [1 << 30, false],
     [8 << 20, true],
   ] as const) {
-    const limited = lmdbEngine({ ...ports, expectedBytes });
+    const limited = lmdbEngine({ nowMs: () => 0, ...ports, expectedBytes });
     const directory = fs.mkdtempSync(join(root, "quota-"));
     const backend = limited.open({ directory, onFailure: (error) => assert.fail(String(error)) });
     await fill(backend, "text");

@@ -14,7 +14,7 @@ import { lmdbEngine } from "./engine.ts";
 const freshDirectory = temporaryDirectories("engine");
 const fileSystem = new NodeFileSystem();
 const timers = new FakeTime({ isSoonReal: true });
-const engine = lmdbEngine({ fileSystem, timers });
+const engine = lmdbEngine({ nowMs: () => 0, fileSystem, timers });
 const { copies } = engine;
 assert.ok(copies !== undefined);
 

@@ -96,7 +96,7 @@ export function lmdbEngine(ports: {
   isSynced?: boolean;
   expectedBytes?: number;
   openCommitThread?: () => CommitThread;
-  nowMs?: () => number;
+  nowMs: () => number;
 }): BackendEngine {
   return {
     open: (options) => {

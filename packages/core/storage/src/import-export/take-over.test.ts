@@ -16,7 +16,7 @@ import { finishTakeOver, takeOverDatabase } from "./take-over.ts";
 const freshDirectory = temporaryDirectories("take-over");
 const fileSystem = new NodeFileSystem();
 const timers = new FakeTime({ isSoonReal: true });
-const engine = lmdbEngine({ fileSystem, timers });
+const engine = lmdbEngine({ nowMs: () => 0, fileSystem, timers });
 const ports = { fileSystem, timers, engine };
 
 async function writeDatabase(path: string, count: number): Promise<void> {

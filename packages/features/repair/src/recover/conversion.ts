@@ -23,7 +23,11 @@ export async function convertDirectory(
 ): Promise<void> {
   const fileSystem = new NodeFileSystem();
   const snapshotFiles = new SnapshotFiles({ fileSystem, directory: directory.snapDirectory });
-  const engine = lmdbEngine({ fileSystem, timers: systemTimers });
+  const engine = lmdbEngine({
+    fileSystem,
+    timers: systemTimers,
+    nowMs: () => performance.now(),
+  });
   const environment = { fileSystem, engine, passwordHasher: { hash: hashPassword } };
   await recover({ directory, snapshotFiles, environment }, intent, salvaged);
   writeIdentity(fileSystem, directory.path, {
