@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { messageOf } from "@kvorum/base";
-import { freePorts, testSeeds } from "@kvorum/base/testing";
+import { freePorts, IS_DRILL, testSeeds } from "@kvorum/base/testing";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { commandUnderTest, drill } from "./testing/drill.ts";
 
 test("a plan names every loss, and discards no intact source", async (t) => {
   const kvorum = await commandUnderTest();
   const peerUrls = (await freePorts(3)).map((port) => `http://127.0.0.1:${port}`);
-  const seeds = testSeeds("1-25");
+  const seeds = testSeeds(IS_DRILL ? "25" : "6");
   const failures: string[] = [];
   let losslessCount = 0;
   for (const seed of seeds) {

@@ -1,14 +1,15 @@
 /** The test and benchmark harness. Only tests, `sim` and `bench` import it. */
 
 export {
+  drillLimitMs,
   freePorts,
   HANG_LIMIT_MS,
-  readSharedJsonLines,
+  IS_DRILL,
   repositoryRoot,
+  searchSeeds,
   seedSetting,
   sharedPath,
   skipWithoutShared,
-  stretched,
   testSeed,
   testSeeds,
   until,

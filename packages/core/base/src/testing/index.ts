@@ -8,12 +8,12 @@ export { ManualLoop } from "./manual-loop.ts";
 export { type NameScript, NameServer } from "./name-server.ts";
 export { freePorts } from "./ports.ts";
 export { realClock, realTimers } from "./real-time.ts";
+export { recordedCommands, recordedLines } from "./recordings.ts";
 export { searchSeeds, seedSetting, testSeed, testSeeds } from "./seeds.ts";
 export {
-  readSharedJsonLines,
   repositoryRoot,
   sharedPath,
   skipWithoutShared,
 } from "./shared-files.ts";
-export { HANG_LIMIT_MS, stretched } from "./time-limits.ts";
+export { drillLimitMs, HANG_LIMIT_MS } from "./time-limits.ts";
 export { until } from "./until.ts";

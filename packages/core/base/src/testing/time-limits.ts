@@ -1,6 +1,6 @@
-/** Timeouts that are reliable on a busy host. */
+/** Time limits that do not depend on the host's speed. */
 
-import { availableParallelism, loadavg } from "node:os";
+import { IS_DRILL } from "./drills.ts";
 
 /**
  * Timeout for waiting on an event. It is long enough that, even on a busy host, it expires only if
@@ -8,14 +8,10 @@ import { availableParallelism, loadavg } from "node:os";
  */
 export const HANG_LIMIT_MS = 180_000;
 
-/** Load per CPU that the tests themselves cause. */
-const OWN_SHARE = 2;
-
 /**
- * Scales a time limit by the host's load, since N runnable processes per CPU make everything take N
- * times as long. Returns `limitMs` unchanged unless other work is competing for the CPUs.
+ * Returns the limit for a duration that the documentation promises. Only drills enforce
+ * `promisedMs`, because they run on an idle host. Other runs only detect a hang.
  */
-export function stretched(limitMs: number): number {
-  const share = loadavg()[0]! / availableParallelism();
-  return limitMs * Math.max(1, share - OWN_SHARE + 1);
+export function drillLimitMs(promisedMs: number): number {
+  return IS_DRILL ? promisedMs : HANG_LIMIT_MS;
 }

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testSeeds } from "@kvorum/base/testing";
+import { searchSeeds } from "@kvorum/base/testing";
 import { randomRun } from "./random-run.ts";
 
 const DEFAULT_SEEDS = 60;
-const seeds = testSeeds(`${DEFAULT_SEEDS}`);
+const seeds = searchSeeds(`${DEFAULT_SEEDS}`);
 const STEPS = 1500;
 
 test("a cluster keeps every invariant through random faults and recovers afterwards", () => {

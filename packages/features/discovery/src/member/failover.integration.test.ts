@@ -11,8 +11,8 @@ import {
   type Cluster,
   type ClusterMember,
   clusterPrograms,
+  drillLimitMs,
   NamespaceNetwork,
-  stretched,
   until,
   withCluster,
 } from "@kvorum/testkit";
@@ -71,7 +71,7 @@ async function survives(t: TestContext, { network, inject, heal }: Fault): Promi
     targets[Number(dead)]!.server.close();
     const startMs = performance.now();
     await until(async () => (await instances()).some(({ id, listed }) => id === dead && !listed), {
-      limitMs: stretched(UNLISTED_WITHIN_MS),
+      limitMs: drillLimitMs(UNLISTED_WITHIN_MS),
       what: "the dead instance being unlisted",
     });
     t.diagnostic(`unlisted after ${Math.round(performance.now() - startMs)} ms`);

@@ -38,7 +38,7 @@ test("5,000 steady checks cause no writes", async (t) => {
   const checker = async () =>
     (await etcd.getAll({ prefix: "kvorum/catalog/checkers/" }, call))[0]?.revision;
   // On an overloaded host the checker's lease can expire, which is a write. Measure again then.
-  for (;;) {
+  for (let attempt = 0; attempt < 5; attempt++) {
     const before = { checker: await checker(), index: await logIndex(), connections };
     await until(() => connections >= before.connections + INSTANCES, { intervalMs: 100 });
     const index = await logIndex();
@@ -46,4 +46,5 @@ test("5,000 steady checks cause no writes", async (t) => {
     assert.equal(index, before.index);
     return;
   }
+  assert.fail("the checker's lease expired during each of five rounds of checks");
 });

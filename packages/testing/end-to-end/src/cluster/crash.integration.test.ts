@@ -1,17 +1,23 @@
 /**
  * Sends SIGKILL to the members of a three-member cluster under load. Checks that no acknowledged
- * write is lost, the history is linearizable, watches miss no events, and writes resume in time
- * after the leader is killed. KVORUM_CLUSTER_CRASH_CYCLES sets the number of cycles. For longer
- * runs, use main.js.
+ * write is lost, the history is linearizable, watches miss no events, and writes resume after the
+ * leader is killed. The drill also checks how soon they resume. KVORUM_CLUSTER_CRASH_CYCLES sets
+ * the number of cycles. For longer runs, use main.js.
  */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms, stretched } from "@kvorum/testkit";
+import {
+  clusterPrograms,
+  drillLimitMs,
+  IS_DRILL,
+  kindsUnderTest,
+  skipWithoutPrograms,
+} from "@kvorum/testkit";
 import { recoveryText, runCrashes } from "./crash-run.ts";
 import { quantile } from "./leader-loss.ts";
 
-const cycles = Number(process.env["KVORUM_CLUSTER_CRASH_CYCLES"] ?? "15");
+const cycles = Number(process.env["KVORUM_CLUSTER_CRASH_CYCLES"] ?? (IS_DRILL ? 15 : 5));
 /**
  * Maximum recovery time with the default timeouts (docs/spec/reliability.md 7). The guarantee
  * applies to the 99th percentile. Even among a dozen recoveries, one may hit a split vote, which
@@ -38,9 +44,9 @@ test(`three members uphold all guarantees over ${cycles} rounds of kills under l
   assert.equal(counts.cycles, cycles);
   assert.ok(counts.kills >= cycles && recoveriesMs.length > 0);
   const usualMs = quantile(recoveriesMs, recoveriesMs.length < 100 ? 0.8 : 0.99);
-  assert.ok(usualMs <= stretched(RECOVERY_LIMIT_MS), recoveryText(recoveriesMs));
+  assert.ok(usualMs <= drillLimitMs(RECOVERY_LIMIT_MS), recoveryText(recoveriesMs));
   assert.ok(
-    quantile(recoveriesMs, 1) <= stretched(LONGEST_RECOVERY_MS),
+    quantile(recoveriesMs, 1) <= drillLimitMs(LONGEST_RECOVERY_MS),
     recoveryText(recoveriesMs),
   );
 });

@@ -9,10 +9,10 @@ import { assert } from "@kvorum/base";
 import {
   type Cluster,
   type ClusterMember,
+  drillLimitMs,
   type NamespaceNetwork,
   pause,
   SystemCallFaults,
-  stretched,
 } from "@kvorum/testkit";
 import type { ClusterLoad } from "./cluster-load.ts";
 import { nextCommittedWriteMs } from "./leader-loss.ts";
@@ -159,7 +159,7 @@ export async function sufferFault(fault: ClusterFault, scene: FaultScene): Promi
     sinceMs: performance.now(),
   });
   assert(
-    recoveryMs <= stretched(10 * ELECTION_TIMEOUT_MS),
+    recoveryMs <= drillLimitMs(10 * ELECTION_TIMEOUT_MS),
     `${fault.name}: ${recoveryMs.toFixed(0)} ms from the end of the fault to the next write`,
   );
   await scene.cluster.allServing();

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import {
   clusterPrograms,
+  HANG_LIMIT_MS,
   kindsUnderTest,
   skipWithoutPrograms,
   TemporaryDirectory,
@@ -26,14 +27,14 @@ test("the harness detects a cluster that lost acknowledged writes", {
   const run = withCluster({ programs: clusterPrograms(kinds) }, (cluster) =>
     runRecorded(cluster, { seed: 5 }, async (load) => {
       const all = cluster.members;
-      await load.waitForResponses(100, 20_000);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
       await Promise.all(all.map((member) => member.kill()));
       for (const member of all) {
         cpSync(member.dataDirectory, join(backup.path, member.name), { recursive: true });
       }
       for (const member of all) member.launch();
       await cluster.allServing();
-      await load.waitForResponses(100, 20_000);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
       await Promise.all(all.map((member) => member.kill()));
       for (const member of all) {
         rmSync(member.dataDirectory, { recursive: true });
@@ -41,7 +42,7 @@ test("the harness detects a cluster that lost acknowledged writes", {
       }
       for (const member of all) member.launch();
       await cluster.allServing();
-      await load.waitForResponses(200, 20_000);
+      await load.waitForResponses(200, HANG_LIMIT_MS);
     }),
   );
   await assert.rejects(run, (error: unknown) => {

@@ -13,6 +13,7 @@ import {
   type ClusterMember,
   clusterPrograms,
   HANG_LIMIT_MS,
+  IS_DRILL,
   kindsUnderTest,
   type ProgramKind,
   skipWithoutPrograms,
@@ -37,7 +38,7 @@ const mixtures: readonly { readonly wanted: readonly ProgramKind[]; joiner: Prog
   { wanted: ["kvorum", "kvorum", "go-3.7"], joiner: "go-3.7" },
 ];
 
-for (const { wanted, joiner } of mixtures) {
+for (const { wanted, joiner } of IS_DRILL ? mixtures : mixtures.slice(-1)) {
   const kinds = kindsUnderTest(wanted);
   const skip = skipWithoutPrograms(kinds);
   const label = wanted.join(", ");
@@ -51,16 +52,16 @@ for (const { wanted, joiner } of mixtures) {
       run(t, kinds, async (cluster, load) => {
         for (const member of [...cluster.members]) {
           await cluster.moveLeader(member);
-          await load.waitForResponses(150, 15_000);
+          await load.waitForResponses(150, HANG_LIMIT_MS);
           const [follower] = (await cluster.followers()).slice(-1);
           await follower!.kill();
-          await load.waitForResponses(40, 15_000);
+          await load.waitForResponses(40, HANG_LIMIT_MS);
           follower!.launch();
           await follower!.serving();
-          await load.waitForResponses(40, 15_000);
+          await load.waitForResponses(40, HANG_LIMIT_MS);
           await member.kill();
           await cluster.leader();
-          await load.waitForResponses(60, 15_000);
+          await load.waitForResponses(60, HANG_LIMIT_MS);
           member.launch();
           await member.serving();
         }
@@ -69,21 +70,21 @@ for (const { wanted, joiner } of mixtures) {
 
   test(`a ${joiner} member joins and leaves a cluster of ${label} under load`, { skip }, (t) =>
     run(t, kinds, async (cluster, load) => {
-      await load.waitForResponses(60, 15_000);
+      await load.waitForResponses(60, HANG_LIMIT_MS);
       const [program] = clusterPrograms(kindsUnderTest([joiner]));
       const joined = await cluster.addMember(program!);
       await joined.serving();
       load.addMember(joined);
-      await load.waitForResponses(100, 15_000);
+      await load.waitForResponses(100, HANG_LIMIT_MS);
       await cluster.moveLeader(joined);
-      await load.waitForResponses(60, 15_000);
+      await load.waitForResponses(60, HANG_LIMIT_MS);
       // Remove the leader itself. It must exit, and the other members must keep serving.
       await load.removeMember(joined);
       await cluster.removeMember(joined);
       const exit = await endOf(joined);
       assert.equal(exit.code, 0, `${joined.label}, removed, ended with ${JSON.stringify(exit)}`);
       await cluster.leader();
-      await load.waitForResponses(60, 15_000);
+      await load.waitForResponses(60, HANG_LIMIT_MS);
     }),
   );
 
@@ -95,7 +96,7 @@ for (const { wanted, joiner } of mixtures) {
     (t) =>
       run(t, kinds, async (cluster, load) => {
         for (const { sender, receiver } of directions(cluster, wanted)) {
-          await load.waitForResponses(60, 15_000);
+          await load.waitForResponses(60, HANG_LIMIT_MS);
           await cluster.moveLeader(sender);
           await receiver.kill();
           await writeBulk(load, { via: sender, count: MISSED_ENTRIES });
@@ -106,7 +107,7 @@ for (const { wanted, joiner } of mixtures) {
           );
           receiver.launch();
           await receiver.serving();
-          await load.waitForResponses(60, 15_000);
+          await load.waitForResponses(60, HANG_LIMIT_MS);
           assert.ok(
             tookSnapshot(receiver),
             `${receiver.label} got no snapshot:\n${receiver.output.slice(-2000)}`,

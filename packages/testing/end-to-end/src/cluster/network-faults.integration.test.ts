@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import {
   clusterPrograms,
   HANG_LIMIT_MS,
+  IS_DRILL,
   kindsUnderTest,
   NamespaceNetwork,
   type ProgramKind,
@@ -20,7 +21,7 @@ import { runRecorded } from "./recorded-run.ts";
 
 const noNamespaces = NamespaceNetwork.skip();
 
-for (const membersCount of [3, 5]) {
+for (const membersCount of IS_DRILL ? [3, 5] : [3]) {
   const kinds = kindsUnderTest(Array.from({ length: membersCount }, (): ProgramKind => "kvorum"));
   const skip = skipWithoutPrograms(kinds) || noNamespaces;
   const name = `${membersCount} members keep every promise over cuts, loss, pauses and slow disks`;

@@ -5,10 +5,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "@kvorum/testkit";
+import { clusterPrograms, IS_DRILL, kindsUnderTest, skipWithoutPrograms } from "@kvorum/testkit";
 import { runPauses } from "./pause-run.ts";
 
-const PAUSES = 6;
+const PAUSES = IS_DRILL ? 6 : 2;
 const LONGEST_MS = 7_000;
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);

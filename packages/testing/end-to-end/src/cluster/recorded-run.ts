@@ -10,7 +10,6 @@ import {
   HANG_LIMIT_MS,
   HistoryRecorder,
   messageOf,
-  stretched,
   type WorkloadProfile,
 } from "@kvorum/testkit";
 import { ClusterLoad } from "./cluster-load.ts";
@@ -87,7 +86,7 @@ export async function runRecorded(
       cause: error,
     });
   }
-  const completeWatches = await load.stopWatches(agreement.revision, stretched(15_000));
+  const completeWatches = await load.stopWatches(agreement.revision, HANG_LIMIT_MS);
   const elapsedMs = performance.now() - startedAtMs;
   for (const member of cluster.up) recorder.hash({ member: member.name, ...agreement });
   const history = recorder.finish(performance.now());

@@ -7,11 +7,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   clusterPrograms,
+  drillLimitMs,
   HANG_LIMIT_MS,
   kindsUnderTest,
   pause,
   skipWithoutPrograms,
-  stretched,
   until,
   withCluster,
 } from "@kvorum/testkit";
@@ -38,7 +38,7 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
 
       const term = (await (await cluster.leader()).status()).raftTerm;
       for (const relay of cluster.relays) relay.setDelay(DELAY);
-      await load.waitForResponses(200, 30_000);
+      await load.waitForResponses(200, HANG_LIMIT_MS);
       const after = await (await cluster.leader()).status();
       assert.equal(after.raftTerm, term, "latency alone caused a leader change");
       for (const relay of cluster.relays) relay.setDelay({ baseMs: 0, jitterMs: 0 });
@@ -53,7 +53,7 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
           return found !== null && found !== leader;
         },
         {
-          limitMs: stretched(RECOVERY_LIMIT_MS),
+          limitMs: drillLimitMs(RECOVERY_LIMIT_MS),
           what: "another leader than the one that hears nobody",
         },
       );
@@ -67,7 +67,10 @@ test("three members uphold all guarantees over delayed, stalled and reset connec
       const survivors = cluster.up;
       const sinceMs = performance.now();
       const recoveryMs = await nextCommittedWriteMs(load, { survivors, sinceMs });
-      assert.ok(recoveryMs <= stretched(RECOVERY_LIMIT_MS), `${recoveryMs} ms to the next write`);
+      assert.ok(
+        recoveryMs <= drillLimitMs(RECOVERY_LIMIT_MS),
+        `${recoveryMs} ms to the next write`,
+      );
       await load.waitForResponses(100, HANG_LIMIT_MS);
     });
     t.diagnostic(JSON.stringify(result));

@@ -4,7 +4,13 @@
  */
 
 import { test } from "node:test";
-import { clusterPrograms, kindsUnderTest, skipWithoutPrograms, withCluster } from "@kvorum/testkit";
+import {
+  clusterPrograms,
+  HANG_LIMIT_MS,
+  kindsUnderTest,
+  skipWithoutPrograms,
+  withCluster,
+} from "@kvorum/testkit";
 import { runRecorded } from "./recorded-run.ts";
 
 const kinds = kindsUnderTest(["kvorum"]);
@@ -23,7 +29,7 @@ for (const [label, snapshotCount] of [
     const flags = ["--snapshot-count", snapshotCount];
     await withCluster({ programs, flags }, async (cluster) => {
       const result = await runRecorded(cluster, { seed, leaseTtlSeconds: 5 }, async (load) => {
-        await load.waitForResponses(500, 20_000);
+        await load.waitForResponses(500, HANG_LIMIT_MS);
         // Replace the leader last, so that both implementations run as follower and as leader.
         const order = [...(await cluster.followers()), await cluster.leader()];
         for (const member of order) {
@@ -31,10 +37,10 @@ for (const [label, snapshotCount] of [
           member.command = successor!;
           member.launch();
           await member.serving();
-          await load.waitForResponses(200, 20_000);
+          await load.waitForResponses(200, HANG_LIMIT_MS);
         }
         await cluster.moveLeader(order[0]!);
-        await load.waitForResponses(200, 20_000);
+        await load.waitForResponses(200, HANG_LIMIT_MS);
       });
       t.diagnostic(JSON.stringify(result));
     });

@@ -1,22 +1,21 @@
 /**
  * Crash and corruption tests for a single member. They run on Kvorum by default. Set
  * KVORUM_TEST_SERVER=reference to validate the tests against etcd. KVORUM_CRASH_CYCLES sets the
- * number of kills, which are split between two members with different seeds. The default of 200 is
- * run for each commit.
+ * number of kills, which are split between two members with different seeds.
  */
 
 import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { serverUnderTest, TemporaryDirectory } from "@kvorum/testkit";
+import { IS_DRILL, serverUnderTest, TemporaryDirectory } from "@kvorum/testkit";
 import { runCrashCycles } from "./crash-cycles.ts";
 import { DurabilityError } from "./ledger.ts";
 import { runWalDamage } from "./wal-corruption.ts";
 
 const server = serverUnderTest();
 const skip = typeof server === "string" ? server : false;
-const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? "60");
+const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? (IS_DRILL ? 60 : 10));
 
 test(`a member upholds all guarantees over ${cycles} kills under load`, { skip }, async () => {
   assert.ok(typeof server !== "string");
@@ -64,14 +63,15 @@ test("a corrupt WAL is repaired or rejected, never served", { skip }, async () =
   assert.ok(typeof server !== "string");
   // If a bit flip makes a length field point past the end of the file, etcd treats the record as a
   // torn tail and loses acknowledged writes. etcd is therefore tested only with real torn tails.
-  const flippedCases = server.isKvorum ? 20 : 0;
+  const tornCases = IS_DRILL ? 10 : 3;
+  const flippedCases = server.isKvorum ? 2 * tornCases : 0;
   const result = await runWalDamage({
     command: server,
     seed: 1,
     writes: 60,
-    tornCases: 10,
+    tornCases,
     flippedCases,
   });
-  assert.equal(result.started + result.rejected, 10 + flippedCases);
-  assert.ok(result.started >= 10);
+  assert.equal(result.started + result.rejected, tornCases + flippedCases);
+  assert.ok(result.started >= tornCases);
 });

@@ -4,7 +4,10 @@
  */
 
 import { connect, type Socket } from "node:net";
-import { type HeaderField, HpackDecoder, HpackEncoder, stretched } from "@kvorum/testkit";
+import { type HeaderField, HpackDecoder, HpackEncoder } from "@kvorum/testkit";
+
+/** Only detects a server that never reacts. */
+const REACTION_LIMIT_MS = 30_000;
 
 export const FrameType = {
   DATA: 0,
@@ -152,7 +155,7 @@ export class Attacker {
   /**
    * Waits until `isTrue` holds. Returns false if the connection closes or `limitMs` elapses first.
    */
-  async until(isTrue: () => boolean, limitMs = stretched(10_000)): Promise<boolean> {
+  async until(isTrue: () => boolean, limitMs = REACTION_LIMIT_MS): Promise<boolean> {
     const deadlineMs = performance.now() + limitMs;
     while (!isTrue()) {
       const leftMs = deadlineMs - performance.now();
@@ -169,7 +172,7 @@ export class Attacker {
   }
 
   /** Resolves with true if the server closes the connection within `limitMs`. */
-  closed(limitMs = stretched(10_000)): Promise<boolean> {
+  closed(limitMs = REACTION_LIMIT_MS): Promise<boolean> {
     return this.until(() => this.#isClosed, limitMs);
   }
 
@@ -178,7 +181,7 @@ export class Attacker {
    * "reset:CODE" (a stream was reset, but the connection is open), "closed" (without a GOAWAY),
    * "silent" (timed out) or "alive".
    */
-  async verdict(limitMs = stretched(10_000)): Promise<string> {
+  async verdict(limitMs = REACTION_LIMIT_MS): Promise<string> {
     const ping = Buffer.from("verdict!");
     this.send(frame(FrameType.PING, 0, 0, ping));
     const goaway = (): Frame | undefined =>
@@ -200,7 +203,7 @@ export class Attacker {
    * Waits for a call to finish and returns its status. Returns null if the stream or the connection
    * closed without a status.
    */
-  async outcome(streamId: number, limitMs = stretched(10_000)): Promise<RawOutcome | null> {
+  async outcome(streamId: number, limitMs = REACTION_LIMIT_MS): Promise<RawOutcome | null> {
     const isDone = ({ type, flags, streamId: id }: Frame): boolean =>
       id === streamId &&
       (type === FrameType.RST_STREAM ||

@@ -1,15 +1,17 @@
 /**
  * Tests guarantee P11 on a real process. If a write or a sync fails, nothing in the failed batch is
- * acknowledged, the process exits within a second and logs the file and the cause, and all
- * acknowledged writes are present after a restart. See docs/spec/reliability.md 1, 4 and 6.
+ * acknowledged, the process logs the file and the cause and exits, and all acknowledged writes are
+ * present after a restart. The drill also checks that it exits within a second.
+ * See docs/spec/reliability.md 1, 4 and 6.
  */
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
 import {
+  drillLimitMs,
   type ExitState,
   type FaultPlan,
   kvorumServer,
@@ -19,7 +21,6 @@ import {
   StartFaults,
   SystemCallFaults,
   skipWithout,
-  stretched,
 } from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
@@ -28,12 +29,6 @@ import { RecordedLoad } from "./recorded-load.ts";
 
 const SEED = 20_261_120;
 const END_LIMIT_MS = 1_000;
-/** Delay before the failed system call returns, so that earlier responses can reach the client. */
-const RETURN_DELAY_MS = 400;
-/**
- * The part of RETURN_DELAY_MS that is reserved for a busy client to receive the earlier responses.
- */
-const CLIENT_LAG_LIMIT_MS = 200;
 
 const command = kvorumServer();
 const skip = command === null ? "packages/commands/etcd is not built" : skipWithout("strace");
@@ -78,7 +73,7 @@ test("a failed write or sync stops the member and loses no acknowledged writes",
   });
   for (const fault of faults) {
     const name = `${fault.calls} of ${fault.file} gives ${fault.error}, ${fault.writers} writers`;
-    await t.test(name, async (t) => {
+    await t.test(name, async () => {
       if (member.pid === null) await member.start();
       const load = await RecordedLoad.start({
         port: member.clientPort,
@@ -87,15 +82,14 @@ test("a failed write or sync stops the member and loses no acknowledged writes",
         writers: fault.writers,
       });
       await load.acknowledged(60);
-      const { exit, endedMs, fault: injected } = await strike(member, fault);
+      const { exit, endedMs, failedMs } = await strike(member, fault);
       await load.stop();
 
-      const tookMs = endedMs - injected.returnedMs;
-      assert.ok(tookMs <= stretched(END_LIMIT_MS), `the process went on for ${tookMs} ms`);
+      const tookMs = endedMs - failedMs;
+      assert.ok(tookMs <= drillLimitMs(END_LIMIT_MS), `the process went on for ${tookMs} ms`);
       const path = join(member.dataDirectory, fault.file);
       assert.deepEqual(exit, { code: 1, signal: null }, member.output.slice(-2000));
       assertReported(member.output, path, causes[fault.error]);
-      noAcknowledgementAfter(t, load, injected);
 
       await member.start();
       using client = await RawClient.connect({ port: member.clientPort });
@@ -105,6 +99,30 @@ test("a failed write or sync stops the member and loses no acknowledged writes",
   // The checks are only meaningful if the ledger recorded enough writes.
   assert.ok(ledger.acknowledgedCount() >= 60 * faults.length);
 });
+
+for (const calls of ["fdatasync", "pwrite64"]) {
+  for (const writers of [1, 8]) {
+    test(`none of ${writers} writes is acknowledged after a failed ${calls} of the WAL`, {
+      skip,
+    }, async () => {
+      await using member = await MemberProcess.start({ command: command! });
+      const ended = endOf(member);
+      await using tracer = await SystemCallFaults.attach(member.pid!, {
+        calls,
+        effect: "error=EIO:when=1",
+        paths: [join(member.dataDirectory, log)],
+      });
+      // Every write follows the injection, so the first batch fails, and no later one may succeed.
+      const [ledger, random] = [new Ledger(), new SeededRandom(SEED)];
+      const load = await RecordedLoad.start({ port: member.clientPort, ledger, random, writers });
+      await load.acknowledged(1);
+      await load.stop();
+      assert.deepEqual(load.acknowledgements, []);
+      assert.deepEqual((await ended).exit, { code: 1, signal: null });
+      assert.ok(tracer.faults().length > 0, "no fault was injected");
+    });
+  }
+}
 
 const startFaults: readonly FaultPlan[] = [
   { calls: "fdatasync", effect: "error=EIO:when=1" },
@@ -215,80 +233,22 @@ async function rejected(member: MemberProcess, { calls, effect }: FaultPlan): Pr
 async function strike(
   member: MemberProcess,
   { file, calls, error, when }: Fault,
-): Promise<{
-  exit: ExitState;
-  endedMs: number;
-  fault: { enteredMs: number; returnedMs: number; clientLagMs: number };
-}> {
-  // Delay only WAL syncs. A delayed system call blocks only the calling thread, and the store syncs
-  // on a dedicated thread.
-  const delayMs = file === log && calls === "fdatasync" ? RETURN_DELAY_MS : 0;
-  const delay = delayMs === 0 ? "" : `:delay_exit=${delayMs * 1000}`;
-  const lag = new LoopLag();
+): Promise<{ exit: ExitState; endedMs: number; failedMs: number }> {
   const ended = endOf(member);
   await using tracer = await SystemCallFaults.attach(member.pid!, {
     calls,
-    effect: `error=${error}${delay}:when=${when}`,
+    effect: `error=${error}:when=${when}`,
     paths: [join(member.dataDirectory, file)],
   });
   const { exit, endedMs } = await ended;
   const [injected] = tracer.faults();
   assert.ok(injected !== undefined, "no fault was injected");
   assert.match(injected.text, new RegExp(`= -1 ${error}`));
-  return {
-    exit,
-    endedMs,
-    fault: {
-      enteredMs: injected.atMs,
-      returnedMs: injected.atMs + delayMs,
-      clientLagMs: lag.stop(),
-    },
-  };
-}
-
-/** Asserts that every acknowledgement arrived before the failed system call returned. */
-function noAcknowledgementAfter(
-  t: TestContext,
-  load: RecordedLoad,
-  fault: { enteredMs: number; returnedMs: number; clientLagMs: number },
-): void {
-  if (fault.returnedMs === fault.enteredMs) return;
-  if (fault.clientLagMs > CLIENT_LAG_LIMIT_MS) {
-    t.diagnostic(`times say nothing: this client was late by ${fault.clientLagMs} ms`);
-    return;
-  }
-  for (const { acknowledgedMs } of load.acknowledgements) {
-    const lateMs = acknowledgedMs - fault.enteredMs;
-    assert.ok(
-      lateMs < CLIENT_LAG_LIMIT_MS + 100,
-      `a write was acknowledged ${lateMs} ms after the sync began that failed`,
-    );
-  }
+  return { exit, endedMs, failedMs: injected.atMs };
 }
 
 function assertReported(output: string, path: string, cause: RegExp): void {
   const error = String(fatalLine(output).error);
   assert.ok(error.includes(path), `the log names no file: ${error}`);
   assert.match(error, cause);
-}
-
-/** Measures the maximum event-loop lag of the test process. */
-class LoopLag {
-  static readonly #INTERVAL_MS = 10;
-  readonly #timer: NodeJS.Timeout;
-  #lastMs = performance.now();
-  #worstMs = 0;
-
-  constructor() {
-    this.#timer = setInterval(() => {
-      const nowMs = performance.now();
-      this.#worstMs = Math.max(this.#worstMs, nowMs - this.#lastMs - LoopLag.#INTERVAL_MS);
-      this.#lastMs = nowMs;
-    }, LoopLag.#INTERVAL_MS);
-  }
-
-  stop(): number {
-    clearInterval(this.#timer);
-    return this.#worstMs;
-  }
 }

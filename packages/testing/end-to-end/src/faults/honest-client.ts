@@ -6,7 +6,7 @@
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { RawClient, stretched } from "@kvorum/testkit";
+import { drillLimitMs, RawClient } from "@kvorum/testkit";
 
 const KEYS = 20;
 const PAUSE_MS = 15;
@@ -14,7 +14,7 @@ const PAUSE_MS = 15;
  * Maximum latency of a legitimate request during an attack. The limit in docs/spec/reliability.md 9
  * is stricter.
  */
-const RESPONSE_LIMIT_MS = 5_000;
+const RESPONSE_LIMIT_MS = drillLimitMs(5_000);
 const PREFIX = "honest/";
 
 export class HonestClient {
@@ -102,7 +102,7 @@ export class HonestClient {
   async #round(): Promise<void> {
     const key = `${PREFIX}${this.#rounds % KEYS}`;
     const value = `round ${this.#rounds}`;
-    const options = { timeoutMs: stretched(RESPONSE_LIMIT_MS) };
+    const options = { timeoutMs: RESPONSE_LIMIT_MS };
     const put = await this.#client.invoke<etcdserverpb.PutResponse>(
       "KV/Put",
       { key: latin1ToBytes(key), value: latin1ToBytes(value) },
@@ -129,7 +129,7 @@ export class HonestClient {
   async #takeEvent(revision: number): Promise<string> {
     const timer = setTimeout(
       () => this.#fail(`no event for revision ${revision} in ${RESPONSE_LIMIT_MS} ms`),
-      stretched(RESPONSE_LIMIT_MS),
+      RESPONSE_LIMIT_MS,
     );
     while (!this.#events.has(revision)) {
       if (this.#failure !== null) throw this.#failure;

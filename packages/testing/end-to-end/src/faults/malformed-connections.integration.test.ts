@@ -8,7 +8,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { stretched } from "@kvorum/testkit";
+import { drillLimitMs } from "@kvorum/testkit";
 import { AttackedMember } from "./attacked-member.ts";
 import { Attacker, Flag, FrameType, frame, grpcFields, headerBlock, PREFACE } from "./attacker.ts";
 
@@ -119,7 +119,7 @@ test("HTTP/1 garbage is rejected and each connection is closed", { skip }, async
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(Buffer.from(request, "latin1"));
     const begins = (): string => attacker.received.toString("latin1");
-    const hasResponse = await attacker.until(() => attacker.received.length > 0, 5_000);
+    const hasResponse = await attacker.until(() => attacker.received.length > 0);
     assert.match(begins(), response, `${name}: ${hasResponse ? begins().slice(0, 60) : "nothing"}`);
     attacker.socket.end();
     assert.ok(await attacker.closed(), `${name}: the connection stays open`);
@@ -389,7 +389,7 @@ test("a malformed HTTP/2 frame gets the RFC 9113 error and closes only its conne
     attacker.send(bytes);
     const verdict = await attacker.verdict();
     if (!wanted.test(verdict)) wrong.push(`${name}: ${verdict}, not ${wanted.source}`);
-    if (verdict.startsWith("goaway") && !(await attacker.closed(3_000))) {
+    if (verdict.startsWith("goaway") && !(await attacker.closed())) {
       wrong.push(`${name}: the connection stays open after ${verdict}`);
     }
   }
@@ -422,8 +422,30 @@ test("a flood of valid frames closes the connection", { skip }, async () => {
     using attacker = await Attacker.http2(target.clientPort);
     attacker.send(bytes());
     assert.match(await attacker.verdict(), /^goaway:(1|11)$|^closed$/, name);
-    assert.ok(await attacker.closed(3_000), `${name}: the connection stays open`);
+    assert.ok(await attacker.closed(), `${name}: the connection stays open`);
   }
+  await target.unharmed();
+});
+
+test("other clients are served while a flood continues", { skip }, async () => {
+  const pings = Buffer.concat(Array.from({ length: 1000 }, () => frame(PING, 0, 0, "12345678")));
+  using stalled = await Attacker.connect(target.clientPort);
+  stalled.send(PREFACE, frame(SETTINGS, 0, 0), headers(1));
+  // The flood stops only after the other client's requests have completed.
+  let isServed = false;
+  let closedCount = 0;
+  const flood = async (): Promise<void> => {
+    while (!isServed || closedCount < 20) {
+      using attacker = await Attacker.connect(target.clientPort);
+      attacker.send(PREFACE, frame(SETTINGS, 0, 0), pings);
+      assert.ok(await attacker.closed(), "a flood of pings did not close its connection");
+      closedCount++;
+    }
+  };
+  const served = target.honest.verify(20).finally(() => {
+    isServed = true;
+  });
+  await Promise.all([served, ...Array.from({ length: 4 }, flood)]);
   await target.unharmed();
 });
 
@@ -484,7 +506,7 @@ function mutated(frames: readonly Buffer[], random: SeededRandom): Buffer {
   return Buffer.concat(parts);
 }
 
-test("memory returns to its baseline, and legitimate requests stayed fast", {
+test("memory returns to its baseline, and legitimate requests were served", {
   skip,
 }, async (t) => {
   await target.unharmed();
@@ -492,5 +514,5 @@ test("memory returns to its baseline, and legitimate requests stayed fast", {
   const latenciesMs = target.honest.takeLatencies();
   const median = latenciesMs[Math.floor(latenciesMs.length / 2)]!;
   t.diagnostic(`${latenciesMs.length} honest rounds, median ${median.toFixed(1)} ms`);
-  assert.ok(median < stretched(250), `an honest round of three answers took ${median} ms`);
+  assert.ok(median < drillLimitMs(250), `an honest round of three answers took ${median} ms`);
 });

@@ -31,7 +31,7 @@ const { skip } = target;
 async function exchange(text: string | Uint8Array, port = target.clientPort): Promise<string> {
   using attacker = await Attacker.connect(port);
   attacker.send(Buffer.from(text as string, "latin1"));
-  await attacker.closed(10_000);
+  await attacker.closed();
   return attacker.received.toString("latin1");
 }
 
@@ -148,14 +148,14 @@ test("gateway streams close on invalid JSON and on an unterminated value", { ski
   for (const body of ["nonsense", "[]", "null", '{"create_request":1}', "}{"]) {
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(Buffer.from(head + chunk(body)));
-    assert.ok(await attacker.until(() => attacker.received.length > 0, 5_000), body);
+    assert.ok(await attacker.until(() => attacker.received.length > 0), body);
     assert.equal(statusOf(attacker.received.toString("latin1")), 400, body);
   }
   {
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(Buffer.from(head + chunk(create)));
     const text = (): string => attacker.received.toString("latin1");
-    assert.ok(await attacker.until(() => /"created":true/.test(text()), 5_000), text());
+    assert.ok(await attacker.until(() => /"created":true/.test(text())), text());
     attacker.send(Buffer.from(chunk("nonsense")));
     // The stream either fails or continues as if the client had half-closed it.
     await target.honest.verify(2);
@@ -170,7 +170,7 @@ test("gateway streams close on invalid JSON and on an unterminated value", { ski
     attacker.send(filler);
     await attacker.until(() => attacker.socket.writableLength === 0 || isDone(), 50);
   }
-  assert.ok(await attacker.closed(5_000), "the connection was not closed");
+  assert.ok(await attacker.closed(), "the connection was not closed");
   assert.ok([0, 429].includes(statusOf(attacker.received.toString("latin1"))));
   await target.unharmed();
 });
@@ -231,10 +231,10 @@ test("malformed WebSocket frames close the connection", { skip }, async () => {
     for (const first of [Buffer.alloc(0), create]) {
       using attacker = await Attacker.connect(target.clientPort);
       attacker.send(Buffer.from(HANDSHAKE));
-      const isOpen = await attacker.until(() => attacker.received.includes("\r\n\r\n"), 5_000);
+      const isOpen = await attacker.until(() => attacker.received.includes("\r\n\r\n"));
       assert.ok(isOpen && statusOf(attacker.received.toString("latin1")) === 101, name);
       attacker.send(first, bytes);
-      if (!(await attacker.closed(5_000))) wrong.push(name);
+      if (!(await attacker.closed())) wrong.push(name);
     }
   }
   assert.deepEqual(wrong, []);
@@ -253,7 +253,7 @@ test("invalid WebSocket handshakes are rejected", { skip }, async () => {
     const text = HANDSHAKE.replace(from, to);
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(Buffer.from(text));
-    assert.ok(await attacker.until(() => attacker.received.length > 0, 5_000), text);
+    assert.ok(await attacker.until(() => attacker.received.length > 0), text);
     const status = statusOf(attacker.received.toString("latin1"));
     assert.ok(status >= 400 && status <= 501, `${to}: ${status}`);
   }
@@ -275,7 +275,7 @@ test("the peer and metrics ports survive the same garbage", { skip }, async (t) 
     // These ports do not serve gRPC, even after an HTTP/2 preface.
     using attacker = await Attacker.connect(port);
     attacker.send(PREFACE);
-    assert.ok(await attacker.closed(5_000));
+    assert.ok(await attacker.closed());
     const paths = [
       "/raft",
       "/raft/snapshot",

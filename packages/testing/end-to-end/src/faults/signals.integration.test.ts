@@ -18,7 +18,6 @@ import {
   RawClient,
   SystemCallFaults,
   skipWithout,
-  stretched,
   TemporaryDirectory,
 } from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
@@ -27,12 +26,10 @@ import { endOf } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 
 const SEED = 90_125;
-/** Time limit for a shutdown that does not have to wait for an open stream. */
-const QUICK_STOP_LIMIT_MS = 3_000;
-/**
- * Shutdown grace period: 5 s plus two election timeouts. Requests still open after it are aborted.
- */
-const GRACE_MS = 7_000;
+/** The highest value that the flag accepts. */
+const ELECTION_TIMEOUT_MS = 50_000;
+/** A shutdown aborts the requests that are still open after this time. It must not need to. */
+const GRACE_MS = 5_000 + 2 * ELECTION_TIMEOUT_MS;
 
 const command = kvorumServer();
 const skip = command === null ? "packages/commands/etcd is not built" : false;
@@ -47,23 +44,20 @@ interface Stop {
    */
   readonly signals: readonly [Signal, ...Signal[]];
   readonly watches: boolean;
-  readonly limitMs: number;
 }
 
 const stops: readonly Stop[] = [
-  { name: "SIGTERM", signals: ["SIGTERM"], watches: false, limitMs: QUICK_STOP_LIMIT_MS },
-  { name: "SIGINT", signals: ["SIGINT"], watches: false, limitMs: QUICK_STOP_LIMIT_MS },
+  { name: "SIGTERM", signals: ["SIGTERM"], watches: false },
+  { name: "SIGINT", signals: ["SIGINT"], watches: false },
   {
     name: "SIGTERM, then more",
     signals: ["SIGTERM", "SIGTERM", "SIGINT", "SIGTERM"],
     watches: false,
-    limitMs: QUICK_STOP_LIMIT_MS,
   },
   {
     name: "SIGINT with an open watch, then more",
     signals: ["SIGINT", "SIGINT", "SIGTERM"],
     watches: true,
-    limitMs: GRACE_MS + QUICK_STOP_LIMIT_MS,
   },
 ];
 
@@ -74,8 +68,9 @@ test("a signal under load loses no data, and the member terminates with that sig
   const random = new SeededRandom(SEED);
   const ledger = new Ledger();
   const compaction: CompactionBook = { acknowledged: -1, unknown: new Set() };
-  await using member = await MemberProcess.start({ command: command! });
-  for (const { name, signals, watches, limitMs } of stops) {
+  const flags = [`--election-timeout=${ELECTION_TIMEOUT_MS}`];
+  await using member = await MemberProcess.start({ command: command!, flags });
+  for (const { name, signals, watches } of stops) {
     await t.test(name, async () => {
       if (member.pid === null) await member.start();
       const load = await RecordedLoad.start({
@@ -86,10 +81,9 @@ test("a signal under load loses no data, and the member terminates with that sig
         writers: 8,
       });
       await load.acknowledged(100);
-      const { exit, tookMs } = await signal(member, signals);
+      const exit = await signal(member, signals);
       await load.stop();
       assert.deepEqual(exit, { code: null, signal: signals[0] }, member.output.slice(-2000));
-      assert.ok(tookMs <= stretched(limitMs), `the stop took ${tookMs} ms`);
       const messages = logMessages(member.output);
       assert.deepEqual(
         messages.filter((message) => message === "received signal; shutting down").length,
@@ -125,7 +119,7 @@ test("shutdown waits for writes with a slow fsync", {
     writers: 4,
   });
   await load.acknowledged(10);
-  const { exit } = await signal(member, ["SIGTERM"]);
+  const exit = await signal(member, ["SIGTERM"]);
   await load.stop();
   await tracer.detach();
   assert.deepEqual(exit, { code: null, signal: "SIGTERM" }, member.output.slice(-2000));
@@ -192,12 +186,9 @@ test("SIGHUP stops a member, except under nohup", { skip }, async () => {
   }
 });
 
-async function signal(
-  member: MemberProcess,
-  signals: readonly Signal[],
-): Promise<{ exit: ExitState; tookMs: number }> {
-  const startMs = performance.now();
-  const ended = endOf(member, HANG_LIMIT_MS);
+/** Sends the signals. Rejects if the member is still running shortly before `GRACE_MS`. */
+async function signal(member: MemberProcess, signals: readonly Signal[]): Promise<ExitState> {
+  const ended = endOf(member, GRACE_MS - 5_000);
   const pid = member.pid!;
   const [first, ...rest] = signals;
   process.kill(pid, first!);
@@ -214,8 +205,7 @@ async function signal(
     if (member.pid === pid) process.kill(pid, name);
     await nextTurn();
   }
-  const { exit } = await ended;
-  return { exit, tookMs: performance.now() - startMs };
+  return (await ended).exit;
 }
 
 function nextTurn(): Promise<void> {

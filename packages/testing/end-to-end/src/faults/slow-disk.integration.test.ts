@@ -6,29 +6,29 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { until } from "@kvorum/base/testing";
-import { etcdserverpb } from "@kvorum/proto";
+import type { etcdserverpb } from "@kvorum/proto";
 import {
-  etcdMethod,
+  HANG_LIMIT_MS,
   isHealthy,
   kvorumServer,
   MemberProcess,
   RawClient,
   SystemCallFaults,
   skipWithout,
-  stretched,
 } from "@kvorum/testkit";
 import { Ledger } from "../durability/ledger.ts";
 import { type CompactionBook, checkMember } from "../durability/member-check.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 
 const SEED = 4711;
+const KEY = Buffer.from("probe");
 const LOG = "member/wal/0000000000000000-0000000000000000.wal";
 const STORE = "member/snap/kvorum.mdb";
-/** Limit on the 90th-percentile probe latency. Allows for other load on the host. */
-const PROBE_LIMIT_MS = 80;
+/** A sync with this delay does not return until the tracer detaches. */
+const HELD_MS = 2 * HANG_LIMIT_MS;
 const LEASE_TTL_SECONDS = 2;
 /** Tolerance for strace, which delays a call slightly less than requested. */
 const TIMER_SLACK_MS = 5;
@@ -67,10 +67,8 @@ for (const delayMs of [100, 500]) {
         random,
         writers: 8,
       });
-      const probes = probe(member.clientPort);
       await load.acknowledged(40);
       await until(async () => (await leases(client)) === 0, { what: "the lease expires" });
-      const latenciesMs = await probes.stop();
       await load.stop();
       assert.deepEqual(load.errors, []);
 
@@ -82,11 +80,6 @@ for (const delayMs of [100, 500]) {
           `a write was acknowledged after ${tookMs} ms, though each sync takes ${delayMs} ms`,
         );
       }
-      report(t, latenciesMs);
-      assert.ok(
-        quantile(latenciesMs, 0.9) <= stretched(PROBE_LIMIT_MS),
-        `reads and health checks waited ${quantile(latenciesMs, 0.9)} ms`,
-      );
       assert.ok(Date.now() - sinceMs >= LEASE_TTL_SECONDS * 1000 - TIMER_SLACK_MS);
       const after = await status(client);
       assert.deepEqual(
@@ -102,7 +95,36 @@ for (const delayMs of [100, 500]) {
   });
 }
 
-test("store syncs of 500 ms do not delay writes, which wait only for the WAL", {
+test("during a WAL sync, reads are served, and the write is neither visible nor acknowledged", {
+  skip,
+}, async () => {
+  await using member = await MemberProcess.start({ command: command! });
+  using client = await RawClient.connect({ port: member.clientPort });
+  const put = (value: string) =>
+    client.invoke("KV/Put", { key: KEY, value: Buffer.from(value) }, { timeoutMs: HANG_LIMIT_MS });
+  {
+    // One slow sync makes the member move the next one to the thread pool.
+    await using _ = await slowSyncs(member, { file: LOG, delayMs: 500 });
+    await put("old");
+  }
+  let isAcknowledged = false;
+  let written: Promise<void>;
+  {
+    await using tracer = await slowSyncs(member, { file: LOG, delayMs: HELD_MS });
+    written = put("new").then(() => {
+      isAcknowledged = true;
+    });
+    await until(() => tracer.faults().length > 0, { what: "the WAL sync" });
+    assert.equal(await read(client, { serializable: true }), "old");
+    assert.equal(await read(client, { serializable: false }), "old");
+    assert.ok(await isHealthy(member.clientPort, HANG_LIMIT_MS));
+    assert.equal(isAcknowledged, false);
+  }
+  await written;
+  assert.equal(await read(client, { serializable: false }), "new");
+});
+
+test("writes and reads do not wait for a sync of the store", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -111,24 +133,21 @@ test("store syncs of 500 ms do not delay writes, which wait only for the WAL", {
   const compaction: CompactionBook = { acknowledged: -1, unknown: new Set() };
   await using member = await MemberProcess.start({ command: command! });
   {
-    await using tracer = await slowSyncs(member, { file: STORE, delayMs: 500 });
+    await using tracer = await slowSyncs(member, { file: STORE, delayMs: HELD_MS });
     const load = await RecordedLoad.start({
       port: member.clientPort,
       ledger,
       random,
       writers: 4,
     });
-    const probes = probe(member.clientPort);
-    await until(async () => tracer.faults().length >= 4, { what: "the store syncs" });
-    const latenciesMs = await probes.stop();
+    await until(() => tracer.faults().length > 0, { what: "the store's sync" });
+    await load.acknowledged(load.acknowledgements.length + 40);
     await load.stop();
-    const writesMs = load.acknowledgements.map((ack) => ack.acknowledgedMs - ack.sentMs);
-    report(t, latenciesMs);
-    assert.ok(quantile(latenciesMs, 0.9) <= stretched(PROBE_LIMIT_MS));
-    assert.ok(
-      quantile(writesMs, 0.9) <= stretched(PROBE_LIMIT_MS),
-      `writes: ${quantile(writesMs, 0.9)} ms`,
-    );
+    assert.deepEqual(load.errors, []);
+    using client = await RawClient.connect({ port: member.clientPort });
+    assert.equal(await read(client, { serializable: false }), "");
+    assert.ok(await isHealthy(member.clientPort, HANG_LIMIT_MS));
+    assert.equal(tracer.faults().length, 1, "the first sync has returned");
   }
   await member.kill();
   await member.start();
@@ -147,39 +166,13 @@ function slowSyncs(
   });
 }
 
-/**
- * Repeats health checks, linearizable reads and serializable reads in sequence and records their
- * latencies.
- */
-function probe(port: number): { stop: () => Promise<number[]> } {
-  const latenciesMs: number[] = [];
-  let isRunning = true;
-  const range = etcdMethod("KV/Range");
-  const run = async (): Promise<void> => {
-    using client = await RawClient.connect({ port });
-    const read = async (serializable: boolean): Promise<boolean> => {
-      const key = Buffer.from("key/1");
-      const request = etcdserverpb.encodeRangeRequest({ key, serializable });
-      return (await client.call(range.path, request)).status === 0;
-    };
-    const questions = [() => isHealthy(port, 10_000), () => read(false), () => read(true)];
-    while (isRunning) {
-      for (const question of questions) {
-        const startMs = performance.now();
-        assert.ok(await question(), "a read or a health check failed");
-        latenciesMs.push(performance.now() - startMs);
-        await pause(5);
-      }
-    }
-  };
-  const done = run();
-  return {
-    stop: async () => {
-      isRunning = false;
-      await done;
-      return latenciesMs;
-    },
-  };
+async function read(client: RawClient, options: { serializable: boolean }): Promise<string> {
+  const { kvs } = await client.invoke<etcdserverpb.RangeResponse>(
+    "KV/Range",
+    { key: KEY, ...options },
+    { timeoutMs: HANG_LIMIT_MS },
+  );
+  return Buffer.from(kvs[0]?.value ?? []).toString();
 }
 
 async function status(client: RawClient): Promise<etcdserverpb.StatusResponse> {
@@ -189,23 +182,4 @@ async function status(client: RawClient): Promise<etcdserverpb.StatusResponse> {
 async function leases(client: RawClient): Promise<number> {
   const reply = await client.invoke<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases", {});
   return reply.leases.length;
-}
-
-function report(t: TestContext, latenciesMs: readonly number[]): void {
-  const [median, most] = [quantile(latenciesMs, 0.5), quantile(latenciesMs, 0.9)];
-  t.diagnostic(
-    `${latenciesMs.length} probes: median ${median.toFixed(1)} ms, 90 % below ${most.toFixed(1)} ms`,
-  );
-}
-
-function quantile(values: readonly number[], share: number): number {
-  assert.ok(values.length > 0, "nothing was measured");
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]!;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
 }

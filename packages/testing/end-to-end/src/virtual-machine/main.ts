@@ -145,7 +145,10 @@ test("a user with sudo runs the steps that kvorum prints unchanged, on two hosts
 
 test("the image runs in Docker as the manual describes, and uses its code cache", async (t) => {
   t.after(() => run("docker rm -f etcd"));
-  const commands = manual("docker run").replace("docker exec", "healthy 2379\n$&");
+  const commands = manual("docker run").replace(
+    "docker exec",
+    "healthy 2379\n$& -e ETCDCTL_DIAL_TIMEOUT -e ETCDCTL_COMMAND_TIMEOUT",
+  );
   assert.match(await run(`systemctl disable --now etcd\n${commands}`), /\nOK$/);
   await run("docker restart etcd; healthy 2379");
   assert.equal(await run("etcdctl get greeting"), "greeting\nhello");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
-import { testSeeds } from "@kvorum/testkit";
+import { IS_DRILL, testSeeds } from "@kvorum/testkit";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { RANGE } from "../testing/scripted-cluster.ts";
 import { ROOT } from "./go-client.ts";
@@ -14,7 +14,7 @@ after(setWalDefaults(65_536));
 for (const invariant of [callsFinish, leasesSurvive, canceledLocksLeave, replayFitsQuota]) {
   for (const fault of STEADY_FAULTS) {
     test(`${invariant.name} holds with ${fault.name}`, async () => {
-      for (const seed of testSeeds("1-3")) {
+      for (const seed of testSeeds(IS_DRILL ? "3" : "1")) {
         await invariant(fault, seed).catch((cause: unknown) => {
           throw new Error(`failed with KVORUM_SEEDS=${seed}-${seed}`, { cause });
         });

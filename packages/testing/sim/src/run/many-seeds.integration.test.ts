@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { testSeeds } from "@kvorum/base/testing";
+import { IS_DRILL, searchSeeds } from "@kvorum/base/testing";
 import { runSeeds } from "./seeds-thread.ts";
 
-const seeds = testSeeds("100");
+const seeds = searchSeeds(IS_DRILL ? "100" : "12");
 /**
  * Duration of the fault phase in simulated milliseconds. This is long enough to find most of the
  * bugs that longer runs find, while keeping the whole test to a few minutes.

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { seedSetting, testSeeds } from "@kvorum/base/testing";
+import { IS_DRILL, searchSeeds, seedSetting } from "@kvorum/base/testing";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { RecoveryDrill } from "./recovery-drill.ts";
 
-const seeds = testSeeds("1-25");
+const seeds = searchSeeds(IS_DRILL ? "25" : "12");
 
 test("a recovery keeps every write on the survivor's disk, also if it is interrupted", async (t) => {
   t.after(setWalDefaults(8192));

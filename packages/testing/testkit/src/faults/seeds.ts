@@ -1,19 +1,19 @@
 /** Runs a scenario for a range of seeds. */
 
-import { seedSetting, testSeeds } from "@kvorum/base/testing";
+import { searchSeeds, seedSetting } from "@kvorum/base/testing";
 import { FaultWorld } from "./world.ts";
 
 const TRACE_LINES = 60;
 
 /**
- * Runs seeds 1 to `count`, or the seeds in KVORUM_SEEDS, such as `2000` or `17-17`. Rejects with the
- * first failing seed and the end of its trace. A single seed prints its whole trace.
+ * Runs the seeds that `searchSeeds` selects, by default 1 to `count`. Rejects with the first failing
+ * seed and the end of its trace. A single seed prints its whole trace.
  */
 export async function runSeeds(
   count: number,
   scenario: (world: FaultWorld) => Promise<void>,
 ): Promise<void> {
-  const seeds = testSeeds(`1-${count}`);
+  const seeds = searchSeeds(`1-${count}`);
   for (const seed of seeds) {
     const world = new FaultWorld(seed);
     try {

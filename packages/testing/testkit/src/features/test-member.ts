@@ -1,7 +1,7 @@
 /** Runs an in-memory member with the given extensions inside a test. */
 
 import type { TestContext } from "node:test";
-import { freePorts } from "@kvorum/base/testing";
+import { freePorts, HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { extensions as shipped } from "@kvorum/features";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
@@ -72,7 +72,7 @@ export async function startTestMember(
     extensions: options.extensions ?? shipped,
   });
   const url = `http://127.0.0.1:${server.clientPorts[0]}`;
-  const etcd = new Etcd(url);
+  const etcd = new Etcd({ endpoints: [url], timeoutMs: HANG_LIMIT_MS });
   t.after(async () => {
     etcd.close();
     await server.stop();
