@@ -477,7 +477,14 @@ function createHttp2(
         ? { keepaliveTimeoutMs: config.grpcKeepaliveTimeoutMs }
         : {}),
     },
+    // Go etcd serves gRPC on a shared TLS port through net/http, which enforces no ping interval.
+    ...(config.listenClientHttpUrls.length === 0 ? { tlsLimits: { pingMinIntervalMs: 0 } } : {}),
     observer: {
+      streamsExhausted: ({ streamsCount, address }) =>
+        logger.warn("client connection is at its stream limit; further calls and watches wait", {
+          streams: streamsCount,
+          "remote-address": address,
+        }),
       limitReached: ({ limit, address }) =>
         logger.warn("client connection reached a limit", { limit, "remote-address": address }),
       handlerFailed: ({ path, error }) => member.fail(new HandlerError(path, error)),

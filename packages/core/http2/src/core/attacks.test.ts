@@ -55,9 +55,14 @@ function flood(
   for (let i = 0; i < maxRounds; i++) {
     if (harness.connection.isEnded) return i;
     harness.send(round(i));
-    assert.ok(harness.connection.memoryBytes < 9 * MIB, "memory stays bounded");
+    assertBounded(harness);
   }
   return maxRounds;
+}
+
+function assertBounded({ connection }: ServerHarness): void {
+  const limitBytes = 17 * MIB + connection.streams.size * 1024;
+  assert.ok(connection.memoryBytes < limitBytes, "memory stays bounded");
 }
 
 function assertCalmed(harness: ServerHarness, limit: LimitName): void {
@@ -93,8 +98,8 @@ const HANG = "/test.Hang/Unary";
 
 test("rapid reset: exceeding the reset rate limit closes the connection", () => {
   const { routes } = hangingRoutes();
-  const harness = peer({ routes, limits: { prematureResetMs: 0 } });
-  const rounds = flood(harness, 3_000, (i) =>
+  const harness = peer({ routes });
+  const rounds = flood(harness, 12_000, (i) =>
     concatBytes([
       headers(2 * i + 1, grpcFields(HANG)),
       frame(DATA, END_STREAM, 2 * i + 1, message(ascii("x"))),
@@ -103,15 +108,6 @@ test("rapid reset: exceeding the reset rate limit closes the connection", () => 
   );
   assert.equal(rounds, DEFAULT_LIMITS.resetBurst + 1);
   assertCalmed(harness, "resets");
-});
-
-test("rapid reset: immediately resetting more than half of 500 streams closes the connection", () => {
-  const harness = peer();
-  const rounds = flood(harness, 3_000, (i) =>
-    concatBytes([headers(2 * i + 1, grpcFields(BIDI)), reset(2 * i + 1, ErrorCode.CANCEL)]),
-  );
-  assert.equal(rounds, DEFAULT_LIMITS.prematureResetStreams / 2 + 1);
-  assertCalmed(harness, "premature_resets");
 });
 
 test("a client that cancels some of its calls for hours is not disconnected", () => {
@@ -141,20 +137,12 @@ test("a client whose calls all time out is not disconnected", () => {
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
 });
 
-test("a burst of resets for timed-out calls is allowed only up to expiryBurst", () => {
-  const { routes } = hangingRoutes();
-  const harness = peer({ routes, limits: { maxWaitingHandlers: 20_000 } });
-  const rounds = flood(harness, 12_000, (i) =>
-    concatBytes([expiring(2 * i + 1), reset(2 * i + 1, ErrorCode.CANCEL)]),
-  );
-  assert.equal(rounds, DEFAULT_LIMITS.expiryBurst + 1);
-  assertCalmed(harness, "resets");
-});
-
-test("one reset per stream that races with the response is not penalized", () => {
+test("a reset for each frame that races with a cancellation is not penalized", () => {
   const harness = peer();
   for (let id = 1; id < 8_000; id += 2) {
-    harness.request(id, UNARY).send(reset(id, ErrorCode.CANCEL));
+    harness.request(id, UNARY);
+    // One cancels the call, and the others respond to its headers, message and trailers.
+    for (let i = 0; i < 4; i++) harness.send(reset(id, ErrorCode.CANCEL));
   }
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
   const rounds = flood(harness, 3_000, () => reset(1, ErrorCode.CANCEL));
@@ -174,7 +162,7 @@ test("streaming calls reset after a response, such as lease keep-alives, are not
 
 test("a slot is freed when the handler finishes, not when the stream is reset", () => {
   const { routes, calls } = hangingRoutes();
-  const harness = peer({ routes, limits: { maxRunningHandlers: 10, prematureResetMs: 0 } });
+  const harness = peer({ routes, limits: { maxRunningHandlers: 10 } });
   for (let i = 0; i < 30; i++) {
     harness.request(2 * i + 1, HANG).send(reset(2 * i + 1, ErrorCode.CANCEL));
   }
@@ -200,7 +188,7 @@ test("blocked calls do not starve the call that they are waiting for of a handle
 
 test("handlers that never finish release their slots after the hold time", () => {
   const { routes, calls } = hangingRoutes();
-  const harness = peer({ routes, limits: { maxRunningHandlers: 2, prematureResetMs: 0 } });
+  const harness = peer({ routes, limits: { maxRunningHandlers: 2 } });
   for (const id of [1, 3]) harness.request(id, HANG).send(reset(id, ErrorCode.CANCEL));
   harness.request(5, HANG);
   assert.equal(calls.length, 2);
@@ -214,21 +202,24 @@ test("handlers that never finish release their slots after the hold time", () =>
   );
 });
 
-test("requests over the waiting-handler limit are refused, then the connection closes", () => {
+test("requests wait for a handler up to the stream limit, then the connection closes", () => {
   const { routes, calls } = hangingRoutes();
-  const harness = peer({ routes, limits: { maxRunningHandlers: 5, maxWaitingHandlers: 10 } });
-  for (let i = 0; i < 20; i++) harness.request(2 * i + 1, HANG);
-  assert.equal(calls.length, 5);
-  assert.equal(harness.resetCode(29), -1);
-  assert.equal(harness.resetCode(31), ErrorCode.REFUSED_STREAM);
-  assert.ok(harness.limitsReached.includes("handlers_waiting"));
-  const rounds = flood(harness, 5_000, (i) =>
-    concatBytes([
-      headers(101 + 2 * i, grpcFields(HANG)),
-      frame(DATA, END_STREAM, 101 + 2 * i, message(ascii("x"))),
-    ]),
-  );
-  assert.ok(rounds <= DEFAULT_LIMITS.glitchBurst + 1, `${rounds} rounds`);
+  const exhausted: number[] = [];
+  const harness = peer({
+    routes,
+    observer: { streamsExhausted: ({ streamsCount }) => exhausted.push(streamsCount) },
+  });
+  const { maxConcurrentStreams, maxRunningHandlers, glitchBurst } = DEFAULT_LIMITS;
+  for (let i = 0; i < maxConcurrentStreams; i++) harness.request(2 * i + 1, HANG, ascii("x"));
+  assert.equal(calls.length, maxRunningHandlers);
+  const { memoryBytes } = harness.connection;
+  harness.send(reset(19_999, ErrorCode.CANCEL));
+  assert.equal(harness.connection.memoryBytes, memoryBytes - 1, "a canceled request is dropped");
+  harness.request(20_001, HANG);
+  assert.deepEqual([harness.limitsReached, exhausted], [[], [maxConcurrentStreams]]);
+  const rounds = flood(harness, 5_000, (i) => headers(20_003 + 2 * i, grpcFields(HANG)));
+  assert.equal(harness.resetCode(20_003), ErrorCode.REFUSED_STREAM);
+  assert.equal(rounds, glitchBurst + 1);
   assertCalmed(harness, "glitches");
 });
 
@@ -334,7 +325,7 @@ test("header lists retained by open streams count as memory, so further streams 
   const value = "m".repeat(50_000);
   const block = encodeHeaderBlock(grpcFields(BIDI, [["x", value]]));
   const cuts = [0, 16_000, 32_000, 48_000, block.length];
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < 400; i++) {
     const id = 2 * i + 1;
     for (let part = 0; part < 4; part++) {
       const flags = part === 3 ? END_HEADERS : 0;
@@ -342,12 +333,12 @@ test("header lists retained by open streams count as memory, so further streams 
       harness.send(frame(type, flags, id, block.subarray(cuts[part], cuts[part + 1])));
     }
   }
-  assert.ok(harness.connection.memoryBytes < 9 * MIB);
-  assert.equal(harness.resetCode(399), ErrorCode.REFUSED_STREAM);
-  for (let id = 1; id < 300; id += 2) harness.send(reset(id, ErrorCode.CANCEL));
+  assertBounded(harness);
+  assert.equal(harness.resetCode(799), ErrorCode.REFUSED_STREAM);
+  for (let id = 1; id < 660; id += 2) harness.send(reset(id, ErrorCode.CANCEL));
   assert.ok(harness.connection.memoryBytes < 1 * MIB);
-  harness.open(401, BIDI);
-  assert.equal(harness.resetCode(401), -1);
+  harness.open(801, BIDI);
+  assert.equal(harness.resetCode(801), -1);
 });
 
 // ---- Control frames.
@@ -456,7 +447,7 @@ test("changing the initial window size costs the same for many streams as for on
 
 test("the flow-control window used by a reset request is refunded only once", () => {
   const { routes } = hangingRoutes();
-  const harness = peer({ routes, limits: { prematureResetMs: 0, connectionWindowBytes: 1 * MIB } });
+  const harness = peer({ routes, limits: { connectionWindowBytes: 1 * MIB } });
   let granted = 65_535;
   let sent = 0;
   const body = message(new Uint8Array(10_000));
@@ -474,7 +465,7 @@ test("the flow-control window used by a reset request is refunded only once", ()
   assert.ok(granted - sent > 0.4 * MIB, "most of the window is refunded");
 });
 
-test("zero window: responses queue in bounded memory, new streams are refused, stalled ones time out", () => {
+test("zero window: responses queue in bounded memory, new requests wait, stalled ones time out", () => {
   const routes = new GrpcRoutes();
   const page = new Uint8Array(30_000);
   routes.unary("/test.Page/Get", (_request, call) => call.respond(page));
@@ -606,7 +597,11 @@ test("partial messages on 10,000 streams use bounded memory and all time out", (
   );
   assert.ok(rounds > 1_000, `${rounds} rounds: ${harness.connection.endReason}`);
   assert.ok(harness.limitsReached.includes("connection_memory"));
-  harness.advance(DEFAULT_LIMITS.requestStallTimeoutMs + 1_000);
+  // Messages time out once they have been admitted, 1 MiB of them at a time.
+  for (let i = 0; i < 200 && harness.connection.streams.size > 0; i++) {
+    harness.time.advance(DEFAULT_LIMITS.requestStallTimeoutMs);
+    harness.advance(1_000);
+  }
   assert.equal(harness.connection.streams.size, 0);
   assert.equal(harness.memory.usedBytes, harness.connection.memoryBytes);
 });
@@ -697,13 +692,13 @@ test("sequential requests leak no per-stream state", () => {
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("the number of remembered locally closed streams is bounded", () => {
-  const harness = peer({ limits: { glitchBurst: 1e9, glitchesPerSecond: 1e9 } });
+test("late frames are dropped for any number of streams that the server has closed", () => {
+  const harness = peer();
   for (let i = 0; i < 5_000; i++) harness.open(2 * i + 1, "/test.Echo/Unknown");
-  assert.equal(harness.connection.isEnded, false);
-  harness.send(frame(DATA, 0, 9_999, ascii("late")));
-  assert.equal(harness.connection.isEnded, false);
+  harness.send(frame(DATA, END_STREAM, 9_999, ascii("late")));
   harness.send(frame(DATA, 0, 1, ascii("very late")));
+  assert.equal(harness.connection.isEnded, false);
+  harness.send(frame(DATA, 0, 9_999, ascii("after the last frame")));
   assert.equal(harness.goawayCode, ErrorCode.STREAM_CLOSED);
 });
 

@@ -175,11 +175,12 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
   }
 
   /**
-   * True if this connection or the server is over its memory limit, so new streams must be
-   * rejected.
+   * True if this connection's requests or the whole server exceed their memory limit, so new streams
+   * must be rejected. Queued output only delays new requests; see `SendFlow.isFull`.
    */
   get isOverMemory(): boolean {
-    return this.memoryBytes > this.credit.memoryLimitBytes || this.#memory.isBudgetExceeded;
+    const requestBytes = this.credit.inboundBytes + this.#memory.headBytes;
+    return requestBytes > this.credit.memoryLimitBytes || this.#memory.isBudgetExceeded;
   }
 
   /** Pending output. The owner only reads its length. */
@@ -443,6 +444,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       !stream.remoteClosed &&
       this.nowTick - stream.receivedTick >= stallTicks &&
       !stream.isPaused &&
+      !this.credit.isWaiting(stream) &&
       (stream.stallRule === "always" ||
         (stream.stallRule === "never" && this.isLeaving) ||
         (stream.stallRule === "mid_message" && stream.isMidMessage));

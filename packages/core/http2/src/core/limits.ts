@@ -21,13 +21,6 @@ export interface Http2Limits {
    */
   readonly settingsTimeoutMs: number;
   /**
-   * Maximum number of connections that have not finished the handshake (preface and SETTINGS), in
-   * total and per address. Above the limit, each new connection evicts the slowest of these
-   * connections, but only if that connection is at least one second old.
-   */
-  readonly maxUnfinishedHandshakes: number;
-  readonly maxUnfinishedHandshakesPerAddress: number;
-  /**
    * Maximum number of open connections. The server sets it to the file descriptor limit minus 150.
    * Further connections are closed immediately.
    */
@@ -47,8 +40,6 @@ export interface Http2Limits {
    * example on a lock. The handler then no longer counts toward `maxRunningHandlers`.
    */
   readonly runningHandlerMs: number;
-  /** Maximum requests queued for a handler. Further ones are rejected and count as glitches. */
-  readonly maxWaitingHandlers: number;
   /**
    * How long a canceled call still counts as running if its handler neither responds nor listens
    * for cancellation.
@@ -76,23 +67,12 @@ export interface Http2Limits {
   readonly headerTableBytes: number;
 
   /**
-   * Token bucket size and refill rate for streams that the client resets before the response
-   * starts. Streaming calls that already got a response do not count, because clients normally
-   * close them with a reset.
+   * Token bucket size and refill rate for open streams that the client resets. The bucket holds all
+   * calls that can be open concurrently. Streaming calls that already got a response do not count,
+   * because clients normally close them with a reset.
    */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
-  /**
-   * Token bucket size for resets of calls that have a deadline. The bucket is large enough for all
-   * calls that can be open concurrently.
-   */
-  readonly expiryBurst: number;
-  /**
-   * Out of every `prematureResetStreams` streams, at most half may be reset within
-   * `prematureResetMs` of opening. Otherwise the connection is closed.
-   */
-  readonly prematureResetStreams: number;
-  readonly prematureResetMs: number;
   /**
    * Token bucket size and refill rate for empty frames, unknown frame types, useless updates and
    * rejected streams.
@@ -173,10 +153,11 @@ export interface Http2Limits {
   /** A request fails if its message is incomplete and no more data arrives for this long. */
   readonly requestStallTimeoutMs: number;
   /**
-   * Memory limit per connection, covering partial messages, messages of paused calls and unsent
-   * output. At a quarter of the limit, large messages are granted flow-control window one at a
-   * time. At the limit, the newest incomplete requests fail with ResourceExhausted and new streams
-   * are rejected. Defaults to 8 MiB or four maximum-size messages, whichever is larger. A connection
+   * The memory that a connection works with. Large messages are admitted up to a quarter of it. If
+   * received data exceeds half of it, new streams get a minimal window, and if responses do, new
+   * requests wait. A correct peer therefore never sends twice this amount plus 1 KiB per stream. At
+   * that point the newest incomplete requests fail with ResourceExhausted and new streams are
+   * rejected. Defaults to 8 MiB or four maximum-size messages, whichever is larger. A connection
    * whose windows have grown may also use the memory that it has reserved.
    */
   readonly maxConnectionMemoryBytes: number;
@@ -214,14 +195,11 @@ const MIB = 1024 * 1024;
 export const DEFAULT_LIMITS: Http2Limits = {
   prefaceTimeoutMs: 10_000,
   settingsTimeoutMs: 10_000,
-  maxUnfinishedHandshakes: 1_024,
-  maxUnfinishedHandshakesPerAddress: 64,
   maxConnections: 1_000_000,
 
   maxConcurrentStreams: 10_000,
   maxRunningHandlers: 1_000,
   runningHandlerMs: 2_000,
-  maxWaitingHandlers: 4_000,
   canceledHandlerHoldMs: 30_000,
   maxFrameBytes: 16_384,
   maxHeaderListBytes: 65_536,
@@ -230,11 +208,8 @@ export const DEFAULT_LIMITS: Http2Limits = {
   headerBlockTimeoutMs: 5_000,
   headerTableBytes: 4_096,
 
-  resetBurst: 1_000,
+  resetBurst: 10_000,
   resetsPerSecond: 200,
-  expiryBurst: 10_000,
-  prematureResetStreams: 500,
-  prematureResetMs: 1_000,
   glitchBurst: 1_000,
   glitchesPerSecond: 33,
   settingsBurst: 20,

@@ -16,7 +16,6 @@ export type LimitName =
   | "control_replies"
   | "empty_data_frames"
   | "glitches"
-  | "handlers_waiting"
   | "header_block_time"
   | "header_list"
   | "http_body"
@@ -25,7 +24,6 @@ export type LimitName =
   | "output_stall"
   | "ping_flood"
   | "preface_time"
-  | "premature_resets"
   | "priority_frames"
   | "request_stall"
   | "resets"
@@ -33,7 +31,6 @@ export type LimitName =
   | "settings_time"
   | "streams"
   | "total_memory"
-  | "unfinished_handshakes"
   | "window_updates";
 
 export interface ConnectionClosedEvent {
@@ -52,6 +49,8 @@ export interface Http2Observer {
   connectionClosed?(event: ConnectionClosedEvent): void;
   /** A limit was reached, and the stream or connection was rejected, failed or closed. */
   limitReached?(event: { readonly limit: LimitName; readonly address: string }): void;
+  /** A client has opened all the streams that it may, so its further calls wait. Reported once. */
+  streamsExhausted?(event: { readonly streamsCount: number; readonly address: string }): void;
   /** A bug in this package closed the connection. Other connections are unaffected. */
   connectionFailed?(event: { readonly address: string; readonly error: unknown }): void;
   /** A handler or one of its callbacks threw; its call was failed with Internal. */

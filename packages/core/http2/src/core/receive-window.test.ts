@@ -1,102 +1,119 @@
-/**
- * Tests receive windows and memory use with moderate and greedy clients that respect flow control.
- */
+/** Tests that flow control slows down clients that obey it, and never fails their calls. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
-import {
-  DATA,
-  END_STREAM,
-  frame,
-  grpcFields,
-  headers,
-  message,
-  WINDOW_UPDATE,
-  windowUpdate,
-} from "../testing/frames.ts";
+import type { UnaryCall } from "../grpc/routes.ts";
+import { message, SETTINGS, WINDOW_UPDATE, windowUpdate } from "../testing/frames.ts";
+import { InterleavingClient } from "../testing/interleaving-client.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
+import { DEFAULT_LIMITS } from "./limits.ts";
 
 const MIB = 1024 * 1024;
+const HANG = "/test.Hang/Unary";
 
-/**
- * Simulates a client that sends many messages concurrently, round-robin, within its flow-control
- * windows.
- */
-function upload(options: { messages: number; messageBytes: number; seed: number }): {
-  harness: ServerHarness;
-  peakBytes: number;
-} {
-  const harness = new ServerHarness({ routes: echoRoutes() });
-  harness.send(windowUpdate(0, 1 << 30));
-  const random = new SeededRandom(options.seed);
-  const body = message(new Uint8Array(options.messageBytes));
-  let connectionWindow = 4 * MIB;
-  const streams = Array.from({ length: options.messages }, (_, i) => ({
-    id: 2 * i + 1,
-    sent: 0,
-    window: 65_535,
-  }));
-  for (const stream of streams) harness.send(headers(stream.id, grpcFields("/test.Echo/Fail")));
-  let peakBytes = 0;
-  let seenCount = harness.seen.length;
-  for (;;) {
-    let progressed = false;
-    for (const stream of streams) {
-      const part = Math.min(
-        body.length - stream.sent,
-        stream.window,
-        connectionWindow,
-        1 + random.below(16_384),
-      );
-      if (part <= 0) continue;
-      progressed = true;
-      const end = stream.sent + part === body.length ? END_STREAM : 0;
-      harness.send(frame(DATA, end, stream.id, body.subarray(stream.sent, stream.sent + part)));
-      stream.sent += part;
-      stream.window -= part;
-      connectionWindow -= part;
-      peakBytes = Math.max(peakBytes, harness.connection.memoryBytes);
-      for (; seenCount < harness.seen.length; seenCount++) {
-        const seen = harness.seen[seenCount]!;
-        if (seen.type !== WINDOW_UPDATE) continue;
-        if (seen.id === 0) connectionWindow += seen.increment;
-        else {
-          const granted = streams.find(({ id }) => id === seen.id);
-          if (granted !== undefined) granted.window += seen.increment;
-        }
-      }
-    }
-    if (!progressed) break;
-  }
-  return { harness, peakBytes };
+/** Returns a client whose calls to `HANG` are collected in `running`. */
+function hanging(maxRunningHandlers: number) {
+  const routes = echoRoutes();
+  const running: UnaryCall[] = [];
+  routes.unary(HANG, (_request, call) => void running.push(call));
+  return { client: new InterleavingClient({ routes, limits: { maxRunningHandlers } }), running };
 }
 
-function statuses(harness: ServerHarness, messages: number): Map<string, number> {
-  const counts = new Map<string, number>();
-  for (let i = 0; i < messages; i++) {
-    const status = harness.field(2 * i + 1, "grpc-status") ?? "none";
-    counts.set(status, (counts.get(status) ?? 0) + 1);
-  }
-  return counts;
+for (const [count, bytes] of [
+  [40, 1_500_000],
+  [300, 100_000],
+  [2_000, 20_000],
+  [10_000, 2_000],
+] as const) {
+  test(`${count} interleaved requests of ${bytes} bytes all complete in bounded memory`, () => {
+    const client = new InterleavingClient();
+    client.complete(client.start(count, bytes));
+    assert.deepEqual(client.harness.limitsReached, []);
+    assert.ok(client.peakBytes <= 16 * MIB + count * 1024, `${client.peakBytes} bytes`);
+    assert.equal(client.harness.memory.usedBytes, 0);
+  });
 }
 
-test("a hundred concurrent large messages all arrive within the connection's memory limit", () => {
-  const seed = 11;
-  const { harness, peakBytes } = upload({ messages: 100, messageBytes: 1_500_000, seed });
-  assert.deepEqual([...statuses(harness, 100)], [["9", 100]], `seed ${seed}`);
-  assert.ok(peakBytes <= 8 * MIB, `${peakBytes} bytes`);
-  assert.equal(harness.connection.memoryBytes, 0);
+test("small requests overtake waiting uploads, and those up to 1 KiB need no admission", () => {
+  const client = new InterleavingClient();
+  const uploads = client.start(200, 1_000_000);
+  client.roundTrip();
+  client.roundTrip();
+  assert.equal(client.complete(client.start(20, 1024)), 1);
+  assert.equal(client.complete(client.start(20, 30_000)), 2);
+  assert.ok(uploads.filter(({ rest }) => rest.length > 0).length > 150);
 });
 
-test("when messages exceed memory, every call gets a response, some with ResourceExhausted", () => {
-  const seed = 12;
-  const { harness, peakBytes } = upload({ messages: 400, messageBytes: 300_000, seed });
-  const counts = statuses(harness, 400);
-  assert.equal((counts.get("9") ?? 0) + (counts.get("8") ?? 0), 400, JSON.stringify([...counts]));
-  assert.ok((counts.get("9") ?? 0) > 50);
-  assert.ok(peakBytes <= 8 * MIB + 65_536, `${peakBytes} bytes`);
-  assert.equal(harness.connection.memoryBytes, 0);
+test("keep-alives keep their window while uploads wait", () => {
+  const client = new InterleavingClient();
+  const keepAlives = client.start(1, 10, "/test.Echo/Bidi")[0]!;
+  keepAlives.isEndless = true;
+  client.start(200, 1_000_000);
+  client.roundTrip();
+  client.roundTrip();
+  assert.ok(client.initialWindowBytes < 2_000);
+  assert.ok(client.windowOf(keepAlives.id) > 60_000);
+});
+
+test("the initial window is restored as soon as a burst is over, with few SETTINGS frames", () => {
+  const client = new InterleavingClient();
+  client.complete(client.start(200, 70_000));
+  assert.equal(client.complete(client.start(1, 60_000)), 1);
+  for (let i = 0; i < 12; i++) client.complete(client.start(100, 70_000));
+  const framesCount = client.harness.seen.filter(({ type }) => type === SETTINGS).length;
+  assert.ok(framesCount < DEFAULT_LIMITS.settingsBurst, `${framesCount} frames`);
+  client.harness.advance(3_000);
+  client.receive();
+  assert.equal(client.initialWindowBytes, 65_535);
+});
+
+test("requests that wait for a handler hold back further ones, which do not time out", () => {
+  const { client, running } = hanging(1);
+  const calls = client.start(100, 500_000, HANG);
+  for (let i = 0; i < 10; i++) client.roundTrip();
+  // Keep the slot occupied, as blocked output would.
+  client.harness.time.advance(2 * DEFAULT_LIMITS.requestStallTimeoutMs);
+  client.harness.advance(1_000);
+  for (let responded = 0; responded < calls.length; responded++) {
+    client.roundTrip();
+    running[responded]!.respond(new Uint8Array(0));
+  }
+  client.complete(calls);
+  assert.deepEqual(client.harness.limitsReached, []);
+  assert.ok(client.peakBytes <= 16 * MIB, `${client.peakBytes} bytes`);
+});
+
+test("canceling admitted requests admits the next ones", () => {
+  const client = new InterleavingClient();
+  const calls = client.start(30, 1_000_000);
+  client.roundTrip();
+  for (const call of calls.splice(0, 20)) client.cancel(call);
+  client.complete(calls);
+  assert.equal(client.harness.memory.usedBytes, 0);
+});
+
+test("queued responses delay new requests instead of rejecting them", () => {
+  const { client, running } = hanging(100);
+  const { harness } = client;
+  client.start(30, 1, HANG);
+  client.roundTrip();
+  for (const call of running) call.respond(new Uint8Array(MIB));
+  const calls = client.start(5, 100);
+  client.roundTrip();
+  assert.equal(harness.field(calls[0]!.id, "grpc-status"), undefined);
+  harness.send(windowUpdate(0, 1 << 29));
+  for (let id = 1; id < 60; id += 2) harness.send(windowUpdate(id, MIB));
+  client.complete(calls);
+});
+
+test("unread watches do not delay other calls", () => {
+  const client = new InterleavingClient();
+  const watches = client.start(10, 0, "/test.Echo/Bidi");
+  for (const watch of watches)
+    Object.assign(watch, { isEndless: true, rest: message(new Uint8Array(MIB)) });
+  for (let i = 0; i < 10; i++) client.roundTrip();
+  assert.ok(client.harness.connection.memoryBytes > 9 * MIB);
+  assert.equal(client.complete(client.start(5, 100)), 1);
 });
 
 test("small messages cause one WINDOW_UPDATE per half of the connection window", () => {

@@ -4,23 +4,26 @@
  *
  * - Every stream starts with the same small window. It is replenished in half-window steps as data
  *   is consumed, so small messages do not each cost a WINDOW_UPDATE.
- * - Once the length of a larger message is known, its stream is granted enough window for the rest
- *   of the message. This grant is called a "promise". A promise is made only if all promises fit in
- *   a quarter of the connection's memory, or if no other promise is outstanding. Other messages
- *   wait in FIFO order, so any number of large messages on one connection eventually complete.
- * - The connection window shrinks as memory fills. If incomplete messages fill the memory using
- *   only their initial windows, the newest messages are failed so that the others can proceed.
- * - The windows of a distant peer grow; see window-growth.ts.
+ * - Once the length of a larger message is known, the message waits for admission in FIFO order.
+ *   Its stream is then granted enough window for the rest of it. This grant is called a "promise".
+ * - Clients interleave the frames of their messages, so every waiting message fills its initial
+ *   window. Withholding the connection window would block the admitted messages too. The initial
+ *   window shrinks instead; see window-growth.ts.
+ * - If a peer fills the connection's memory regardless, its newest messages are failed.
  */
 
 import { assert } from "@kvorum/base";
+import { AdmissionQueue } from "./admission-queue.ts";
 import type { Http2Limits } from "./limits.ts";
 import type { MemoryBudget } from "./memory-account.ts";
 import type { Http2Stream } from "./stream.ts";
-import { type GrowthSink, WindowGrowth } from "./window-growth.ts";
+import type { StreamTable } from "./stream-table.ts";
+import { type GrowthSink, MIN_STREAM_WINDOW_BYTES, WindowGrowth } from "./window-growth.ts";
 
 export interface WindowUpdateSink {
   readonly nowMs: number;
+  readonly nowTick: number;
+  readonly streams: Pick<StreamTable, "open" | "size">;
   readonly isEnded: boolean;
   /** Sends SETTINGS_INITIAL_WINDOW_SIZE. */
   sendInitialWindow(bytes: number): void;
@@ -39,24 +42,15 @@ export class ReceiveWindow implements GrowthSink {
   readonly #growth: WindowGrowth;
   readonly #limits: Http2Limits;
   readonly #sink: WindowUpdateSink;
-  readonly #halfStream: number;
   readonly #halfConnection: number;
   /** Bytes of the connection window that are used and not yet replenished. */
   #used = 0;
   #inboundBytes = 0;
-  #promisedBytes = 0;
   /** Streams that have memory charged for received data, oldest first. */
   readonly #holders = new Set<Http2Stream>();
-  /**
-   * Streams that are waiting for flow-control window for a large message, oldest first. Each value
-   * is the number of bytes that the stream needs.
-   */
-  readonly #waiting = new Map<Http2Stream, number>();
-  /**
-   * Streams that were promised window for a large message and still hold that message. At least one
-   * such stream is always allowed.
-   */
-  readonly #favored = new Set<Http2Stream>();
+  /** Messages up to the usual initial window have a separate queue, which uploads cannot block. */
+  readonly #short = new AdmissionQueue();
+  readonly #long = new AdmissionQueue();
   /** Streams with an incomplete message, and the number of bytes that each one lacks. */
   readonly #incomplete = new Map<Http2Stream, number>();
   #isShedding = false;
@@ -65,7 +59,6 @@ export class ReceiveWindow implements GrowthSink {
     this.#growth = new WindowGrowth(limits, budget, this, sink.nowMs);
     this.#limits = limits;
     this.#sink = sink;
-    this.#halfStream = limits.streamWindowBytes >>> 1;
     this.#halfConnection = limits.connectionWindowBytes >>> 1;
   }
 
@@ -74,25 +67,27 @@ export class ReceiveWindow implements GrowthSink {
     return this.#inboundBytes;
   }
 
-  /** The connection's current memory limit. */
+  /** The limit on `inboundBytes`. Flow control keeps a correct peer below it. */
   get memoryLimitBytes(): number {
-    return this.#limits.maxConnectionMemoryBytes + this.#growth.reservedBytes;
+    const initialBytes = this.#sink.streams.size * MIN_STREAM_WINDOW_BYTES;
+    return 2 * this.#limits.maxConnectionMemoryBytes + this.#growth.reservedBytes + initialBytes;
   }
 
   settingsAcknowledged(): void {
     this.#growth.settingsAcknowledged(this.#sink.nowMs);
   }
 
-  /** Shrinks the windows if necessary. Called after each DATA frame and on each tick. */
+  /** Resizes the windows if necessary. Called after each DATA frame and on each tick. */
   review(): void {
-    this.#growth.review(this.#inboundBytes, this.#sink.nowMs);
+    const waitingCount = this.#short.waiting.size + this.#long.waiting.size;
+    this.#growth.review(this.#inboundBytes, waitingCount, this.#sink.nowMs);
   }
 
   streamWindowChanged(): void {
     this.#sink.sendInitialWindow(this.#growth.streamBytes);
-    // The change also applies to open streams, so each incomplete message needs a different grant.
-    this.#waiting.clear();
+    // The change also applies to open streams, which may now have no window left.
     for (const [stream, missingBytes] of this.#incomplete) this.needs(stream, missingBytes);
+    for (const stream of this.#sink.streams.open.values()) this.grantStream(stream);
   }
 
   connectionWindowChanged(deltaBytes: number): void {
@@ -116,29 +111,31 @@ export class ReceiveWindow implements GrowthSink {
    */
   receiveOnStream(stream: Http2Stream, frameBytes: number): boolean {
     stream.receiveUsed += frameBytes;
-    if (stream.promisedBytes > 0) this.#keepPromise(stream, frameBytes);
+    if (stream.promisedBytes > 0)
+      stream.promisedBytes = Math.max(0, stream.promisedBytes - frameBytes);
     // An empty frame is allowed even if the window has become negative.
     return frameBytes === 0 || stream.receiveUsed <= this.#growth.toleratedStreamBytes;
-  }
-
-  #keepPromise(stream: Http2Stream, bytes: number): void {
-    const kept = Math.min(stream.promisedBytes, bytes);
-    stream.promisedBytes -= kept;
-    this.#promisedBytes -= kept;
   }
 
   /** Replenishes the windows for consumed bytes. Call after handling each DATA frame. */
   settle(stream: Http2Stream | null): void {
     this.review();
-    if (stream !== null && stream.receiveUsed >= this.#halfStream) this.grantStream(stream);
-    if (this.#used >= this.#halfConnection) this.#grantConnection();
+    if (stream !== null) this.grantStream(stream);
+    if (this.#used < this.#halfConnection) return;
+    this.#sink.sendWindowUpdate(0, this.#used);
+    this.#used = 0;
   }
 
   /** Replenishes an open stream's window for the bytes consumed. */
   grantStream(stream: Http2Stream): void {
-    if (stream.remoteClosed || stream.isPaused || stream.isCollecting) return;
-    const grant = stream.receiveUsed - stream.receiveHeld;
-    if (grant < this.#halfStream) return;
+    if (stream.remoteClosed || stream.isPaused || stream.messageBytes >= 0) return;
+    const usualBytes = this.#limits.streamWindowBytes;
+    const initialBytes = Math.min(usualBytes, this.#growth.streamBytes);
+    // A stream whose data is consumed as it arrives, such as keep-alives, keeps the usual window.
+    const isFlowing = stream.stallRule !== "always" && stream.receiveHeld === 0;
+    const windowBytes = isFlowing ? usualBytes : initialBytes;
+    const grant = stream.receiveUsed - stream.receiveHeld + windowBytes - initialBytes;
+    if (grant < windowBytes >>> 1) return;
     stream.receiveUsed -= grant;
     this.#sink.sendWindowUpdate(stream.id, grant);
     this.#growth.consumed(grant, this.#inboundBytes, this.#sink.nowMs);
@@ -147,8 +144,9 @@ export class ReceiveWindow implements GrowthSink {
   /** Call when a message no longer needs window, before releasing its memory. */
   stopCollecting(stream: Http2Stream): void {
     this.#incomplete.delete(stream);
-    this.#waiting.delete(stream);
-    this.#keepPromise(stream, stream.promisedBytes);
+    stream.promisedBytes = 0;
+    // A single request still occupies memory until its handler starts.
+    if (stream.stallRule !== "always" || this.isWaiting(stream)) this.release(stream);
   }
 
   /** Call after delivering a message that spanned several frames. */
@@ -172,49 +170,43 @@ export class ReceiveWindow implements GrowthSink {
   needs(stream: Http2Stream, missingBytes: number): void {
     this.#incomplete.set(stream, missingBytes);
     const available = this.#growth.streamBytes - stream.receiveUsed;
-    if (missingBytes <= available || stream.remoteClosed || this.#waiting.has(stream)) return;
-    const grant = Math.min(missingBytes - available, MAX_PROMISE_BYTES);
-    const isNext = this.#waiting.size === 0 && this.#mayPromise(grant);
-    if (isNext || this.#favored.has(stream)) this.#promise(stream, grant);
-    else this.#waiting.set(stream, grant);
+    if (missingBytes <= available || stream.remoteClosed || this.isWaiting(stream)) return;
+    const bytes = stream.messageBytes;
+    const isAdmitted = this.#short.admitted.has(stream) || this.#long.admitted.has(stream);
+    if (isAdmitted || bytes <= MIN_STREAM_WINDOW_BYTES) this.#promise(stream);
+    else {
+      const queue = bytes <= this.#limits.streamWindowBytes ? this.#short : this.#long;
+      queue.waiting.set(stream, bytes);
+      this.#admit(queue);
+    }
   }
 
-  #mayPromise(bytes: number): boolean {
-    if (this.#favored.size === 0) return true;
-    const total = this.#inboundBytes + this.#promisedBytes + bytes;
-    return total <= this.#limits.maxConnectionMemoryBytes / 4 + this.#growth.reservedBytes / 2;
+  /** Whether the stream's message is waiting for admission. */
+  isWaiting(stream: Http2Stream): boolean {
+    return this.#short.waiting.has(stream) || this.#long.waiting.has(stream);
   }
 
-  #promise(stream: Http2Stream, bytes: number): void {
-    this.#favored.add(stream);
+  /** Removes the stream's message from its queue, and admits the next messages. */
+  release(stream: Http2Stream): void {
+    if (this.#short.remove(stream)) this.#admit(this.#short);
+    else if (this.#long.remove(stream)) this.#admit(this.#long);
+  }
+
+  #admit(queue: AdmissionQueue): void {
+    const memoryBytes = this.#limits.maxConnectionMemoryBytes + this.#growth.reservedBytes;
+    const limit = memoryBytes / (queue === this.#long ? 4 : 8);
+    for (let next = queue.next(limit); next !== null; next = queue.next(limit)) this.#promise(next);
+  }
+
+  #promise(stream: Http2Stream): void {
+    // The peer could not send while it waited, so the stall timeout starts again.
+    stream.receivedTick = this.#sink.nowTick;
+    const available = this.#growth.streamBytes - stream.receiveUsed;
+    const bytes = Math.min(this.#incomplete.get(stream)! - available, MAX_PROMISE_BYTES);
+    if (bytes <= 0) return;
     stream.promisedBytes += bytes;
     stream.receiveUsed -= bytes;
-    this.#promisedBytes += bytes;
     this.#sink.sendWindowUpdate(stream.id, bytes);
-  }
-
-  #promiseWaiting(): void {
-    for (const [stream, bytes] of this.#waiting) {
-      if (!this.#mayPromise(bytes)) return;
-      this.#waiting.delete(stream);
-      this.#promise(stream, bytes);
-    }
-  }
-
-  #grantConnection(): void {
-    const limits = this.#limits;
-    const least = 4 * limits.maxFrameBytes;
-    if (this.memoryLimitBytes - this.#inboundBytes < least && !this.#isShedding) {
-      // Too little memory is left for any stream to make progress, so fail some streams.
-      this.#shed();
-    }
-    const room = this.memoryLimitBytes - this.#growth.connectionBytes;
-    const grant = this.#used - Math.max(0, this.#inboundBytes - room);
-    const available = this.#growth.connectionBytes - this.#used;
-    if (grant >= this.#halfConnection || (grant > 0 && available < least)) {
-      this.#used -= grant;
-      this.#sink.sendWindowUpdate(0, grant);
-    }
   }
 
   /** Charges memory for a stream's received data. A negative value releases it. */
@@ -223,15 +215,9 @@ export class ReceiveWindow implements GrowthSink {
     this.#inboundBytes += bytes;
     assert(stream.inboundBytes >= 0, "stream memory released twice");
     if (stream.inboundBytes > 0) this.#holders.add(stream);
-    else {
-      this.#holders.delete(stream);
-      this.#favored.delete(stream);
-    }
+    else this.#holders.delete(stream);
     this.#sink.inboundChanged(bytes);
-    if (bytes < 0) {
-      if (this.#waiting.size > 0) this.#promiseWaiting();
-      if (this.#used >= this.#halfConnection) this.#grantConnection();
-    } else if (!this.#isShedding && this.#inboundBytes > this.memoryLimitBytes) {
+    if (bytes > 0 && !this.#isShedding && this.#inboundBytes > this.memoryLimitBytes) {
       this.#shed();
     }
   }
@@ -247,28 +233,19 @@ export class ReceiveWindow implements GrowthSink {
     this.#isShedding = false;
   }
 
-  /**
-   * Removes a closed stream from the queue for flow-control window, and releases any window
-   * promised to it.
-   */
+  /** Removes a stream that has closed or needs no more window. */
   forget(stream: Http2Stream): void {
     if (this.#incomplete.size > 0) this.#incomplete.delete(stream);
-    if (this.#waiting.size > 0) this.#waiting.delete(stream);
-    if (!this.#favored.delete(stream)) return;
-    this.#keepPromise(stream, stream.promisedBytes);
-    if (this.#waiting.size > 0) this.#promiseWaiting();
+    this.release(stream);
   }
 
   /** Clears all state on connection close. Returns the bytes that were still charged. */
   clear(): number {
     const rest = this.#inboundBytes;
     this.#inboundBytes = 0;
-    this.#promisedBytes = 0;
     this.#holders.clear();
     this.#incomplete.clear();
     this.#growth.release();
-    this.#favored.clear();
-    this.#waiting.clear();
     return rest;
   }
 }

@@ -41,6 +41,8 @@ export class SendFlow {
   /** Upper bound on the `sendDelta` of all open streams. */
   #largestDelta = 0;
   #outboxBytes = 0;
+  /** The part of `#outboxBytes` that a client may leave unread indefinitely, as with a watch. */
+  #parkedBytes = 0;
   /** Streams with an outbox, longest-waiting first. */
   readonly #blocked = new Set<Http2Stream>();
   /**
@@ -71,7 +73,7 @@ export class SendFlow {
    * would add to it.
    */
   get isFull(): boolean {
-    const bytes = this.#outboxBytes + this.#writer.unflushedBytes;
+    const bytes = this.#outboxBytes - this.#parkedBytes + this.#writer.unflushedBytes;
     return bytes > this.#limits.maxConnectionMemoryBytes / 2;
   }
 
@@ -171,7 +173,7 @@ export class SendFlow {
     copyBytes(body, target, copyBytes(head, target, copyBytes(prefix, target, offset)));
     outbox.advance(total);
     if (endsStream) outbox.ending = "end";
-    this.#changeOutbox(total);
+    this.#changeOutbox(stream, total);
     this.#pump(stream);
   }
 
@@ -217,7 +219,7 @@ export class SendFlow {
     const { target, offset } = outbox.reserve(rest);
     copyBytes(sent === 0 ? bytes : bytes.subarray(sent), target, offset);
     outbox.advance(rest);
-    this.#changeOutbox(rest);
+    this.#changeOutbox(stream, rest);
     this.#pump(stream);
   }
 
@@ -233,7 +235,7 @@ export class SendFlow {
     const sent = this.#sendNow(stream, bytes);
     if (sent === bytes.length) return;
     this.#outboxOf(stream).lend(bytes.subarray(sent));
-    this.#changeOutbox(bytes.length - sent);
+    this.#changeOutbox(stream, bytes.length - sent);
     this.#pump(stream);
   }
 
@@ -301,7 +303,8 @@ export class SendFlow {
     return stream.outbox;
   }
 
-  #changeOutbox(bytes: number): void {
+  #changeOutbox(stream: Http2Stream, bytes: number): void {
+    if (!stream.resetsWhenUnread) this.#parkedBytes += bytes;
     this.#outboxBytes += bytes;
     this.#sink.outboxChanged(bytes);
   }
@@ -332,7 +335,7 @@ export class SendFlow {
       stream.sendDelta -= part;
       this.window -= part;
       writer.dataFramesSent++;
-      this.#changeOutbox(-part);
+      this.#changeOutbox(stream, -part);
       endSent = isLast;
     }
     stream.outbox = null;
@@ -400,7 +403,7 @@ export class SendFlow {
   /** Drops the queued data of a closed stream. */
   forget(stream: Http2Stream): void {
     if (stream.outbox !== null) {
-      this.#changeOutbox(-stream.outbox.length);
+      this.#changeOutbox(stream, -stream.outbox.length);
       stream.outbox = null;
       this.#blocked.delete(stream);
       this.#sendable.delete(stream);
@@ -412,6 +415,7 @@ export class SendFlow {
   clear(): number {
     const rest = this.#outboxBytes;
     this.#outboxBytes = 0;
+    this.#parkedBytes = 0;
     this.#blocked.clear();
     this.#sendable.clear();
     this.#wantsRoom.clear();

@@ -1,8 +1,8 @@
 /**
  * A connection's open streams, plus "lingering" streams that we closed while the peer may still be
  * sending. Frames for lingering streams are silently dropped (RFC 9113 section 5.1). The set of
- * lingering streams is bounded. A client also tolerates late frames for streams that were evicted
- * from the set.
+ * lingering streams is bounded. Late frames for streams that were evicted from the set are dropped
+ * too, because thousands of calls may time out together.
  */
 
 import { SequenceMap } from "@kvorum/base";
@@ -14,12 +14,6 @@ export class StreamTable {
   readonly open: SequenceMap<Http2Stream> = new SequenceMap();
   /** Streams opened over the connection's lifetime, including rejected ones. */
   openedCount = 0;
-  /**
-   * Whether to tolerate late frames for streams that were evicted from the lingering set. Thousands
-   * of a client's calls may time out together, and the resulting late frames are not the peer's
-   * fault.
-   */
-  isForgiving = false;
   readonly #lingering = new Set<number>();
   /** The highest stream ID evicted from the lingering set. */
   #forgottenId = 0;
@@ -54,7 +48,7 @@ export class StreamTable {
    */
   dropLingering(id: number, endStream: boolean): boolean {
     if (endStream && this.#lingering.delete(id)) return true;
-    return this.#lingering.has(id) || (this.isForgiving && id <= this.#forgottenId);
+    return this.#lingering.has(id) || id <= this.#forgottenId;
   }
 
   /**

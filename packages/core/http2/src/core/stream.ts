@@ -30,10 +30,10 @@ export abstract class Http2Stream {
   /** True while a message is partially received. */
   isMidMessage = false;
   /**
-   * True if the length of the partially received message is known. The stream is then granted only
-   * enough window for the rest of that message.
+   * The length of the partially received message, or -1 if there is none or the length is unknown.
+   * While it is known, the stream is granted only enough window for the rest of that message.
    */
-  isCollecting = false;
+  messageBytes = -1;
   /** True while the reader is paused. The receive window is not replenished during that time. */
   isPaused = false;
 
@@ -55,8 +55,7 @@ export abstract class Http2Stream {
   inboundBytes = 0;
   /** Memory held for a large header list. */
   headBytes = 0;
-  /** Ticks at which the headers and the most recent byte were received. */
-  readonly openedTick: number;
+  /** The tick at which the most recent byte was received. */
   receivedTick: number;
   outbox: Outbox | null = null;
   /** Whether `outputStallTimeoutMs` applies even before the response is complete. */
@@ -67,7 +66,6 @@ export abstract class Http2Stream {
   constructor(id: number, stallRule: StallRule, nowTick: number) {
     this.id = id;
     this.stallRule = stallRule;
-    this.openedTick = nowTick;
     this.receivedTick = nowTick;
   }
 

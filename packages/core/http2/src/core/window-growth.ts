@@ -3,19 +3,27 @@
  * enough data to be limited by them. The round trip is measured by the first SETTINGS frame.
  *
  * Large stream windows let the peer interleave many incomplete messages. A connection therefore
- * grows only if it can reserve memory for them in the shared budget. If incomplete messages pile
- * up, the stream window returns to its initial size, and receive-window.ts admits them in order.
+ * grows only if it can reserve memory for them in the shared budget.
+ *
+ * While received data piles up, the stream window is minimal. Each further stream then holds only
+ * the start of its message until receive-window.ts admits it, which costs one round trip.
  */
 
 import type { Http2Limits } from "./limits.ts";
 import type { MemoryBudget } from "./memory-account.ts";
+import { TokenBucket } from "./token-bucket.ts";
 
+/** Holds a message of 1 KiB with its gRPC prefix. */
+export const MIN_STREAM_WINDOW_BYTES = 1024 + 5;
 /** On faster links, waiting for a WINDOW_UPDATE costs too little to justify the memory. */
 const MIN_ROUND_TRIP_MS = 2;
 /** A window grows if the peer fills it within this time. */
 const SAMPLE_MS = 1000;
-/** The minimum time from shrinking to growing, because peers limit the rate of SETTINGS frames. */
-const REGROWTH_MS = 5000;
+/**
+ * The rate at which the stream window may increase. Each increase and the following decrease take
+ * a SETTINGS frame, and peers limit the rate of those.
+ */
+const INCREASES = { burst: 4, perSecond: 0.4 };
 /** The windows shrink after this time without demand. */
 export const IDLE_WINDOW_MS = 30_000;
 /**
@@ -41,18 +49,19 @@ export class WindowGrowth {
   readonly #budget: MemoryBudget;
   readonly #sink: GrowthSink;
   readonly #openedMs: number;
+  readonly #increases: TokenBucket;
   #roundTripMs: number | null = null;
   #unacknowledgedSettings = 1;
   #sampleStartMs = 0;
   #sampleBytes = 0;
   #demandMs = 0;
-  #shrunkMs = Number.NEGATIVE_INFINITY;
 
   constructor(limits: Http2Limits, budget: MemoryBudget, sink: GrowthSink, nowMs: number) {
     this.#limits = limits;
     this.#budget = budget;
     this.#sink = sink;
     this.#openedMs = nowMs;
+    this.#increases = new TokenBucket({ ...INCREASES, nowMs });
     this.streamBytes = limits.streamWindowBytes;
     this.toleratedStreamBytes = limits.streamWindowBytes;
     this.connectionBytes = limits.connectionWindowBytes;
@@ -76,22 +85,25 @@ export class WindowGrowth {
     if (this.#sampleBytes < limits.streamWindowBytes) return;
     this.#demandMs = nowMs;
     this.#growConnectionWindow(this.#sampleBytes);
-    if (nowMs - this.#shrunkMs < REGROWTH_MS || this.#isCrowded(inboundBytes)) return;
-    if (this.#reserve(this.connectionBytes)) {
+    if (this.streamBytes !== limits.streamWindowBytes || inboundBytes > this.#backlogLimit) return;
+    if (this.#reserve(this.connectionBytes) && this.#increases.take(nowMs)) {
       this.#setStreamWindow(Math.max(limits.streamWindowBytes, limits.maxStreamWindowBytes));
     }
   }
 
-  /** Shrinks the windows if memory is filling up or the demand has ceased. */
-  review(inboundBytes: number, nowMs: number): void {
-    if (this.reservedBytes === 0) return;
+  /**
+   * Shrinks the windows if memory is filling up or the demand has ceased, and restores the stream
+   * window once the `waitingCount` messages that await admission can safely fill it.
+   */
+  review(inboundBytes: number, waitingCount: number, nowMs: number): void {
     const { streamWindowBytes, connectionWindowBytes } = this.#limits;
-    const isIdle = nowMs - this.#demandMs >= IDLE_WINDOW_MS;
-    if (!isIdle) this.#growConnectionWindow(inboundBytes);
-    if (isIdle || this.#isCrowded(inboundBytes)) {
-      if (!isIdle) this.#shrunkMs = nowMs;
-      this.#setStreamWindow(streamWindowBytes);
-    }
+    const isIdle = this.reservedBytes > 0 && nowMs - this.#demandMs >= IDLE_WINDOW_MS;
+    if (this.reservedBytes > 0 && !isIdle) this.#growConnectionWindow(inboundBytes);
+    if (inboundBytes > this.#backlogLimit) this.#setStreamWindow(MIN_STREAM_WINDOW_BYTES);
+    else if (this.streamBytes < streamWindowBytes) {
+      const fits = inboundBytes + waitingCount * streamWindowBytes <= this.#backlogLimit / 2;
+      if (fits && this.#increases.take(nowMs)) this.#setStreamWindow(streamWindowBytes);
+    } else if (isIdle) this.#setStreamWindow(streamWindowBytes);
     if (isIdle && inboundBytes === 0 && this.#unacknowledgedSettings === 0) {
       this.release();
       this.#setConnectionWindow(connectionWindowBytes);
@@ -110,8 +122,9 @@ export class WindowGrowth {
       this.#setConnectionWindow(doubled);
   }
 
-  #isCrowded(inboundBytes: number): boolean {
-    return inboundBytes > this.#limits.maxConnectionMemoryBytes / 4 + this.connectionBytes;
+  /** Above this many buffered bytes, the stream window is minimal. */
+  get #backlogLimit(): number {
+    return this.#limits.maxConnectionMemoryBytes / 2 + this.reservedBytes / RESERVED_WINDOWS;
   }
 
   #reserve(windowBytes: number): boolean {

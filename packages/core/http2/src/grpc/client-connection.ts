@@ -54,7 +54,6 @@ export class ClientConnection implements ConnectionRole, CallClient {
 
   constructor(options: ClientConnectionOptions) {
     this.http = new Http2Connection(options, this);
-    this.http.streams.isForgiving = true;
     this.#options = options;
     this.gzip = options.gzip;
     const { limits } = options;

@@ -1,6 +1,6 @@
 /**
- * Limits the number of concurrent handlers per connection. Excess requests are queued, or rejected
- * if the queue is full.
+ * Limits the number of concurrent handlers per connection. Excess requests are queued. The stream
+ * limit bounds their number, and flow control bounds their size.
  *
  * If no slot is free, calls that have run longer than `runningHandlerMs` are assumed to be blocked
  * and lose their slots. A canceled call keeps its slot until its handler finishes or
@@ -9,13 +9,11 @@
  */
 
 import { assert } from "@kvorum/base";
-import { ErrorCode } from "../core/protocol.ts";
 import type { Http2Stream } from "../core/stream.ts";
 import type { StreamHost } from "../core/stream-host.ts";
 
 /** A call that needs a handler. */
 export interface HandledCall extends Http2Stream {
-  readonly isOpen: boolean;
   /** Whether the call's handler counts as running. */
   holdsSlot: boolean;
   /** When the call was canceled. */
@@ -25,25 +23,17 @@ export interface HandledCall extends Http2Stream {
   releaseSlot(): void;
 }
 
-interface WaitingCall {
-  readonly call: HandledCall;
-  readonly request: Uint8Array;
-}
-
 export class HandlerSlots {
   readonly #http: StreamHost;
-  readonly #glitch: () => void;
   #running = 0;
-  readonly #waiting: WaitingCall[] = [];
-  #waitingStart = 0;
+  /** Open calls and their requests, oldest first. */
+  readonly #waiting = new Map<HandledCall, Uint8Array>();
   #isRunningWaiting = false;
   /** Canceled calls whose handlers have not finished, oldest first. */
   readonly #held: HandledCall[] = [];
 
-  /** `glitch` is called for each rejected request. */
-  constructor(http: StreamHost, glitch: () => void) {
+  constructor(http: StreamHost) {
     this.#http = http;
-    this.#glitch = glitch;
   }
 
   get running(): number {
@@ -55,25 +45,33 @@ export class HandlerSlots {
    */
   dispatch(call: HandledCall, request: Uint8Array, isOwned: boolean): void {
     const http = this.#http;
-    if (this.#running < http.limits.maxRunningHandlers && !http.sending.isFull) {
-      this.#running++;
-      call.holdsSlot = true;
-      call.run(request);
-      return;
-    }
-    if (this.#waiting.length - this.#waitingStart >= http.limits.maxWaitingHandlers) {
-      this.reclaim(Number.POSITIVE_INFINITY);
-      http.countLimit("handlers_waiting");
-      http.counters.streamsRefused++;
-      http.resetStream(call, ErrorCode.REFUSED_STREAM);
-      call.onAborted(ErrorCode.REFUSED_STREAM, "too many requests are waiting for a handler");
-      this.#glitch();
+    if (this.#hasFreeSlot) {
+      this.#run(call, request);
       return;
     }
     const kept = isOwned ? request : request.slice();
+    this.#waiting.set(call, kept);
     http.chargeInbound(call, kept.length);
-    this.#waiting.push({ call, request: kept });
     this.reclaim(http.limits.canceledHandlerHoldMs);
+  }
+
+  get #hasFreeSlot(): boolean {
+    return this.#running < this.#http.limits.maxRunningHandlers && !this.#http.sending.isFull;
+  }
+
+  #run(call: HandledCall, request: Uint8Array): void {
+    this.#http.credit.release(call);
+    this.#running++;
+    call.holdsSlot = true;
+    call.run(request);
+  }
+
+  /** Removes the call's request from the queue, if it is there. */
+  dequeue(call: HandledCall): void {
+    const request = this.#waiting.get(call);
+    if (request === undefined) return;
+    this.#waiting.delete(call);
+    this.#http.chargeInbound(call, -request.length);
   }
 
   /** Releases the slot of a finished handler. */
@@ -85,29 +83,12 @@ export class HandlerSlots {
 
   /** Runs queued requests while slots are free and the output is not full. */
   runWaiting(): void {
-    if (this.#waitingStart >= this.#waiting.length) return;
-    const http = this.#http;
-    if (this.#isRunningWaiting || http.isEnded) return;
+    if (this.#waiting.size === 0 || this.#isRunningWaiting || !this.#hasFreeSlot) return;
     this.#isRunningWaiting = true;
-    while (
-      this.#waitingStart < this.#waiting.length &&
-      this.#running < http.limits.maxRunningHandlers &&
-      !http.sending.isFull &&
-      !http.isEnded
-    ) {
-      const { call, request } = this.#waiting[this.#waitingStart++]!;
-      http.chargeInbound(call, -request.length);
-      if (!call.isOpen) continue;
-      this.#running++;
-      call.holdsSlot = true;
-      call.run(request);
-    }
-    if (this.#waitingStart >= this.#waiting.length) {
-      this.#waiting.length = 0;
-      this.#waitingStart = 0;
-    } else if (this.#waitingStart >= 1024) {
-      this.#waiting.splice(0, this.#waitingStart);
-      this.#waitingStart = 0;
+    for (const [call, request] of this.#waiting) {
+      if (!this.#hasFreeSlot || this.#http.isEnded) break;
+      this.dequeue(call);
+      this.#run(call, request);
     }
     this.#isRunningWaiting = false;
   }
@@ -129,8 +110,7 @@ export class HandlerSlots {
 
   /** Drops all queued and held calls on connection close. */
   clear(): void {
-    this.#waiting.length = 0;
-    this.#waitingStart = 0;
+    this.#waiting.clear();
     this.#held.length = 0;
   }
 }

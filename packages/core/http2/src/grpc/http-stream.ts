@@ -76,7 +76,7 @@ export type HttpHandler = (call: HttpCall) => void;
 /**
  * If the content-length is at most this size, the whole body is received before the handler is
  * called. This works around curl 7, which loses a response that arrives while it is still sending
- * the request. The size is well below the stream window, so flow control cannot block the body.
+ * the request. Flow control treats such a body as one message.
  */
 const AWAITED_BODY_BYTES = 32 << 10;
 
@@ -151,10 +151,12 @@ export class HttpStream extends Http2Stream implements HttpCall {
     if (this.#handler === null) {
       if (this.remoteClosed) this.#reject();
     } else if (this.remoteClosed || !isSmall(this.#head.contentLength)) this.#handOn();
+    else this.messageBytes = this.#head.contentLength;
   }
 
   #handOn(): void {
     this.#isHandled = true;
+    this.#http.credit.forget(this);
     this.#guarded(() => this.#handler!(this));
   }
 
@@ -181,8 +183,10 @@ export class HttpStream extends Http2Stream implements HttpCall {
       return;
     }
     if (length > 0) this.#take(buffer.slice(start, end));
-    if (!endStream) return;
-    if (this.#isHandled) this.#deliver();
+    if (!endStream) {
+      // One more byte, because nghttp2 needs an open window even for an empty final frame.
+      if (!this.#isHandled && this.isOpen) this.#http.credit.needs(this, expected - total + 1);
+    } else if (this.#isHandled) this.#deliver();
     else this.#handOn();
   }
 
@@ -199,6 +203,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   readBody(reader: HttpBodyReader): void {
     this.#reader = reader;
     this.#deliver();
+    if (this.isOpen) this.#http.credit.grantStream(this);
   }
 
   pauseBody(): void {

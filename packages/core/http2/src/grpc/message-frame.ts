@@ -69,8 +69,6 @@ export class MessageReader {
   readonly #sink: MessageSink;
   #assembly: Uint8Array | null = null;
   #assembled = 0;
-  /** Length of the message being assembled; -1 between messages. */
-  #messageBytes = -1;
   #isCompressed = false;
   /** If a message prefix spans frames, the number of its bytes received so far. */
   #prefixSeen = 0;
@@ -84,7 +82,7 @@ export class MessageReader {
   /** Parses `buffer[start, end)`. */
   read(buffer: Uint8Array, start: number, end: number): void {
     while (start < end) {
-      if (this.#messageBytes < 0) {
+      if (this.#stream.messageBytes < 0) {
         let head = buffer;
         let at = start;
         if (this.#prefixSeen === 0 && end - start >= PREFIX_BYTES) {
@@ -115,17 +113,16 @@ export class MessageReader {
           if (!this.#sink.onFramedMessage(view, flag === 1, false)) return;
           continue;
         }
-        this.#messageBytes = length;
+        this.#stream.messageBytes = length;
         this.#isCompressed = flag === 1;
         this.#assembled = 0;
         this.#stream.isMidMessage = true;
-        this.#stream.isCollecting = true;
         if (start === end) {
           this.#http.credit.needs(this.#stream, length);
           return;
         }
       }
-      const missing = this.#messageBytes - this.#assembled;
+      const missing = this.#stream.messageBytes - this.#assembled;
       const part = Math.min(missing, end - start);
       if (!this.#collect(buffer, start, part)) return;
       start += part;
@@ -154,7 +151,7 @@ export class MessageReader {
       const reachable = need + this.#http.credit.availableFor(this.#stream);
       const doubled = Math.max(need, 2 * (old?.length ?? 0), FIRST_ASSEMBLY_BYTES);
       const wanted = this.#stream.promisedBytes > 0 ? reachable : Math.min(doubled, reachable);
-      const larger = uninitialized(Math.min(Math.max(need, wanted), this.#messageBytes));
+      const larger = uninitialized(Math.min(Math.max(need, wanted), this.#stream.messageBytes));
       if (old !== null) larger.set(old.subarray(0, this.#assembled));
       this.#assembly = larger;
       this.#http.chargeInbound(this.#stream, larger.length - (old?.length ?? 0));
@@ -167,14 +164,13 @@ export class MessageReader {
 
   /** Discards the partial message and releases its memory. */
   drop(): void {
-    if (this.#messageBytes >= 0) this.#http.credit.stopCollecting(this.#stream);
-    const kept = this.#messageBytes >= 0 ? (this.#assembly?.length ?? 0) : 0;
+    if (this.#stream.messageBytes >= 0) this.#http.credit.stopCollecting(this.#stream);
+    const kept = this.#stream.messageBytes >= 0 ? (this.#assembly?.length ?? 0) : 0;
     this.#assembly = null;
     this.#assembled = 0;
-    this.#messageBytes = -1;
+    this.#stream.messageBytes = -1;
     this.#prefixSeen = 0;
     this.#stream.isMidMessage = false;
-    this.#stream.isCollecting = false;
     if (kept > 0) this.#http.chargeInbound(this.#stream, -kept);
   }
 }

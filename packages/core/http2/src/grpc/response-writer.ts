@@ -101,6 +101,7 @@ export class ResponseWriter {
     }
     sending.window -= total;
     writer.dataFramesSent++;
+    writer.headersSent += 2;
     const output = writer.output;
     output.reserve(RESPONSE_HEAD.length + messageBytes + RESPONSE_TAIL.length);
     const bytes = output.bytes;

@@ -579,6 +579,7 @@ export class ServerCall
 
   #dropRequest(): void {
     this.#reader?.drop();
+    if (!this.isHandedOn) this.#server.handlers.dequeue(this);
     if (this.#request !== null) {
       this.#http.chargeInbound(this, -this.#request.length);
       this.#request = null;

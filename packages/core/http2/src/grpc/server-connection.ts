@@ -69,6 +69,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly #resetPingLimits: ResetPingLimits;
   /** Number of resets received for already closed streams. */
   #lateResets = 0;
+  #hasExhaustedStreams = false;
   #highestId = -1;
   /** Every odd stream ID from this ID through `#highestId` has been opened. */
   #contiguousFrom = 1;
@@ -84,7 +85,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
     this.peer = options.peer;
     this.gzip = options.gzip;
     this.responses = new ResponseWriter(this.http);
-    this.handlers = new HandlerSlots(this.http, () => this.http.glitch());
+    this.handlers = new HandlerSlots(this.http);
     this.clockMs = options.clockMs;
     this.measuresCalls = observer.callEnded !== undefined || observer.slowCalls !== undefined;
     this.#routes = options.routes;
@@ -157,6 +158,11 @@ export class ServerConnection implements ConnectionRole, CallServer {
       stream.remoteClosed = endStream;
       http.addStream(stream, list);
       stream.begin();
+    }
+    if (http.streams.size >= limits.maxConcurrentStreams && !this.#hasExhaustedStreams) {
+      this.#hasExhaustedStreams = true;
+      const { address } = this.peer;
+      this.#observer.streamsExhausted?.({ streamsCount: http.streams.size, address });
     }
     if (id >= limits.maxStreamId && !this.isDraining) this.drain();
   }
@@ -233,23 +239,15 @@ export class ServerConnection implements ConnectionRole, CallServer {
 
   onReset(stream: Http2Stream | null): void {
     if (stream === null) {
-      // Tolerate one late reset per stream. A client may reset a stream while the response is in
-      // flight, for example on a timeout.
-      if (++this.#lateResets > this.http.streams.openedCount) this.http.glitch();
+      // A client may reset a stream while the response is in flight. Netty and HAProxy then respond
+      // to each frame of that response with another reset.
+      const { streams, writer } = this.http;
+      const allowed = streams.openedCount + writer.dataFramesSent + writer.headersSent;
+      if (++this.#lateResets > allowed) this.http.glitch();
       return;
     }
-    const { nowMs } = this.http;
-    if (stream instanceof ServerCall) {
-      if (stream.endsByReset) return;
-      if (stream.deadlineMs !== null) {
-        if (!this.#resetPingLimits.onExpiry(nowMs)) this.http.limit("resets", "streams reset");
-        return;
-      }
-    }
-    const passed = this.#resetPingLimits.onReset(stream, nowMs);
-    if (passed === "premature_resets")
-      this.http.limit(passed, "too many streams reset prematurely");
-    else if (passed === "resets") this.http.limit(passed, "streams reset");
+    if (stream instanceof ServerCall && stream.endsByReset) return;
+    if (!this.#resetPingLimits.onReset(this.http.nowMs)) this.http.limit("resets", "streams reset");
   }
 
   onPing(): void {
@@ -336,7 +334,6 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   onStreamClosed(): void {
-    this.#resetPingLimits.onStreamClosed();
     if (this.isDraining) this.#endIfDrained();
   }
 

@@ -1,7 +1,6 @@
 /** Tests the server against third-party clients over real sockets. */
 
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { connect as connectHttp2, constants } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { after, before, test } from "node:test";
@@ -416,24 +415,22 @@ test("the server rejects connections above maxConnections", async () => {
   await small.close();
 });
 
-test("at maxUnfinishedHandshakes, a new connection evicts a slow handshake", async () => {
-  const seen: string[] = [];
+test("slow prefaces from one address, such as a load balancer, are not evicted", async () => {
   let nowMs = 0;
   const small = await listen({
     routes: new GrpcRoutes(),
-    limits: { maxUnfinishedHandshakes: 1, prefaceTimeoutMs: 3_600_000 },
+    limits: { prefaceTimeoutMs: 3_600_000 },
     clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
-    observer: { limitReached: ({ limit }) => seen.push(limit) },
   });
-  const slow = connect(small.port, "127.0.0.1").resume();
-  const closed = once(slow, "close");
-  await until(() => small.http2.connectionsCount === 1);
-  nowMs = 1_000;
-  const next = connect(small.port, "127.0.0.1").resume();
-  await closed;
-  assert.deepEqual(seen, ["unfinished_handshakes"]);
-  next.destroy();
+  const sockets: Socket[] = [];
+  for (let count = 1; count <= 70; count++, nowMs += 100) {
+    sockets.push(connect(small.port, "127.0.0.1").resume());
+    await until(() => small.http2.counters.connectionsOpened === count);
+  }
+  const { connectionsClosed } = small.http2.counters;
+  for (const socket of sockets) socket.destroy();
   await small.close();
+  assert.equal(connectionsClosed, 0);
 });
 
 test("zlibGzip enforces the inflate limit and rejects data that is not gzip", () => {

@@ -23,12 +23,13 @@ import { ServerConnection } from "../grpc/server-connection.ts";
 import { FlushQueue } from "./flush-queue.ts";
 import { ReconnectDelays } from "./reconnect-delays.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
-import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
 export interface Http2ServerOptions {
   readonly routes: GrpcRoutes;
   readonly limits?: Partial<Http2Limits>;
+  /** Overrides `limits` for TLS connections. */
+  readonly tlsLimits?: Partial<Pick<Http2Limits, "pingMinIntervalMs">>;
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly observer?: Http2Observer;
@@ -45,6 +46,7 @@ const READ_BUFFER_BYTES = 65_536;
 export class Http2Server {
   readonly counters = new Http2Counters();
   readonly limits: Http2Limits;
+  readonly #tlsLimits: Http2Limits;
   readonly #options: Http2ServerOptions;
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -53,8 +55,6 @@ export class Http2Server {
   readonly #memory: MemoryBudget;
   readonly #owner: LinkOwner;
   readonly #links = new Map<SocketLink, ServerConnection>();
-  /** Connections that did not complete their preface, oldest first. */
-  readonly #unfinished: UnfinishedHandshakes<SocketLink>;
   #isMemoryCheckScheduled = false;
   #isShutdown = false;
   #onEmpty: (() => void) | null = null;
@@ -63,11 +63,7 @@ export class Http2Server {
     this.#options = options;
     const quarterHeap = Math.floor(getHeapStatistics().heap_size_limit / 4);
     this.limits = completeLimits({ maxTotalMemoryBytes: quarterHeap, ...options.limits });
-    this.#unfinished = new UnfinishedHandshakes({
-      maxTotal: this.limits.maxUnfinishedHandshakes,
-      maxPerAddress: this.limits.maxUnfinishedHandshakesPerAddress,
-      graceMs: HANDSHAKE_GRACE_MS,
-    });
+    this.#tlsLimits = completeLimits({ ...this.limits, ...options.tlsLimits });
     this.#clock = options.clock ?? systemClock;
     this.#timers = options.timers ?? systemTimers;
     this.#reconnectDelays = new ReconnectDelays(this.#timers);
@@ -89,11 +85,6 @@ export class Http2Server {
       onMemoryExceeded: () => this.#scheduleMemoryCheck(),
       onEnded: (link) => this.#onEnded(link),
       onClosed: (link) => this.#onClosed(link),
-      onReceived: (link) => {
-        if (this.#unfinished.size > 0 && link.connection.hasPeerSettings) {
-          this.#unfinished.delete(link);
-        }
-      },
     };
   }
 
@@ -121,7 +112,7 @@ export class Http2Server {
   }
 
   #serve(socket: Duplex, address: string, firstBytes: Uint8Array | null): void {
-    const limits = this.limits;
+    const limits = (socket as TLSSocket).encrypted === true ? this.#tlsLimits : this.limits;
     if (this.#isShutdown || this.#links.size >= limits.maxConnections) {
       if (!this.#isShutdown) this.#onLimit(address, "connections");
       socket.on("error", () => {
@@ -131,12 +122,6 @@ export class Http2Server {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    const slowest = this.#unfinished.slowestOver(address, nowMs);
-    if (slowest !== null) {
-      this.#onLimit(slowest.address, "unfinished_handshakes");
-      this.counters.limitsReached++;
-      slowest.connection.end(ErrorCode.ENHANCE_YOUR_CALM, "too many unfinished handshakes", true);
-    }
     const link = new SocketLink(socket, this.#owner, address);
     const connection = new ServerConnection({
       host: link,
@@ -155,7 +140,6 @@ export class Http2Server {
       delayReconnect: (durationMs) => this.#reconnectDelays.add(address, durationMs),
     });
     this.#links.set(link, connection);
-    this.#unfinished.add(link, address, nowMs);
     this.counters.connectionsOpened++;
     this.#options.observer?.connectionOpened?.({ address });
     link.start(connection.http, firstBytes);
@@ -200,7 +184,6 @@ export class Http2Server {
   }
 
   #onEnded(link: SocketLink): void {
-    this.#unfinished.delete(link);
     this.counters.connectionsClosed++;
     const { endCode, endReason, endIsPeerFault } = link.connection;
     this.#options.observer?.connectionClosed?.({
@@ -241,9 +224,6 @@ export class Http2Server {
     });
   }
 }
-
-/** A handshake younger than this is never considered slow, however many are in progress. */
-const HANDSHAKE_GRACE_MS = 1_000;
 
 function peerOf(socket: Duplex, address: string): Peer {
   const { remotePort } = socket as Socket;

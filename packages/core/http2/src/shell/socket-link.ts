@@ -44,7 +44,7 @@ export interface LinkOwner {
   onEnded(link: SocketLink): void;
   onClosed(link: SocketLink): void;
   /** Input was processed, so the connection's state may have changed. */
-  onReceived(link: SocketLink): void;
+  onReceived?(link: SocketLink): void;
 }
 
 export class SocketLink implements ConnectionHost {
@@ -115,7 +115,7 @@ export class SocketLink implements ConnectionHost {
       this.#failed(error);
     }
     this.#isReading = false;
-    this.#owner.onReceived(this);
+    this.#owner.onReceived?.(this);
     this.flush();
   }
 

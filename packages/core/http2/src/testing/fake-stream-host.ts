@@ -16,6 +16,7 @@ import { ReceiveWindow, type WindowUpdateSink } from "../core/receive-window.ts"
 import { SendFlow, type SendSink } from "../core/send-flow.ts";
 import type { Http2Stream } from "../core/stream.ts";
 import type { StreamHost } from "../core/stream-host.ts";
+import { StreamTable } from "../core/stream-table.ts";
 import { tickAt } from "../core/ticks.ts";
 import { TimerWheel } from "../core/timer-wheel.ts";
 import type { CallServer } from "../grpc/call-server.ts";
@@ -33,6 +34,7 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
   readonly counters = new Http2Counters();
   readonly wheel = new TimerWheel({ clock: this.time, timers: this.time });
   readonly writer = new FrameWriter({ pool: new BufferPool(), onReady: () => {}, nowMs: 0 });
+  readonly streams = new StreamTable();
   readonly sending: SendFlow;
   readonly credit: ReceiveWindow;
   nowMs = 0;
@@ -147,7 +149,7 @@ export class FakeCallServer implements CallServer {
     this.http = new FakeStreamHost(options.limits);
     this.gzip = options.gzip ?? null;
     this.responses = new ResponseWriter(this.http);
-    this.handlers = new HandlerSlots(this.http, () => {});
+    this.handlers = new HandlerSlots(this.http);
     this.measuresCalls = options.measuresCalls ?? false;
     this.slowCallMs = options.slowCallMs ?? Number.POSITIVE_INFINITY;
   }

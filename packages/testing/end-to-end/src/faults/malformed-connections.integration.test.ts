@@ -411,7 +411,7 @@ test("a flood of valid frames closes the connection", { skip }, async () => {
       "requests that are reset",
       () =>
         Buffer.concat(
-          Array.from({ length: 3_000 }, (_, i) =>
+          Array.from({ length: 20_000 }, (_, i) =>
             Buffer.concat([headers(2 * i + 1), frame(RST_STREAM, 0, 2 * i + 1, uint32(8))]),
           ),
         ),
