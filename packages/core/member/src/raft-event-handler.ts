@@ -186,6 +186,10 @@ export class RaftEventHandler implements EffectLoopEvents {
     this.#parts.links.send(messages);
   }
 
+  proposalCapacityOf(leaderId: bigint): number {
+    return this.#parts.links.proposalCapacityOf(leaderId);
+  }
+
   rejected(requestIds: readonly bigint[]): void {
     this.#parts.proposer.rejected(requestIds);
   }

@@ -37,6 +37,13 @@ export interface PeerTransport {
   send(messages: readonly raftpb.Message[]): void;
 
   /**
+   * Returns how many more bytes of proposals may be sent to the member now. If the result is
+   * positive, one message of any size is accepted. Raft never resends a proposal, so the caller must
+   * hold further ones. Half of the queue is left for other messages.
+   */
+  proposalCapacityOf(id: bigint): number;
+
+  /**
    * Sends a MsgSnap with its database. Calls reportSnapshot when the transfer completes or fails.
    * If it fails, also calls reportUnreachable. The body is closed exactly once.
    */

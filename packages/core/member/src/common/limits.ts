@@ -34,6 +34,12 @@ export const MAX_PENDING_BACKEND_BYTES = 512 << 20;
 export const MAX_UNCOMMITTED_BYTES = 256 << 20;
 
 /**
+ * Limit on the bytes of local proposals that wait for a leader, or for capacity on the link to it.
+ * Above it, proposals fail with TooManyRequests.
+ */
+export const MAX_QUEUED_BYTES = MAX_UNCOMMITTED_BYTES;
+
+/**
  * Limits on the number and total size of forwarded proposal messages that the leader queues while
  * it cannot accept them. Raft drops any further messages, and their clients time out.
  */

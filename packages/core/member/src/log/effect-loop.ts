@@ -49,6 +49,8 @@ export interface EffectLoopEvents extends ApplyEvents {
   leaderChanged(leaderId: bigint): void;
   /** Sends messages to other members, in order. */
   send(messages: readonly raftpb.Message[]): void;
+  /** See `PeerTransport.proposalCapacityOf`. */
+  proposalCapacityOf(leaderId: bigint): number;
   /** The leader rejected these forwarded requests because of overload. They had no effect. */
   rejected(requestIds: readonly bigint[]): void;
   /**
@@ -136,6 +138,7 @@ export class EffectLoop {
     this.#queue = new RaftInbox({
       ...options,
       mayChange: (change) => this.#events.mayChange(change),
+      proposalCapacityOf: (leaderId) => this.#events.proposalCapacityOf(leaderId),
       reject: (proposal) => this.reject(proposal),
     });
     this.#applying = new ApplyQueue({ ...options, run: (turn) => this.run(turn) });

@@ -3,11 +3,14 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
+import { MAX_QUEUED_BYTES } from "../common/limits.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 
 function make() {
   const node = {
+    role: "leader",
+    capacityBytes: 0,
     canReachLead: true,
     leadTransferee: 0n,
     isRejecting: false,
@@ -25,8 +28,11 @@ function make() {
     clock,
     mayChange: ({ nodeId }) => nodeId !== 6n,
     reject: ({ from }) => void taken.push(`rejected ${from}`),
+    proposalCapacityOf: () => node.capacityBytes,
     node: {
-      role: "leader",
+      get role() {
+        return node.role;
+      },
       get canReachLead() {
         return node.canReachLead;
       },
@@ -58,10 +64,10 @@ function make() {
       },
     } as unknown as RawNode,
   });
-  const add = (id: number, isWanted = true): void => {
+  const add = (id: number, isWanted = true, data = Uint8Array.of(id)): void => {
     const failed = (error: Error): void => void outcomes.push(`${id}: ${error.message}`);
     proposals.add(id, { isWanted, settled: () => {}, failed }, id);
-    queue.add(id, Uint8Array.of(id));
+    queue.add(id, data);
   };
   return { node, taken, outcomes, proposals, queue, clock, add };
 }
@@ -224,4 +230,50 @@ test("proposals canceled while waiting are not submitted once there is a leader"
   queue.propose();
   assert.deepEqual(taken, ["entries 1"]);
   assert.ok(queue.isEmpty);
+});
+
+test("a follower submits what its link can queue, in order, once, and only if still wanted", () => {
+  const { node, proposals, queue, taken, add } = make();
+  Object.assign(node, { role: "follower", capacityBytes: 2 });
+  for (let id = 1; id <= 6; id++) add(id);
+  queue.propose();
+  node.capacityBytes = 0;
+  assert.equal(queue.isReady, false, "another loop iteration would make no progress");
+  queue.propose();
+  assert.deepEqual(queue.queuedIds, [3, 4, 5, 6]);
+  proposals.withdraw(4);
+  node.capacityBytes = 2;
+  assert.ok(queue.isReady);
+  for (let i = 0; i < 3; i++) queue.propose();
+  assert.deepEqual(taken, ["entries 1 2", "entries 3 5", "entries 6"]);
+});
+
+test("a former leader forwards held proposals only as far as its link can queue them", () => {
+  const { node, queue, taken } = make();
+  node.leadTransferee = 2n;
+  const entries = [{ ...raftpb.createEntry(), Data: new Uint8Array(10) }];
+  for (const from of [4n, 5n]) queue.hold({ ...forwarded, from, entries });
+  Object.assign(node, { role: "follower", leadTransferee: 0n, capacityBytes: 1 });
+  queue.propose();
+  assert.deepEqual(taken, ["forwarded by 4"]);
+  queue.propose();
+  assert.deepEqual(taken, ["forwarded by 4", "forwarded by 5"]);
+});
+
+test("waiting proposals are bounded in bytes, and submitted or canceled ones free their share", () => {
+  const { node, proposals, queue, outcomes, add } = make();
+  node.role = "follower";
+  const quarter = new Uint8Array(MAX_QUEUED_BYTES / 4);
+  for (let id = 1; id <= 5; id++) add(id, true, quarter);
+  proposals.withdraw(2);
+  queue.propose();
+  for (const id of [6, 7]) add(id, true, quarter);
+  node.capacityBytes = 1;
+  queue.propose();
+  add(8, true, quarter);
+  assert.deepEqual(queue.queuedIds, [3, 4, 6, 8]);
+  assert.deepEqual(
+    outcomes,
+    [5, 7].map((id) => `${id}: etcdserver: too many requests`),
+  );
 });

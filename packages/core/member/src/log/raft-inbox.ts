@@ -8,6 +8,10 @@
  * members' clients until the next election. A canceled proposal must not take effect later, when it
  * could overwrite newer writes.
  *
+ * A follower submits only as many bytes as its link to the leader can queue, because a proposal
+ * that the transport drops is never sent again. The others wait here, in order. The leader's next
+ * message or the next tick resumes them.
+ *
  * A leader accepts one conf change at a time and silently drops any others. Each local or forwarded
  * change therefore stays queued until the previous change is applied. The queued change is then
  * validated again, because the membership has changed.
@@ -20,7 +24,12 @@ import { assert, type Clock } from "@kvorum/base";
 import { DecodeError, RequestError, raftpb } from "@kvorum/proto";
 import { isConfChangeEntry, payloadSizeBytes, type RawNode } from "@kvorum/raft";
 import type { RedirectFilter } from "../common/interfaces.ts";
-import { FORWARDED_WAIT_MS, MAX_FORWARDED, MAX_FORWARDED_BYTES } from "../common/limits.ts";
+import {
+  FORWARDED_WAIT_MS,
+  MAX_FORWARDED,
+  MAX_FORWARDED_BYTES,
+  MAX_QUEUED_BYTES,
+} from "../common/limits.ts";
 import { LeaderContact } from "./leader-contact.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 
@@ -39,6 +48,8 @@ export interface RaftInboxOptions {
    * applied.
    */
   readonly mayChange: (change: raftpb.ConfChange) => boolean;
+  /** See `PeerTransport.proposalCapacityOf`. */
+  readonly proposalCapacityOf: (leaderId: bigint) => number;
   /** Called when this leader drops a forwarded proposal because of overload. */
   readonly reject: (proposal: raftpb.Message) => void;
 }
@@ -50,6 +61,7 @@ export class RaftInbox {
   readonly #clock: Clock;
   readonly contact: LeaderContact;
   #entries: Uint8Array[] = [];
+  #entriesBytes = 0;
   /** Request IDs of `#entries`, in the same order. */
   #ids: number[] = [];
   #changes: { readonly change: raftpb.ConfChange; readonly isWanted: () => boolean }[] = [];
@@ -73,9 +85,16 @@ export class RaftInbox {
     return this.#node.canReachLead && this.#node.leadTransferee === 0n && this.contact.isReachable;
   }
 
+  /** How many bytes may be submitted now. The last proposal may exceed it. */
+  get #capacityBytes(): number {
+    if (!this.isOpen) return 0;
+    if (this.#node.role === "leader") return Number.POSITIVE_INFINITY;
+    return this.#options.proposalCapacityOf(this.#node.lead);
+  }
+
   /** Whether raft would accept any queued proposal now. */
   get isReady(): boolean {
-    if (this.isEmpty || !this.isOpen) return false;
+    if (this.isEmpty || this.#capacityBytes <= 0) return false;
     return (
       this.#entries.length > 0 ||
       !this.#node.hasPendingChange ||
@@ -93,7 +112,13 @@ export class RaftInbox {
     return this.#changes.map(({ change }) => change.id);
   }
 
+  /** Queues a pending request's entry, or fails the request if the queue is full. */
   add(idLow: number, data: Uint8Array): void {
+    if (this.#entriesBytes >= MAX_QUEUED_BYTES) {
+      this.#proposals.withdraw(idLow)?.failed(new RequestError("TooManyRequests"));
+      return;
+    }
+    this.#entriesBytes += data.length;
     this.#entries.push(data);
     this.#ids.push(idLow);
   }
@@ -118,36 +143,46 @@ export class RaftInbox {
   }
 
   /**
-   * Submits all queued proposals if raft accepts them now. Call on every tick while the queue is
-   * not empty.
+   * Submits the queued proposals that raft and the link to the leader accept now. Call on every tick
+   * while the queue is not empty.
    */
   propose(): void {
     if (this.isEmpty) return;
     this.#dropUnwanted();
-    if (!this.isOpen) {
-      for (const id of this.#ids) this.#proposals.markDeferred(id);
-      return;
-    }
-    for (const forwarded of this.#forwarded.splice(0)) {
-      if (this.#isBlockedChange(forwarded.message)) {
-        this.#forwarded.push(forwarded);
-        continue;
+    let capacityBytes = this.#capacityBytes;
+    if (capacityBytes > 0) {
+      for (const forwarded of this.#forwarded.splice(0)) {
+        if (capacityBytes <= 0 || this.#isBlockedChange(forwarded.message)) {
+          this.#forwarded.push(forwarded);
+          continue;
+        }
+        capacityBytes -= forwarded.bytes;
+        this.#forwardedBytes -= forwarded.bytes;
+        this.#pass(forwarded.message);
       }
-      this.#forwardedBytes -= forwarded.bytes;
-      this.#pass(forwarded.message);
+      this.#proposeEntries(capacityBytes);
+      this.#proposeChanges();
     }
-    if (this.#entries.length > 0) {
-      const entries = this.#entries;
-      const ids = this.#ids;
-      this.#entries = [];
-      this.#ids = [];
-      if (this.#node.propose(entries) !== null) {
-        // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
-        // uncommitted bytes.
-        const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
-        for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
-      }
+    for (const id of this.#ids) this.#proposals.markDeferred(id);
+  }
+
+  #proposeEntries(capacityBytes: number): void {
+    let count = 0;
+    let bytes = 0;
+    while (count < this.#entries.length && bytes < capacityBytes) {
+      bytes += this.#entries[count++]!.length;
     }
+    if (count === 0) return;
+    this.#entriesBytes -= bytes;
+    const ids = this.#ids.splice(0, count);
+    if (this.#node.propose(this.#entries.splice(0, count)) === null) return;
+    // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
+    // uncommitted bytes.
+    const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
+    for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
+  }
+
+  #proposeChanges(): void {
     // A rejected change has no effect. As in etcd, the caller waits until it cancels the request.
     while (this.#changes.length > 0 && !this.#node.hasPendingChange) {
       this.#node.proposeConfChange(this.#changes.shift()!.change);
@@ -190,6 +225,7 @@ export class RaftInbox {
     const isWanted = this.#ids.map((id) => this.#proposals.isWanted(id));
     if (!isWanted.includes(false)) return;
     this.#entries = this.#entries.filter((_, i) => isWanted[i]);
+    this.#entriesBytes = this.#entries.reduce((sum, { length }) => sum + length, 0);
     this.#ids = this.#ids.filter((_, i) => isWanted[i]);
   }
 }

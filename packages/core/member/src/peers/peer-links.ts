@@ -17,7 +17,10 @@ import type { PeerGate } from "./peer-gate.ts";
 export interface PeerLinksOptions {
   readonly localId: bigint;
   readonly store: Store;
-  readonly transport: Pick<PeerTransport, "addPeer" | "removePeer" | "activeSinceMs">;
+  readonly transport: Pick<
+    PeerTransport,
+    "addPeer" | "removePeer" | "activeSinceMs" | "proposalCapacityOf"
+  >;
   readonly gate: Pick<PeerGate, "send">;
   readonly outgoing: Pick<OutgoingSnapshots, "add" | "removed">;
   readonly appends: AppendStatistics;
@@ -48,6 +51,11 @@ export class PeerLinks {
         else gate.send([message]);
       }
     } else gate.send(messages);
+  }
+
+  /** See `PeerTransport.proposalCapacityOf`. */
+  proposalCapacityOf(id: bigint): number {
+    return this.#options.transport.proposalCapacityOf(id);
   }
 
   /** Adds the members as peers of the transport, skipping the local member. */

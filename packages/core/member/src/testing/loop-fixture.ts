@@ -144,6 +144,7 @@ export function createLoopFixture() {
     applied: (_outcome, { Index }) => void trace.push(`apply ${Index}`),
     failed: (error) => void failures.push(error),
     mayChange: () => true,
+    proposalCapacityOf: () => Number.POSITIVE_INFINITY,
     admit: () => true,
     batchApplied: () => {},
     leaderChanged: () => {},

@@ -105,6 +105,10 @@ export class HttpTransport implements PeerTransport {
     for (const peer of this.#peers.values()) peer.flush();
   }
 
+  proposalCapacityOf(id: bigint): number {
+    return this.#target(id)?.proposalCapacity ?? Number.POSITIVE_INFINITY;
+  }
+
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void {
     const target = this.#context.isStopped ? null : this.#target(message.to);
     if (target !== null) {

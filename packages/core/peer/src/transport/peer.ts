@@ -23,6 +23,8 @@ import { type PeerUrl, parsePeerUrl, UrlRotation } from "./url-rotation.ts";
 
 /** A member that messages can be sent to. */
 export interface Target {
+  /** See `PeerTransport.proposalCapacityOf`. */
+  readonly proposalCapacity: number;
   /** Encodes or queues the message. Returns false if it was dropped. */
   send(message: raftpb.Message): boolean;
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void;
@@ -37,6 +39,10 @@ export class Remote implements Target {
     const rotation = new UrlRotation(usableUrls(context, id, urls));
     this.#pipeline = new Pipeline(context, { peerId: id, urls: rotation, status: null });
     this.#snapshots = new Snapshots(context, { id, urls: rotation, status: null });
+  }
+
+  get proposalCapacity(): number {
+    return this.#pipeline.proposalCapacity;
   }
 
   send(message: raftpb.Message): boolean {
@@ -109,6 +115,10 @@ export class Peer implements Target, StreamWriterOwner {
   }
 
   // ---- Sending.
+
+  get proposalCapacity(): number {
+    return (this.#messageWriter ?? this.#pipeline).proposalCapacity;
+  }
 
   send(message: raftpb.Message): boolean {
     const { MsgApp } = raftpb.MessageType;

@@ -43,6 +43,13 @@ export class Pipeline {
     this.#status = options.status;
   }
 
+  /** See `PeerTransport.proposalCapacityOf`. */
+  get proposalCapacity(): number {
+    const { pipelineQueueBytes, pipelineQueueMessages } = this.#context.limits;
+    if (this.#queue.length >= pipelineQueueMessages / 2) return 0;
+    return pipelineQueueBytes / 2 - this.#queuedBytes;
+  }
+
   /** Encodes and queues the message synchronously. Returns false if it was dropped. */
   send(message: raftpb.Message): boolean {
     const { limits } = this.#context;

@@ -27,7 +27,7 @@ class BusySocket extends EventEmitter {
   setTimeout(): void {}
 }
 
-test("a constantly busy stream drops nothing while its queue is short", () => {
+function busyWriter() {
   const time = new FakeTime();
   const limits = transportLimits({});
   const context = { clock: time, timers: time, limits, track: () => {} };
@@ -39,6 +39,11 @@ test("a constantly busy stream drops nothing while its queue is short", () => {
     owner: { writerClosed: () => assert.fail("closed"), writerSent: () => {} },
   });
   const message = { ...raftpb.createMessage(), type: 8, from: 1n, to: 2n, term: 3 };
+  return { limits, socket, writer, message };
+}
+
+test("a constantly busy stream drops nothing while its queue is short", () => {
+  const { limits, socket, writer, message } = busyWriter();
   const sendTurn = (count: number): void => {
     for (let i = 0; i < count; i++) assert.equal(writer.write(message), true);
     writer.flush();
@@ -53,4 +58,20 @@ test("a constantly busy stream drops nothing while its queue is short", () => {
   assert.equal(writer.waitingMessages, 0);
   sendTurn(limits.streamQueueMessages);
   assert.equal(writer.write(message), false);
+});
+
+test("proposals within the reported capacity are queued, and leave room for other messages", () => {
+  for (const bytes of [1, 1_500_000]) {
+    const { socket, writer, message } = busyWriter();
+    const entries = [{ ...raftpb.createEntry(), Data: new Uint8Array(bytes) }];
+    const proposal = { ...message, type: raftpb.MessageType.MsgProp, entries };
+    while (writer.proposalCapacity > 0) {
+      assert.equal(writer.write(proposal), true);
+      writer.flush();
+    }
+    for (let i = 0; i < 1_000; i++) assert.equal(writer.write(message), true);
+    writer.flush();
+    while (writer.waitingMessages > 0) socket.drain();
+    assert.ok(writer.proposalCapacity > bytes);
+  }
 });

@@ -98,6 +98,13 @@ export class StreamWriter {
     return this.#messageEnds.length - this.#leftMessages;
   }
 
+  /** See `PeerTransport.proposalCapacityOf`. */
+  get proposalCapacity(): number {
+    const { streamQueueBytes, streamQueueMessages } = this.#context.limits;
+    if (this.waitingMessages >= streamQueueMessages / 2) return 0;
+    return streamQueueBytes / 2 - this.#output.pendingBytes;
+  }
+
   /** Encodes the message for the next `flush`. Returns false if it was dropped. */
   write(message: raftpb.Message): boolean {
     const { limits } = this.#context;

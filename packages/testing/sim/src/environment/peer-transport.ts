@@ -130,6 +130,11 @@ export class SimulatedTransport implements PeerTransport {
     return { server, isKvorum: true, appliesV2: true, claimsLockKeys: true };
   }
 
+  /** The simulated network has no send queue. */
+  proposalCapacityOf(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
   activeSinceMs(id: bigint): number | null {
     const peer = this.#peers.get(id);
     if (peer === undefined || this.#hasStopped) return null;
