@@ -12,13 +12,15 @@ import {
 import type { Parameter } from "./parameters.ts";
 import type { ApiRequest } from "./route.ts";
 
+/** The + of an offset arrives as a space unless the client escapes it. */
+const UNESCAPED_PLUS = /^( *\d{4}-[\d-]+[T ]\d\d:[\d:.,]+ ?) (?=\d\d(:?\d\d)?( [A-Z]+)?$)/i;
+
 export function timeParameter(description: string): Parameter<string> {
   return {
     description: `${description} A time with a zone, or an age such as \`15m\`.`,
     expected: "a time",
     schema: { type: "string" },
-    // The + of an offset arrives as a space unless the client escapes it.
-    parse: ([value]) => value!.toString("latin1").replace(/(?<=:[\d.]+) (?=\d\d:?\d\d$)/, "+"),
+    parse: ([value]) => value!.toString("latin1").replace(UNESCAPED_PLUS, "$1+"),
   };
 }
 
