@@ -167,6 +167,9 @@ test("an archive in a directory", async (t) => {
     const byRevision = ["undelete", ...via, "--prefix=app/", `--revision=${before.revision}`];
     assert.match((await backup(...byRevision)).stdout, /Source: .* of the cluster's history/);
     assert.match((await backup(...byRevision, from)).stdout, /Source: .* of chain /);
+    const created = async (key: string) =>
+      (await backupJson("undelete", key, ...via, `--revision=${before.revision}`)).create;
+    assert.deepEqual([await created("app/a"), await created("app/")], [["app/a"], []]);
     assert.deepEqual(await contents(), ["app/b=new"]);
 
     await etcd.client.unary(kv.compact, { revision });

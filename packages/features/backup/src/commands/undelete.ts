@@ -12,13 +12,12 @@ import {
 import { bytesToText, textToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv } from "@kvorum/client";
 import { badArguments, CommandError, count, ExitCode } from "@kvorum/command-kit";
-import { defineRun, type Session } from "@kvorum/feature-kit/command";
+import { defineRun, type PastReader, type Session } from "@kvorum/feature-kit/command";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { readTarget } from "./target.ts";
 import {
   type Action,
   compareKeys,
-  type PastReader,
   type Selection,
   type Step,
   writeSteps,
@@ -40,24 +39,35 @@ interface Past {
   readonly read: PastReader;
 }
 
-export const run = defineRun(async (session) => {
-  const { flags } = session;
-  if (!flags.isChanged("prefix"))
-    throw badArguments('--prefix is required; --prefix "" selects all keys');
-  const prefix = textToBytes(flags.string("prefix"));
-  const toPrefix = flags.isChanged("to-prefix") ? textToBytes(flags.string("to-prefix")) : prefix;
-  const selection = { prefix, toPrefix, overwrites: flags.bool("overwrite") };
-  const target = readTarget(session);
-  if (target.kind !== "revision" && !hasArchive(session)) {
-    throw badArguments(
-      "pass --revision, or the archive with --from, which maps times and indexes to revisions",
+export const run = defineRun(
+  async (session) => {
+    const { flags } = session;
+    const [key] = session.args;
+    const isSingleKey = key !== undefined;
+    if (isSingleKey && flags.isChanged("prefix"))
+      throw badArguments("pass a key or --prefix, not both");
+    if (!key && !flags.isChanged("prefix")) {
+      const hint = flags.isChanged("key")
+        ? "--key is the TLS key file"
+        : '--prefix "" selects all keys';
+      throw badArguments(`--prefix is required, or one key as an argument; ${hint}`);
+    }
+    const prefix = textToBytes(key ?? flags.string("prefix"));
+    const toPrefix = flags.isChanged("to-prefix") ? textToBytes(flags.string("to-prefix")) : prefix;
+    const selection = { prefix, isSingleKey, toPrefix, overwrites: flags.bool("overwrite") };
+    const target = readTarget(session);
+    if (target.kind !== "revision" && !hasArchive(session)) {
+      throw badArguments(
+        "pass --revision, or the archive with --from, which maps times and indexes to revisions",
+      );
+    }
+    const { client } = await session.etcd();
+    return withPast(session, client, target, prefix, (past) =>
+      undelete(session, client, past, selection),
     );
-  }
-  const { client } = await session.etcd();
-  return withPast(session, client, target, prefix, (past) =>
-    undelete(session, client, past, selection),
-  );
-});
+  },
+  { positionals: [0, 1] },
+);
 
 /**
  * Runs `body` with the past state. The state is read from the cluster's MVCC history if it is still

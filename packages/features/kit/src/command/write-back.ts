@@ -1,0 +1,95 @@
+/** Reads keys from a past state, and writes them back in guarded transactions. */
+
+import { type Client, kv } from "@kvorum/client";
+import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import { type Interval, keyAfter, toRequest } from "../calls/ranges.ts";
+
+/** etcd's default `--max-txn-ops`. */
+const TXN_OPERATIONS = 128;
+/** An upper bound for the encoding of one guard and one operation, without their keys and value. */
+const OPERATION_BYTES = 48;
+
+/** Reads a page of one state. */
+export type PastReader = (
+  range: Pick<pb.RangeRequest, "key" | "rangeEnd" | "limit">,
+) => Promise<pb.RangeResponse>;
+
+export interface GuardedWrite {
+  readonly key: Uint8Array;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
+  /** The mod revision that the key must still have, or 0 if the key must not exist. */
+  readonly modRevision: number;
+}
+
+/** Yields the keys in order, in pages that one transaction can read. */
+export async function* readPages(read: PastReader, { start, end }: Interval) {
+  for (;;) {
+    const { kvs, more } = await read({ ...toRequest({ start, end }), limit: TXN_OPERATIONS });
+    if (kvs.length === 0) return;
+    yield kvs;
+    if (!more) return;
+    start = keyAfter(kvs.at(-1)!.key);
+  }
+}
+
+/** Reads up to 128 keys, each at its `revision` or else the current one. */
+export async function readKeys(
+  client: Client,
+  keys: readonly { readonly key: Uint8Array; readonly revision?: number }[],
+): Promise<{ revision: number; entries: (mvccpb.KeyValue | undefined)[] }> {
+  const { header, responses } = await client.unary(kv.txn, {
+    success: keys.map(({ key, revision = 0 }) => ({ requestRange: { key, revision } })),
+  });
+  const entries = responses.map(({ responseRange }) => responseRange!.kvs[0]);
+  return { revision: header!.revision, entries };
+}
+
+/** A key with a lease is a lock or a registration, whose owner may no longer exist. */
+export const hasLease = (entry: mvccpb.KeyValue | undefined): boolean =>
+  (entry?.lease ?? 0n) !== 0n;
+
+/** The share of a transaction's size that one write takes. */
+export const writeBytes = (key: Uint8Array, value: Uint8Array | null): number =>
+  2 * key.length + (value?.length ?? 0) + OPERATION_BYTES;
+
+/** Groups items into transactions. An item that exceeds `maxBytes` gets its own. */
+export function transactionsOf<Item>(
+  items: Iterable<Item>,
+  maxBytes: number,
+  bytesOf: (item: Item) => number,
+): Item[][] {
+  const groups: Item[][] = [];
+  let bytes = 0;
+  for (const item of items) {
+    bytes += bytesOf(item);
+    const last = groups.at(-1);
+    if (last !== undefined && last.length < TXN_OPERATIONS && bytes <= maxBytes) last.push(item);
+    else {
+      groups.push([item]);
+      bytes = bytesOf(item);
+    }
+  }
+  return groups;
+}
+
+/** Writes all keys in one transaction, and returns its revision. Returns null if a guard failed. */
+export async function writeGuarded(
+  client: Client,
+  writes: readonly GuardedWrite[],
+): Promise<number | null> {
+  const { succeeded, header } = await client.unary(kv.txn, {
+    compare: writes.map(guardOf),
+    success: writes.map(({ key, value }) =>
+      value === null ? { requestDeleteRange: { key } } : { requestPut: { key, value } },
+    ),
+  });
+  return succeeded ? header!.revision : null;
+}
+
+function guardOf({ key, modRevision }: GuardedWrite): Init<pb.Compare> {
+  const result = pb.CompareResult.EQUAL;
+  return modRevision === 0
+    ? { key, result, target: pb.CompareTarget.CREATE, createRevision: 0n }
+    : { key, result, target: pb.CompareTarget.MOD, modRevision: BigInt(modRevision) };
+}
