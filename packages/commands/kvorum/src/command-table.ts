@@ -4,7 +4,7 @@ import { backupCommand } from "@kvorum/backup/commands";
 import { badArguments, type Command } from "@kvorum/command-kit";
 import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/commands";
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
-import { historyCommand } from "@kvorum/history/commands";
+import { historyCommand, revertCommand } from "@kvorum/history/commands";
 import { memberCommand } from "@kvorum/join/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
@@ -20,6 +20,7 @@ const commands: readonly Command[] = [
   doctorCommand,
   usageCommand,
   historyCommand,
+  revertCommand,
   topCommand,
   memberCommand,
   kubernetesCommand,

@@ -85,7 +85,11 @@ for (const hasPlainApi of [true, false]) {
     assert.equal(await listed(url, "alice/a"), all);
     assert.equal(await listed(url, "alice/a", "--since=1h"), all);
     await until(async () => (await listed(url, "alice/a", "--since=10ms")) === "");
-    assert.match((await history(url, "missing")).stderr, /^No changes/);
+    assert.equal((await history(url, "missing")).stderr, "No changes.\n");
+    assert.match(
+      (await history(url, "alice", "--since=2 days ago")).stderr,
+      /^No changes since 1969-12-30T00:00:00.000Z.\nAdd --prefix to select the 1 key below/,
+    );
     const limited = await history(url, "--prefix", "", "--limit=2");
     assert.match(
       limited.stdout,

@@ -13,6 +13,29 @@ export const historyCommand: Command = {
     text("since", "only changes that may be newer than an age such as 1h, or a time with a zone"),
     int("limit", "maximum number of changes, up to 10000", 100n),
     bool("diff", "show how each change modified the value"),
+    bool("authors", "search every member's audit log for the author of each change; needs root"),
   ],
   load: async () => (await import("./run.ts")).run,
+};
+
+export const revertCommand: Command = {
+  name: "revert",
+  positionals: "<key>",
+  summary: "Puts a key or prefix back to an earlier state from the cluster's history",
+  notes:
+    "Prints a plan and the command that applies it, and changes nothing unless --apply is given.\n" +
+    "Keys with leases, and Consul's sessions and locked keys, are skipped. Exits with 1 after a conflict.",
+  flags: [
+    bool("prefix", "revert all keys with this prefix"),
+    int("revision", "use the state right after this revision"),
+    text("time", "use the state at a time with a zone, or at an age such as 15m"),
+    text("undo", "undo only the writes of these revisions, such as 57 or 57-60,64"),
+    bool("delete-new", "also delete the keys that were created since"),
+    int(
+      "plan-revision",
+      "treat changes after this revision as conflicts; by default the current one",
+    ),
+    bool("apply", "carry out the plan"),
+  ],
+  load: async () => (await import("./revert/run.ts")).run,
 };

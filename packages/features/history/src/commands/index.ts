@@ -1,1 +1,1 @@
-export { historyCommand } from "./command.ts";
+export { historyCommand, revertCommand } from "./command.ts";

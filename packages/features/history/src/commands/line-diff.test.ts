@@ -23,3 +23,16 @@ test("values with too many differing lines are shown as replaced", () => {
   const lines = (mark: string) => Array.from({ length: 100_000 }, (_, i) => mark + i).join(" ");
   assert.equal(diff(lines("a"), lines("b")).split("|").length, 200_000);
 });
+
+test("JSON is indented first, unless that hides the difference", () => {
+  const json = (before: string, after: string) =>
+    diffLines(Buffer.from(before), Buffer.from(after)).join("|");
+  assert.equal(
+    json('{"a":"x, {y}","n":9007199254740992}', '{"a":"x, {y}","n":9007199254740993}'),
+    ' {|   "a": "x, {y}",|-  "n": 9007199254740992|+  "n": 9007199254740993| }',
+  );
+  assert.equal(json('{"a":1}', '{"a": 1}'), '-{"a":1}|+{"a": 1}');
+  assert.equal(json('{"a":1}', '{"a":1'), '-{"a":1}|+{"a":1');
+  const long = JSON.stringify({ text: "\n".repeat(700_000) });
+  assert.equal(diffLines(null, Buffer.from(long)).length, 3);
+});

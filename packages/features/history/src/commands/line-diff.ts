@@ -1,8 +1,10 @@
-/** Compares two values line by line. */
+/** Compares two values line by line. JSON is indented first. */
 
 import { isUtf8 } from "node:buffer";
 
 const CONTEXT_LINES = 2;
+/** Keeps the output for deeply nested JSON linear in its size. */
+const MAX_INDENT = 16;
 /** Bounds the time and memory of a comparison. Beyond it, all differing lines count as replaced. */
 const MAX_CELLS = 4_000_000;
 
@@ -12,9 +14,13 @@ export function diffLines(before: Uint8Array | null, after: Uint8Array | null): 
     return ["(the value is unchanged)"];
   if ([before, after].some((value) => value !== null && !isUtf8(value)))
     return ["(the value is binary)"];
-  const [a, b] = [before, after].map((value) =>
-    value === null ? [] : Buffer.from(value).toString().split("\n"),
-  ) as [string[], string[]];
+  const raw = [before, after].map((value) =>
+    value === null ? null : Buffer.from(value).toString(),
+  );
+  const pretty = raw.map((text) => (text === null ? null : indentJson(text)));
+  // A value that is not JSON, or a change of only the white space, is shown as it is stored.
+  const texts = pretty.includes(undefined) || pretty[0] === pretty[1] ? raw : pretty;
+  const [a, b] = texts.map((text) => text?.split("\n") ?? []) as [string[], string[]];
   const shortest = Math.min(a.length, b.length);
   let [head, tail] = [0, 0];
   while (head < shortest && a[head] === b[head]) head++;
@@ -30,6 +36,30 @@ export function diffLines(before: Uint8Array | null, after: Uint8Array | null): 
       .some((one) => one[0] !== " "),
   );
   return lines.flatMap((line, i) => (isShown[i] ? line : isShown[i - 1] === false ? [] : "..."));
+}
+
+/**
+ * Returns undefined unless `text` is JSON. Only white space changes, because a round trip through
+ * `JSON.parse` would round numbers, reorder properties and drop duplicates.
+ */
+function indentJson(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+  let depth = 0;
+  const newline = () => `\n${"  ".repeat(Math.min(depth, MAX_INDENT))}`;
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token[0] === '"') return token;
+    if (token === "{" || token === "[") depth++;
+    if (token === "}" || token === "]") {
+      depth--;
+      return newline() + token;
+    }
+    if (token === "{" || token === "[" || token === ",") return token + newline();
+    return token === ":" ? ": " : token.replace(/\s/g, "");
+  });
 }
 
 /** Keeps a longest common subsequence, and removes and adds the other lines. */

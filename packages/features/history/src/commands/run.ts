@@ -4,11 +4,19 @@ import { formatSize, textToBytes } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { bytesField, type TimeJson } from "@kvorum/feature-kit";
-import { defineRun, parsePastTime, printable, type Session } from "@kvorum/feature-kit/command";
+import {
+  canonicalTime,
+  defineRun,
+  parsePastTime,
+  printable,
+  type Session,
+} from "@kvorum/feature-kit/command";
 import { MAX_REVISIONS } from "../times-call.ts";
+import { type Authorship, authorText, explainMissing, findAuthors } from "./authors.ts";
 import type { Change, History, Selection } from "./changes.ts";
 import { diffLines } from "./line-diff.ts";
 import { readFromPlainApi } from "./plain-source.ts";
+import { prefixHint } from "./prefix-hint.ts";
 import { readAt, readFromWatch } from "./watch-source.ts";
 
 /** JSON output is built in memory, so its differences are limited. */
@@ -16,22 +24,33 @@ const MAX_JSON_DIFF_CHARS = 64 << 20;
 
 export const run = defineRun(
   async (session) => {
-    const selection = readSelection(session);
+    const { sinceMs, ...selection } = readSelection(session);
     const { client } = await session.etcd();
     const plain = await readFromPlainApi(session, selection);
     const history =
       typeof plain === "string" ? await readFromWatch(session, client, selection, plain) : plain;
     const diffOf = (change: Change) => readDiff(client, change, history.compactedAt);
     const hasDiff = session.flags.bool("diff");
-    if (session.format === "json") await printJson(session, history, hasDiff ? diffOf : null);
-    else if (hasDiff) await printDiffs(session, history, diffOf);
-    else printTable(session, history);
+    const authors = session.flags.bool("authors")
+      ? await findAuthors(session, client, history.changes)
+      : null;
+    const report = { history, authors };
+    if (session.format === "json") await printJson(session, report, hasDiff ? diffOf : null);
+    else if (hasDiff) await printDiffs(session, report, diffOf);
+    else printTable(session, report);
+    if (history.changes.length === 0) {
+      const isTimed = sinceMs !== null && history.withoutTimes === null;
+      session.note(`No changes${isTimed ? ` since ${new Date(sinceMs).toISOString()}` : ""}.`);
+      const hint = selection.isPrefix ? null : await prefixHint(client, selection.key);
+      if (hint !== null) session.note(hint);
+    }
     printNotes(session, selection, history);
+    for (const line of authors === null ? [] : explainMissing(authors)) session.note(line);
   },
   { positionals: [1, 1] },
 );
 
-function readSelection({ args, flags, terminal }: Session): Selection {
+function readSelection({ args, flags, terminal }: Session): Selection & { sinceMs: number | null } {
   const isPrefix = flags.bool("prefix");
   if (args[0] === "" && !isPrefix)
     throw badArguments("the key is empty; add --prefix for all keys");
@@ -40,8 +59,19 @@ function readSelection({ args, flags, terminal }: Session): Selection {
     throw badArguments(`--limit must be from 1 to ${MAX_REVISIONS}`);
   const since = flags.isChanged("since") ? flags.string("since") : undefined;
   const invalid = (reason: string) => badArguments(`--since ${JSON.stringify(since)} ${reason}`);
-  if (since !== undefined) parsePastTime(since, terminal.wallMs(), invalid);
-  return { key: textToBytes(args[0]!), isPrefix, since, limit };
+  const sinceMs = since === undefined ? null : parsePastTime(since, terminal.wallMs(), invalid);
+  return {
+    key: textToBytes(args[0]!),
+    isPrefix,
+    since: since && canonicalTime(since),
+    sinceMs,
+    limit,
+  };
+}
+
+interface Report {
+  readonly history: History;
+  readonly authors: ReadonlyMap<Change, Authorship> | null;
 }
 
 type DiffOf = (change: Change) => Promise<string[]>;
@@ -66,30 +96,45 @@ export function timeText({ earliest, latest }: TimeJson): string {
   return `${from} to ${to.startsWith(from.slice(0, 10)) ? to.slice(11) : to}`;
 }
 
-function printTable(session: Session, { changes, withoutTimes }: History): void {
+function printTable(session: Session, { history, authors }: Report): void {
+  const { changes, withoutTimes } = history;
   if (changes.length === 0) return;
   const timed = (cell: string) => (withoutTimes === null ? [cell] : []);
-  const rows = changes.map(({ revision, time, type, size, key }) => [
-    revision,
-    ...timed(time === null ? "unknown" : timeText(time)),
-    type,
-    size === null ? "" : formatSize(size),
-    key,
-  ]);
+  const rows = changes.map((change) => {
+    const { revision, time, type, size, key } = change;
+    return [
+      revision,
+      ...timed(time === null ? "unknown" : timeText(time)),
+      type,
+      size === null ? "" : formatSize(size),
+      key,
+      ...(authors === null ? [] : [authorText(authors.get(change)!)]),
+    ];
+  });
   const header = ["revision", ...timed("time (UTC)"), "change", "size", "key"];
+  if (authors !== null) header.push("author");
   session.print(null, [{ header, rows }]);
 }
 
-async function printDiffs(session: Session, { changes }: History, diffOf: DiffOf): Promise<void> {
-  for (const change of changes) {
+async function printDiffs(
+  session: Session,
+  { history, authors }: Report,
+  diffOf: DiffOf,
+): Promise<void> {
+  for (const change of history.changes) {
     const { revision, time, type, key } = change;
     const when = time === null ? "" : `, ${timeText(time)} UTC`;
-    const title = `Revision ${revision}${when}: ${type} ${printable(key)}`;
+    const by = authors === null ? "" : `, by ${authorText(authors.get(change)!)}`;
+    const title = `Revision ${revision}${when}${by}: ${type} ${printable(key)}`;
     session.print(null, [title, ...(await diffOf(change)).map((line) => `  ${line}`), ""]);
   }
 }
 
-async function printJson(session: Session, history: History, diffOf: DiffOf | null): Promise<void> {
+async function printJson(
+  session: Session,
+  { history, authors }: Report,
+  diffOf: DiffOf | null,
+): Promise<void> {
   const changes: object[] = [];
   let chars = 0;
   for (const change of history.changes) {
@@ -98,14 +143,13 @@ async function printJson(session: Session, history: History, diffOf: DiffOf | nu
     for (const line of diff ?? []) chars += line.length + 1;
     if (chars > MAX_JSON_DIFF_CHARS)
       throw badArguments("the differences exceed 64 MiB; lower --limit, or omit -w json");
-    changes.push({ ...bytesField("key", key), ...fields, diff });
+    changes.push({ ...bytesField("key", key), ...fields, ...authors?.get(change), diff });
   }
   session.print({ ...history, changes }, []);
 }
 
 function printNotes(session: Session, { since, limit }: Selection, history: History): void {
-  const { changes, hasMore, compactedAt, withoutTimes } = history;
-  if (changes.length === 0) session.note("No changes.");
+  const { hasMore, compactedAt, withoutTimes } = history;
   if (withoutTimes !== null)
     session.note(
       `No times${since === undefined ? "" : ", so --since is ignored"}: ${withoutTimes}.`,

@@ -30,7 +30,7 @@ export async function readFromWatch(
   try {
     after = (await lookUp({ at: selection.since })).at?.oldest ?? 0;
   } catch (error) {
-    withoutTimes = reasonOf(error, plainApiFailure);
+    withoutTimes = reasonWithoutTimes(error, plainApiFailure);
   }
   const history = await replay(session, client, selection, after);
   if (withoutTimes !== null) return { ...history, withoutTimes };
@@ -39,7 +39,7 @@ export async function readFromWatch(
   return { ...history, changes, withoutTimes };
 }
 
-function reasonOf(error: unknown, plainApiFailure: string): string {
+export function reasonWithoutTimes(error: unknown, plainApiFailure: string): string {
   if (error instanceof ClientError && error.status === GrpcStatus.Unimplemented)
     return "the endpoint is Go etcd, a proxy or an older Kvorum, or has --enable-revision-times=false";
   if (error instanceof ClientError && error.status === GrpcStatus.PermissionDenied)
@@ -71,7 +71,7 @@ async function replay(session: Session, client: Client, selection: Selection, af
 }
 
 /** Returns null once all changes up to `end` were added, or else the compaction revision. */
-async function watchUntil(
+export async function watchUntil(
   session: Session,
   client: Client,
   range: KeyAndRangeEnd,

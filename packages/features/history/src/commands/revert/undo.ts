@@ -1,0 +1,73 @@
+/** `--undo`: selects the writes of certain revisions, but not those of other clients in between. */
+
+import { bytesToLatin1 } from "@kvorum/base";
+import type { Client } from "@kvorum/client";
+import { badArguments } from "@kvorum/command-kit";
+import { type Interval, toRequest } from "@kvorum/feature-kit";
+import { readKeys, type Session, transactionsOf } from "@kvorum/feature-kit/command";
+import { watchUntil } from "../watch-source.ts";
+import type { Pair } from "./plan.ts";
+
+/** Runs of consecutive revisions, in ascending order. */
+export type Runs = readonly (readonly [first: number, last: number])[];
+
+export function parseRuns(text: string): Runs {
+  let previous = 1;
+  return text.split(",").map((part) => {
+    const match = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part);
+    const [first, last] = [Number(match?.[1]), Number(match?.[2] ?? match?.[1])];
+    if (!(previous < first && first <= last))
+      throw badArguments("--undo takes ascending revisions above 1, such as 57 or 57-60,64");
+    previous = last;
+    return [first, last];
+  });
+}
+
+/** @param revisions - in ascending order. */
+export function formatRuns(revisions: readonly number[]): string {
+  return revisions
+    .map((revision, i) => {
+      if (revisions[i - 1] !== revision - 1) return `,${revision}`;
+      return revisions[i + 1] === revision + 1 ? "" : `-${revision}`;
+    })
+    .join("")
+    .slice(1);
+}
+
+/**
+ * Yields the state of each key before and after the revisions wrote it. If another revision wrote
+ * the key in between, only the later writes are undone.
+ */
+export async function* pairsOfRuns(
+  session: Session,
+  client: Client,
+  keys: Interval,
+  runs: Runs,
+): AsyncGenerator<Pair> {
+  const written = new Map<string, { key: Uint8Array; before: number; after: number }>();
+  const overwritten = new Set<string>();
+  const span = { start: runs[0]![0], end: runs.at(-1)![1] };
+  let run = 0;
+  await watchUntil(session, client, toRequest(keys), span, ({ key, revision }) => {
+    while (runs[run]![1] < revision) run++;
+    const name = bytesToLatin1(key);
+    if (revision < runs[run]![0]) {
+      if (written.has(name)) overwritten.add(name);
+      return;
+    }
+    const earlier = overwritten.delete(name) ? undefined : written.get(name);
+    written.set(name, { key, before: earlier?.before ?? revision - 1, after: revision });
+  });
+  // If a compaction has canceled the watch, this read fails too.
+  await readKeys(client, [{ key: keys.start, revision: span.start - 1 }]);
+  for (const group of transactionsOf(written.values(), 1 << 20, ({ key }) => key.length)) {
+    const read = (side: "before" | "after") =>
+      readKeys(
+        client,
+        group.map((one) => ({ key: one.key, revision: one[side] })),
+      );
+    const [pasts, currents] = [await read("before"), await read("after")];
+    for (const [i, { before }] of group.entries())
+      yield { past: pasts.entries[i], current: currents.entries[i], sourceRevision: before };
+  }
+}
