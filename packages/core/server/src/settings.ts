@@ -1,7 +1,7 @@
 /** `@kvorum/server-core/settings`: reads and verifies a member's settings without starting it. */
 
 export { parseArguments } from "./config/command-line.ts";
-export { parseConfigFile } from "./config/config-file.ts";
+export { parseConfigFile, readConfigFile } from "./config/config-file.ts";
 export { ConfigFileError } from "./config/config-file-error.ts";
 export { SettingsDraft } from "./config/draft.ts";
 export { applyEnvironment } from "./config/environment.ts";

@@ -122,6 +122,22 @@ export function openDataDirectory(options: {
   };
 }
 
+/**
+ * Moves the files of a separate WAL directory, which may be a mount point, to its subdirectory
+ * `.name`. The dot lets a new WAL be created next to them.
+ */
+export function moveLogAside(fileSystem: FileSystem, walDirectory: string, name: string): string {
+  const aside = join(walDirectory, `.${name}`);
+  fileSystem.makeDirectory(aside);
+  fileSystem.syncDirectory(walDirectory);
+  for (const file of fileSystem.list(walDirectory)) {
+    if (/\.(wal|tmp|broken)$/.test(file))
+      fileSystem.rename({ from: join(walDirectory, file), to: join(aside, file) });
+  }
+  for (const directory of [aside, walDirectory]) fileSystem.syncDirectory(directory);
+  return aside;
+}
+
 /** Formats a directory's mode like `ls -l`. */
 function directoryModeText(mode: number): string {
   let text = "d";

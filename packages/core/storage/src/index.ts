@@ -39,6 +39,7 @@ export {
   type DataDirectory,
   type DataLayout,
   dataLayout,
+  moveLogAside,
   openDataDirectory,
   RESTORED_PART,
   tryLockForReading,

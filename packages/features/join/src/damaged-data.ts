@@ -8,7 +8,7 @@
  */
 
 import { join, resolve, sep } from "node:path";
-import type { FileSystem } from "@kvorum/storage";
+import { type FileSystem, moveLogAside } from "@kvorum/storage";
 
 const NAME = /^damaged-(\d+)$/;
 
@@ -45,24 +45,16 @@ export class DamagedData {
     const name = `damaged-${timeMs}`;
     const target = join(this.dataDirectory, name);
     for (const parent of [this.#member, this.dataDirectory]) this.#create(parent, name);
-    if (!this.walDirectory.startsWith(this.#member + sep)) {
-      const aside = this.#create(this.walDirectory, `.${name}`);
-      for (const file of this.#list(this.walDirectory).filter((one) =>
-        /\.(wal|tmp|broken)$/.test(one),
-      )) {
-        fileSystem.rename({ from: join(this.walDirectory, file), to: join(aside, file) });
-      }
-      for (const directory of [aside, this.walDirectory]) fileSystem.syncDirectory(directory);
-    }
+    if (!this.walDirectory.startsWith(this.#member + sep))
+      moveLogAside(fileSystem, this.walDirectory, name);
     fileSystem.rename({ from: this.#member, to: join(target, "member") });
     for (const directory of [target, this.dataDirectory]) fileSystem.syncDirectory(directory);
     return target;
   }
 
-  #create(parent: string, name: string): string {
+  #create(parent: string, name: string): void {
     this.#fileSystem.makeDirectory(join(parent, name));
     this.#fileSystem.syncDirectory(parent);
-    return join(parent, name);
   }
 
   #list(directory: string): readonly string[] {

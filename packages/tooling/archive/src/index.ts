@@ -13,6 +13,7 @@ export {
   isSameCluster,
   isUsable,
   lastConfirmed,
+  newestSuccessor,
   problemsOf,
   resetAfter,
   restorableRanges,

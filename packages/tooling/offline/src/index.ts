@@ -10,6 +10,7 @@ export {
   openMemberDatabase,
   walDirectoryOf,
 } from "./database/member-database.ts";
+export { publish } from "./database/publish.ts";
 export { wrapExpectedError } from "./expected-errors.ts";
 export { handBack } from "./hand-back/hand-back.ts";
 export { lowerVersions } from "./hand-back/lower-versions.ts";
@@ -24,6 +25,7 @@ export {
   schemaVersionText,
   setSchemaVersion,
 } from "./migrate/schema.ts";
+export { newCluster } from "./restore/new-cluster.ts";
 export { leaveMark, restore } from "./restore/restore.ts";
 export { RestoreError } from "./restore/restore-error.ts";
 export { type RestoreTarget, readRestoreTarget } from "./restore/restore-target.ts";

@@ -9,8 +9,8 @@ import { goErrorText, type Logger } from "@kvorum/telemetry";
 
 const MEMBER = "member";
 const PROXY = "proxy";
-/** The data that `--join-after-damage` and `--join-after-removal` have set aside. */
-const SET_ASIDE = /^(damaged-\d+|member\.removed)$/;
+/** The data that `--join-after-damage`, `--join-after-removal` and a restore have set aside. */
+const SET_ASIDE = /^((damaged|replaced)-\d+|member\.removed)$/;
 
 export interface DirectoryRejection {
   readonly text: string;

@@ -60,9 +60,16 @@ export const backupCommand: Command = {
     {
       name: "restore",
       summary: "Creates a member's data directory from a past state",
-      notes: POINT_NOTE,
+      notes:
+        `${POINT_NOTE}\n--from also takes a file from 'etcdctl snapshot save'.\n` +
+        "With --config-file, the members are the voters of the source's newest state. Explicit flags win.",
       flags: [
         ...pointFlags,
+        text(
+          "config-file",
+          "the member's configuration file, for its name, peer URLs and directories",
+        ),
+        bool("replace", "move existing data aside once the new data is complete"),
         ...restoreFlags.filter(({ name }) => name !== "skip-hash-check"),
         bool(
           "keep-revisions",
@@ -73,14 +80,15 @@ export const backupCommand: Command = {
           "print the plan and replay the archive in --work-dir, but write no data directory",
         ),
       ],
-      load: async () => (await import("./restore.ts")).run,
+      load: async () => (await import("./restore/run.ts")).run,
     },
     {
       name: "undelete",
+      positionals: "[key]",
       summary: "Writes deleted keys back to a running cluster",
       notes: "Prints a plan and changes nothing unless --apply is given.",
       flags: [
-        text("prefix", "the prefix of the keys to bring back; required"),
+        text("prefix", "the prefix of the keys to bring back; required unless one key is given"),
         text("to-prefix", "write the keys under this prefix instead"),
         bool("overwrite", "also revert the keys that exist with another value"),
         bool("apply", "carry out the plan"),

@@ -216,9 +216,9 @@ test("the backup manual's commands restore the data", { skip }, () => {
     etcdctl get greeting
     ${verify}${save}
     ${STOP_MEMBER}
-    restore_member() { "$@" --data-dir from-file; }
-    ${restoreFile}
-    etcd --data-dir from-file 2> log &
+    echo 'data-dir: restored' > etcd.conf.yml
+    ${restoreFile!.replace("/etc/etcd/", "")}
+    etcd --config-file etcd.conf.yml 2> log &
     etcdctl get greeting`);
   assert.match(printed, /Wrote 1 keys?\.\n.*Restored index .*\ngreeting\nhello\n.*: ok /s);
   assert.match(printed, /greeting\nhello\n$/);

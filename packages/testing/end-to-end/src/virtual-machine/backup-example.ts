@@ -29,7 +29,8 @@ export async function followBackupExample(guests: readonly [Guest, Guest]): Prom
   await workstation.run(
     step("scp").replace("10.0.1.10", ADDRESSES[0]).replace("10.0.1.11", ADDRESSES[1]),
   );
-  await onEveryHost(step("setting()") + step("tar -xf"));
+  await onEveryHost(step("tar -xf"));
+  await asAdmin("until etcdctl endpoint health; do sleep 1; done");
   const hashes = (await workstation.run(step("endpoint hashkv"))).match(/(?<=:2379, )\d+, .*/g);
   assert.deepEqual([hashes?.length, new Set(hashes).size], [2, 1], String(hashes));
   const restored = JSON.parse(await asAdmin("etcdctl get restored -w json"));

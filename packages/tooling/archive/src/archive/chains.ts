@@ -53,7 +53,7 @@ export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterI
 
 /**
  * Whether two cluster IDs are equal, or differ only because of a restore. `kvorum backup restore`
- * derives the upper 32 bits from its flags, and the lower 32 bits from the restored state.
+ * takes the upper 32 bits from its flags or its source, and the lower 32 from the restored state.
  */
 export function isSameCluster(a: string, b: string): boolean {
   return a === b || (a.length > 8 && a.slice(0, -8) === b.slice(0, -8));
@@ -127,6 +127,17 @@ export function sharesLog(a: UsableChain, b: UsableChain): boolean {
 /** Whether `other` holds later entries of the same log, regardless of which was written last. */
 export const isBehind = (chain: UsableChain, other: UsableChain): boolean =>
   chain.end.index < other.end.index && sharesLog(chain, other);
+
+/** Returns the chain with the newest state of `chain`'s cluster. Ignores what follows a reset. */
+export function newestSuccessor(chain: UsableChain, chains: readonly UsableChain[]): UsableChain {
+  const isNewer = (a: UsableChain, b: UsableChain): boolean =>
+    (a.end.revision - b.end.revision ||
+      (sharesLog(a, b) ? a.end.index - b.end.index : compareAge(a.end, b.end))) > 0;
+  return chains
+    .filter((other) => isSameCluster(clusterOf(other), clusterOf(chain)))
+    .filter((other) => resetAfter(chain, [other]) === undefined)
+    .reduce((newest, other) => (isNewer(other, newest) ? other : newest), chain);
+}
 
 /** Returns an eligible full snapshot of another chain that makes `chain` obsolete. */
 export function supersedingFull(

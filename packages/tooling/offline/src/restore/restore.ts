@@ -19,6 +19,7 @@ import { etcdserverpb, raftpb } from "@kvorum/proto";
 import {
   type Amendment,
   BBOLT_FILE,
+  type BucketName,
   EditedView,
   exportBbolt,
   type FileSystem,
@@ -52,6 +53,8 @@ export interface RestoreSource extends Pick<DatabaseFile, "view" | "sizeBytes"> 
    * file cannot hold v2 values that are not UTF-8. It is omitted for Go etcd 3.6 and later.
    */
   readonly keyspace?: KeyspaceImage;
+  /** Omits the alarms, which name the old members. etcdutl keeps them. */
+  readonly omitsAlarms?: boolean;
 }
 
 export interface RestoreOptions {
@@ -130,6 +133,7 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
     fileSystem.makeDirectory(snapDirectory);
     const edited = new EditedView(database.view, { sizeBytes: database.sizeBytes });
     changeMembership(edited, options);
+    if (database.omitsAlarms) clearBucket(edited, "alarm");
     if (options.bumpRevision > 0) bumpRevision(edited, options);
     if (options.release !== null) {
       const members = new Members({ backend: edited, maxLearners: Number.POSITIVE_INFINITY });
@@ -167,16 +171,19 @@ export async function restore(database: RestoreSource, options: RestoreOptions):
   }
 }
 
+function clearBucket(edited: EditedView, bucket: BucketName): void {
+  const keys: Uint8Array[] = [];
+  edited.scan(bucket, { start: new Uint8Array(0), end: null }, (key) => {
+    keys.push(key.slice());
+    return true;
+  });
+  for (const key of keys) edited.delete(bucket, key);
+}
+
 function changeMembership(edited: EditedView, { cluster, log }: RestoreOptions): void {
   log("Trimming membership information from the backend...", {});
-  for (const bucket of ["members", "members_removed"] as const) {
-    const keys: Uint8Array[] = [];
-    edited.scan(bucket, { start: new Uint8Array(0), end: null }, (key) => {
-      keys.push(key.slice());
-      return true;
-    });
-    for (const key of keys) edited.delete(bucket, key);
-  }
+  clearBucket(edited, "members");
+  clearBucket(edited, "members_removed");
   const members = new Members({ backend: edited, maxLearners: Number.POSITIVE_INFINITY });
   for (const [i, member] of cluster.members.entries()) {
     members.applyConfChange(addition(cluster, i));

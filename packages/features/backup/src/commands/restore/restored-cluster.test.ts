@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isSameCluster } from "@kvorum/archive";
-import { digestOfModel } from "../testing/simulation/model-state.ts";
+import { digestOfModel } from "../../testing/simulation/model-state.ts";
 import { bindToState } from "./restored-cluster.ts";
 
 const members = [1n, 2n].map((id) => ({

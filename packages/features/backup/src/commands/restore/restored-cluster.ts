@@ -15,10 +15,14 @@ export interface RestoredState {
   readonly bumpRevision: number;
 }
 
-/** @param cluster - the IDs that the flags alone produce. */
+/**
+ * @param cluster - the IDs that the flags alone produce.
+ * @param predecessorId - the ID of the cluster whose backup chains the new cluster may expire.
+ */
 export function bindToState(
   cluster: Cluster,
   { index, digest, bumpRevision }: RestoredState,
+  predecessorId = cluster.clusterId,
 ): Cluster {
   // Members that different releases restore must agree, so this input must never change.
   const { revision, compactRevision, hashKv, leasesSha256, authRevision, v2Index, v2Sha256 } =
@@ -41,7 +45,7 @@ export function bindToState(
       .readBigUInt64BE();
   return {
     // The upper half shows the archive that the new cluster succeeds the old one. See `isSameCluster`.
-    clusterId: ((cluster.clusterId >> 32n) << 32n) | (bind(cluster.clusterId) >> 32n),
+    clusterId: ((predecessorId >> 32n) << 32n) | (bind(cluster.clusterId) >> 32n),
     memberId: bind(cluster.memberId),
     members: cluster.members
       .map((member) => ({ ...member, id: bind(member.id) }))

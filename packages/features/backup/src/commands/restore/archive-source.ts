@@ -1,0 +1,99 @@
+/** Restores from a backup archive. */
+
+import {
+  type Archive,
+  BackupError,
+  clusterOf,
+  describeSource,
+  findRestorePoint,
+  isUsable,
+  MissingIdentityError,
+  newestSuccessor,
+  type OfflineStore,
+  problemsOf,
+  progressOf,
+  replayTo,
+  selectPoint,
+  type Target,
+  withReplayContext,
+  withState,
+} from "@kvorum/archive";
+import type { Session } from "@kvorum/feature-kit/command";
+import { readKeyspaceImage } from "@kvorum/store";
+import { withCheckedObjects } from "../../verify/verify.ts";
+import { membersError } from "./member-settings.ts";
+import { REVISION_MARGIN, type Source, type SourceState } from "./source.ts";
+
+const COPY_ADVICE =
+  "Each member's directory has a different chain. Copy this archive to the hosts that cannot read it, and restore from the copy.";
+
+export async function withArchiveSource(
+  session: Session,
+  archive: Archive,
+  target: Target,
+  body: (source: Source) => Promise<void>,
+): Promise<void> {
+  const { chains, point } = await selectPoint(session, archive, target);
+  const { chain, stop, warning } = point;
+  const newest = newestSuccessor(chain, chains.filter(isUsable));
+  await withReplayContext(session, archive, async (context) => {
+    let replayed: OfflineStore | undefined;
+    let state: SourceState | undefined;
+    let closeView = (): void => {};
+    const replay = async (): Promise<SourceState> => {
+      if (state !== undefined) return state;
+      replayed = await replayTo(context, point);
+      session.signal.throwIfAborted();
+      const { store, backend } = replayed;
+      const view = backend.openView();
+      closeView = () => view.close();
+      const database = { view, sizeBytes: backend.sizeBytes, keyspace: readKeyspaceImage(view) };
+      state = { store, database, sizeInUseBytes: backend.sizeInUseBytes };
+      return state;
+    };
+    try {
+      await body({
+        description: describeSource(archive, point),
+        fields: { chain: chain.name, warning },
+        selection: { [stop.kind]: stop.value },
+        newRevision: Math.max(...chains.map(({ end }) => end?.revision ?? 0)) + REVISION_MARGIN,
+        clusterId: BigInt(`0x${clusterOf(chain)}`),
+        state: replay,
+        async newestMembers() {
+          if (newest === chain && stop.kind === "index" && stop.value === chain.end.index)
+            return (await replay()).store.members.list;
+          const end = await findRestorePoint(archive, chains, { kind: "latest" }, newest.name);
+          try {
+            return await withState(session, archive, end, async ({ store }) => store.members.list);
+          } catch (error) {
+            if (!(error instanceof BackupError) || error instanceof MissingIdentityError)
+              throw error;
+            throw membersError(`cannot read the members of the newest state: ${error.message}`);
+          }
+        },
+        async rehearse() {
+          try {
+            await replay();
+            return true;
+          } catch (error) {
+            if (!(error instanceof MissingIdentityError)) throw error;
+          }
+          const checks = { archive, onProgress: progressOf(session) };
+          const checked = await withCheckedObjects(checks, chain, session.terminal.wallMs());
+          const [problem] = problemsOf(checked);
+          if (problem === undefined) return false;
+          throw new BackupError(
+            `${problem}; pass --backup-age-identity-file to check whether this affects the restore`,
+          );
+        },
+        repetition: (index, revisionFlag) => [
+          `  --chain ${chain.name} --index ${index} ${revisionFlag}`,
+          ...(archive.destination.url.startsWith("file:") ? [COPY_ADVICE] : []),
+        ],
+      });
+    } finally {
+      closeView();
+      await replayed?.close();
+    }
+  });
+}

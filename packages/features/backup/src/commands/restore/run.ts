@@ -1,0 +1,161 @@
+/** `kvorum backup restore` */
+
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { BackupError, describePoint, digestOf, withArchive } from "@kvorum/archive";
+import { systemTimers } from "@kvorum/base/system";
+import { badArguments, CommandError, count, ExitCode, type FlagSet } from "@kvorum/command-kit";
+import { defineRun, type Session } from "@kvorum/feature-kit/command";
+import { readRestoreTarget, restore, wrapExpectedError } from "@kvorum/offline";
+import { readTarget } from "../target.ts";
+import { withArchiveSource } from "./archive-source.ts";
+import { describeOwnerMismatch } from "./directory-owner.ts";
+import {
+  applyConfigFile,
+  type Cluster,
+  clusterOfVoters,
+  type Destination,
+  memberList,
+  readCluster,
+  readDestination,
+} from "./member-settings.ts";
+import { Replacement } from "./replacement.ts";
+import { bindToState } from "./restored-cluster.ts";
+import { snapshotPath, withSnapshotSource } from "./snapshot-source.ts";
+import type { Source } from "./source.ts";
+
+interface Request {
+  readonly destination: Destination;
+  /** Null if the members come from the source. */
+  readonly cluster: Cluster | null;
+  /** Null if the data is written directly to an empty directory. */
+  readonly replacement: Replacement | null;
+  /** Null if the amount is derived from the source. */
+  readonly bump: number | null;
+}
+
+export const run = defineRun(async (session) => {
+  const { flags } = session;
+  const wanted = readTarget(session);
+  const bump = readBump(flags);
+  const hasConfig = flags.isChanged("config-file");
+  try {
+    if (hasConfig) applyConfigFile(flags);
+    const destination = readDestination(flags);
+    const replaces = flags.bool("replace");
+    using replacement = hasConfig || replaces ? new Replacement(destination, replaces) : null;
+    let cluster: Cluster | null = null;
+    if (replacement === null) ({ cluster } = await readRestoreTarget(flags));
+    else if (!hasConfig || flags.isChanged("initial-cluster")) cluster = await readCluster(flags);
+    if (!flags.bool("dry-run")) replacement?.lock();
+    const body = (source: Source) =>
+      restoreFrom(session, source, { destination, cluster, replacement, bump });
+    const path = snapshotPath(session);
+    if (path !== null) await withSnapshotSource(session, path, body);
+    else await withArchive(session, (archive) => withArchiveSource(session, archive, wanted, body));
+  } catch (error) {
+    if (error instanceof BackupError) throw new CommandError(ExitCode.Error, error.message, error);
+    throw wrapExpectedError(error);
+  }
+});
+
+async function restoreFrom(session: Session, source: Source, request: Request): Promise<void> {
+  const { flags, progress } = session;
+  const { destination, replacement, bump } = request;
+  const { dataDirectory: dataDir, release } = destination;
+  const planned = request.cluster ?? (await readVoters(session, source));
+  const members = memberList(planned.members);
+  const raised = bump === null ? `to ${source.newRevision}` : `by ${bump}`;
+  const plan = [
+    ...source.description,
+    `Restore to: ${dataDir}, as member ${flags.string("name")} of ${members}`,
+    `Revision:   ${bump === 0 ? "unchanged, with its history" : `raised ${raised} and marked compacted`}`,
+  ];
+  if (flags.bool("dry-run")) {
+    const replayed = await source.rehearse();
+    if (!replayed)
+      plan.push("Only checksums were verified; a replay needs --backup-age-identity-file.");
+    session.print({ ...source.fields, ...source.selection, dataDir, members, replayed }, plan);
+    return;
+  }
+  for (const line of plan) session.note(line);
+
+  const { store, database, sizeInUseBytes } = await source.state();
+  const { appliedIndex: index, revision, keysCount: keys } = store;
+  const bumpRevision = bump ?? source.newRevision - revision;
+  const succeedsSource =
+    flags.isChanged("config-file") && !flags.isChanged("initial-cluster-token");
+  const cluster = bindToState(
+    planned,
+    { index, digest: digestOf(store), bumpRevision },
+    succeedsSource ? source.clusterId : planned.clusterId,
+  );
+  progress.begin(`writing ${dataDir}`, sizeInUseBytes);
+  await restore(database, {
+    ...destination,
+    ...replacement?.staged,
+    cluster,
+    bumpRevision,
+    timers: systemTimers,
+    log() {},
+    onProgress: (done) => progress.at(done),
+  });
+  if (replacement !== null) session.signal.throwIfAborted();
+  const replaced = replacement?.commit(session.terminal.wallMs()) ?? [];
+
+  const { usersNodesCount } = store.keyspace;
+  if (release?.servesV2 === false && usersNodesCount > 0) {
+    session.note(
+      `Omitted ${count(usersNodesCount, "v2 key")}, which etcd ${release.text} cannot store`,
+    );
+  }
+  const ownerWarning = describeOwnerMismatch(dataDir, statSync(join(dataDir, "member")).uid);
+  if (ownerWarning !== null) session.note(ownerWarning);
+  const clusterId = cluster.clusterId.toString(16);
+  const revisionFlag = bumpRevision === 0 ? "--keep-revisions" : `--bump-revision ${bumpRevision}`;
+  const others = [
+    `Only members with the same state can join cluster ${clusterId}. Restore each other member with:`,
+    ...source.repetition(index, revisionFlag),
+  ];
+  session.print(
+    {
+      dataDir,
+      clusterId,
+      ...source.fields,
+      index,
+      revision,
+      bumpRevision,
+      keys,
+      members,
+      replaced,
+    },
+    [
+      `Restored ${describePoint({ index, revision })} with ${count(keys, "key")} to ${dataDir}`,
+      ...(replaced.length > 0 ? [`Moved the old data to ${replaced.join(" and ")}`] : []),
+      ...(cluster.members.length > 1 ? others : []),
+    ],
+  );
+}
+
+async function readVoters(session: Session, source: Source) {
+  const members = await source.newestMembers();
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const cluster = await clusterOfVoters(session.flags, voters);
+  const learners = memberList(members.filter(({ isLearner }) => isLearner));
+  if (learners !== "") session.note(`Learners are not restored, and must join again: ${learners}`);
+  return cluster;
+}
+
+/** Returns the amount of the revision bump, or null if it should be derived from the source. */
+function readBump(flags: FlagSet): number | null {
+  const amount = flags.int("bump-revision");
+  if (amount > BigInt(Number.MAX_SAFE_INTEGER))
+    throw badArguments(`--bump-revision ${amount} is too large`);
+  const isKept = flags.bool("keep-revisions");
+  if (isKept && (amount > 0n || flags.bool("mark-compacted"))) {
+    throw badArguments(
+      "--keep-revisions cannot be combined with --bump-revision or --mark-compacted",
+    );
+  }
+  return isKept || flags.isChanged("bump-revision") ? Number(amount) : null;
+}
