@@ -177,7 +177,7 @@ test("the README, the installation page and the tutorial work in order in one sh
     "finished",
   ]);
   assert.match(printed, /IS LEADER.*app\/color\nred\nOK\n.*app\/size\nlarge\n2\n/s);
-  assert.match(printed, /Wrote 2 keys\.\napp\/color\nred\napp\/size\nlarge\n$/);
+  assert.match(printed, /Wrote 2 keys\.\n.*\n.*--undo.*\napp\/color\nred\napp\/size\nlarge\n$/);
 });
 
 test("the command in docs/start/migration.md writes a database for Go etcd", { skip }, () => {
