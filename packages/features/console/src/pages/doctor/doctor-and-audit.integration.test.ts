@@ -18,6 +18,9 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
   test("without an audit log, its page names the flag", async (t) => {
     const page = await fixture.open(t, "audit");
     await page.getByText("--audit-log-path=FILE").waitFor();
+    await fixture.put({ unaudited: "x" });
+    const history = await fixture.open(t, "keys?key=unaudited&tab=history");
+    await history.getByText(/Author unknown: this member has no audit log/).waitFor();
   });
 
   test("the audit log shows who deleted a prefix, as text, and only to root", async (t) => {
@@ -79,6 +82,10 @@ describe("the doctor and audit log pages", { skip: skipWithoutBrowser }, () => {
     await page.getByRole("link", { name: "root", exact: true }).click();
     await page.getByText(`at revision ${revision}.`).waitFor();
     await page.getByRole("row", { name: /root.*Txn.*put app\/timed/ }).waitFor();
+
+    const history = await fixture.open(t, "keys?key=unaudited&tab=history", { user: ROOT });
+    await history.getByText(/Author unknown: .* has no record.*--audit-applied/).waitFor();
+    await assertAccessible(history);
 
     const past = await fixture.open(t, "keys?key=app/timed&revision=1", { user: ALICE });
     const local = new Date(between.getTime() - between.getTimezoneOffset() * 60_000);

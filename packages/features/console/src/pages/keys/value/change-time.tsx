@@ -15,14 +15,19 @@ export function ChangeTime({ time }: { time: Time | undefined }) {
   return <span title={title}>{formatTime(time)}</span>;
 }
 
-/** The time, and for an administrator a link to the change's audit record if this member has one. */
+interface Search {
+  readonly records: readonly { user?: string }[];
+  readonly next: string | null;
+}
+
+/** The time, and for an administrator a link to the change's audit record or why there is none. */
 export function ChangeOrigin({ change: { key, revision, time } }: { change: Change }) {
-  const canSearch = time !== undefined && me().isRoot && me().features.includes("audit");
+  const { isRoot, features } = me();
+  const hasLog = features.includes("audit");
+  const canSearch = time !== undefined && isRoot && hasLog;
   const { data, error } = useResource(
     async (signal) =>
-      canSearch
-        ? await get<{ records: { user?: string }[] }>("audit", { key, revision, limit: 1 }, signal)
-        : null,
+      canSearch ? await get<Search>("audit", { key, revision, limit: 1 }, signal) : null,
     [key, revision, canSearch],
   );
   if (time === undefined) return null;
@@ -42,7 +47,29 @@ export function ChangeOrigin({ change: { key, revision, time } }: { change: Chan
           </a>
         </>
       )}
-      {error !== undefined && " (the audit log could not be searched)"}
+      {isRoot && !hasLog && (
+        <>
+          . Author unknown: this member has no audit log. Start it with{" "}
+          <code>--audit-log-path</code> and <code>--audit-applied</code>.
+        </>
+      )}
+      {data && !record && data.next !== null && (
+        <>
+          . Author unknown: the search is unfinished. Continue it in the{" "}
+          <a class="change-author" href={href("audit", { key, revision })}>
+            audit log
+          </a>
+          .
+        </>
+      )}
+      {data && !record && data.next === null && (
+        <>
+          . Author unknown: this member's audit log has no record. Ask every member with{" "}
+          <code>kvorum history --authors</code>, or log their writes here with{" "}
+          <code>--audit-applied</code>.
+        </>
+      )}
+      {error !== undefined && ". Author unknown: the audit log could not be searched."}
     </p>
   );
 }
