@@ -2,21 +2,23 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeSync } from "node:fs";
+import { fstatSync, writeSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
 import {
   allowHttpHalfOpen,
   descriptorOf,
   latin1Slice,
+  listeningDescriptorOf,
   overrideHttpClose,
   rawSocketOf,
   readIntoBuffer,
   takenBytes,
+  transportDescriptorOf,
   writeUnqueued,
 } from "./node-internals.ts";
 
@@ -114,6 +116,24 @@ test("rawSocketOf() returns the connection below a TLS socket", async (t) => {
   client.write("this is not a TLS handshake");
   const [, secure] = (await once(server, "tlsClientError")) as [Error, TLSSocket];
   assert.equal(rawSocketOf(secure), socket);
+});
+
+test("listeningDescriptorOf() reports a socket until the server is closed", async () => {
+  const server = createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const isSocket = fstatSync(listeningDescriptorOf(server)).isSocket();
+  server.close();
+  assert.ok(isSocket);
+  assert.equal(listeningDescriptorOf(server), -1);
+});
+
+test("transportDescriptorOf() reports the descriptor that bypasses TLS", async (t) => {
+  const { client, socket } = await connection(t);
+  const secure = new TLSSocket(socket, { isServer: true });
+  writeSync(transportDescriptorOf(secure), "plain");
+  assert.equal(String(await once(client, "data")), "plain");
+  secure.destroy();
+  assert.equal(transportDescriptorOf(secure), -1);
 });
 
 test("allowHttpHalfOpen() lets a response follow the client's half-close", async (t) => {

@@ -19,7 +19,7 @@ interface Unsupported {
 }
 
 const entries: readonly Unsupported[] = [
-  older("experimental-enable-v2v3", "the v2 API (--experimental-enable-v2v3)"),
+  older("experimental-enable-v2v3", "storing v2 keys in the v3 store (--experimental-enable-v2v3)"),
   older("ca-file", "--ca-file (use --trusted-ca-file and --client-cert-auth)"),
   older("peer-ca-file", "--peer-ca-file (use --peer-trusted-ca-file and --peer-client-cert-auth)"),
   older("peers", "--peers (use --initial-cluster)"),

@@ -110,7 +110,7 @@ function startSteps(out: string, inventory: Inventory, members: readonly Member[
 /** Lists the items of docs/start/production-checklist.md that the other steps do not cover. */
 function checklistStep(out: string, { backupUrl }: Inventory): Step {
   const items = [
-    "Run three or five members in separate zones, each with two cores and a local SSD.",
+    "Run three or five members in separate zones, each with two cores and a disk of at least 500 IOPS.",
     `Keep ${join(out, layout.CA_FOLDER)} off the members' hosts, and schedule the renewal of the certificates.`,
     ...(backupUrl === ""
       ? [`Turn on backups: add backup-url to each member's ${layout.CONFIG_FILE}, and restart it.`]
