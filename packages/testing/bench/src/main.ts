@@ -45,7 +45,8 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
   --previous COMMIT     also measure this commit, which is built on first use, and list the figures
                         that are more than 10 % worse than its figures
                         (default: ${LAST_RELEASE.commit}, for the case "${CPU_CASE}" only)
-  --rounds N            rounds of each case, with the servers in alternating order (default 3)
+  --rounds N            rounds of each case, with the servers in alternating order (default 3, or 5 for
+                        the README's cases)
   --seconds N           measured time per case and round (default 2)
   --warm-up N           seconds of unmeasured load before each load case (default 1)
   --keys N              keys in the store of the load cases (default 100000)
@@ -236,6 +237,7 @@ function parametersOf(flags: Flags) {
     seed: count("seed", 1, 1),
     directory: flags.directory ?? null,
     rounds: count("rounds", 3, 1),
+    readmeRounds: count("rounds", 5, 1),
     warmUpMs: (quick ? 200 : 1000) * count("warm-up", 1, 1),
     durationMs: 1000 * count("seconds", 2, 1),
     keysCount: count("keys", 100_000, 10_000),

@@ -6,6 +6,7 @@ import { allCaseNames } from "./case-selection.ts";
 import { compareClusters } from "./cluster-comparison.ts";
 import { type ComparisonOptions, compareLoad } from "./comparison.ts";
 import { compareCpu } from "./cpu-comparison.ts";
+import { readmeHighlights } from "./report/highlights.ts";
 import { allScenarios } from "./scenarios/all-scenarios.ts";
 import { compareScenario } from "./scenarios/compare-scenarios.ts";
 import type { SiteOptions } from "./scenarios/scenario.ts";
@@ -13,6 +14,8 @@ import type { SiteOptions } from "./scenarios/scenario.ts";
 export interface RunOptions extends ComparisonOptions, Omit<SiteOptions, "command"> {
   /** The servers of the CPU case. */
   readonly builds: readonly ServerCommand[];
+  /** Replaces `rounds` for the cases that the README shows. */
+  readonly readmeRounds: number;
 }
 
 export async function runCases(cases: ReadonlySet<string>, options: RunOptions): Promise<void> {
@@ -27,17 +30,27 @@ export async function runCases(cases: ReadonlySet<string>, options: RunOptions):
   const groups = [
     {
       names: [...single.reads, ...single.writes].map((one) => one.name),
-      run: () => compareLoad(single, options),
+      run: (given: RunOptions) => compareLoad(single, given),
     },
     {
       names: [...cluster.reads, ...cluster.writes].map((one) => one.load.name),
-      run: () => compareClusters(cluster, options),
+      run: (given: RunOptions) => compareClusters(cluster, given),
     },
-    { names: [CPU_CASE], run: () => compareCpu({ ...options, servers: options.builds }) },
-    ...allScenarios.map((one) => ({ names: [one.name], run: () => compareScenario(one, options) })),
+    {
+      names: [CPU_CASE],
+      run: (given: RunOptions) => compareCpu({ ...given, servers: given.builds }),
+    },
+    ...allScenarios.map((one) => ({
+      names: [one.name],
+      run: (given: RunOptions) => compareScenario(one, given),
+    })),
   ];
   const selected = allCaseNames()
     .filter((name) => cases.has(name))
     .map((name) => groups.find(({ names }) => names.includes(name))!);
-  for (const { names, run } of new Set(selected)) await options.recorder.runCases(names, run);
+  for (const { names, run } of new Set(selected)) {
+    const isInReadme = readmeHighlights.some((row) => names.includes(row.case));
+    const rounds = isInReadme ? options.readmeRounds : options.rounds;
+    await options.recorder.runCases(names, () => run({ ...options, rounds }));
+  }
 }

@@ -6,14 +6,12 @@ export interface Highlight {
   readonly case: string;
   readonly figure: string;
   readonly chart?: "throughput" | "costs";
-  readonly isInReadme?: boolean;
 }
 
 const PUTS = { title: "Puts of 256 B", case: "mutual TLS put 256 B" };
 const LARGE_PUTS = { title: "Puts of 8 KB", case: "mutual TLS put 8 KB" };
 const READS = { title: "Reads", case: "mutual TLS range" };
 const CPU = { detail: "CPU per request", figure: "CPU" };
-const README = { isInReadme: true };
 const P99 = { detail: "p99", figure: "p99" };
 
 function rate(detail: string) {
@@ -25,36 +23,42 @@ function one(
   detail: string,
   name: string,
   figure: string,
-  places: Pick<Highlight, "chart" | "isInReadme"> = {},
+  places: Pick<Highlight, "chart"> = {},
 ): Highlight {
   return { title, detail, case: name, figure, ...places };
 }
 
-const SLOW_DISK = "Simulated 500 IOPS disk";
-const XFS = "simulated small-cloud with XFS";
-
-/** The README's rows from the run on simulated disks. XFS is Go etcd's better file system. */
-export const diskHighlights: readonly Highlight[] = [
-  one(SLOW_DISK, "writes, p50", XFS, "300/s, writes, p50"),
-  one(SLOW_DISK, "reads, p50", XFS, "300/s, reads, p50"),
-  one("Simulated fast disk", "writes, p50", "simulated fast", "300/s, writes, p50"),
+/** At most eight rows. Each must be understandable without the benchmark page. */
+export const readmeHighlights: readonly Highlight[] = [
+  one("300 requests/s to three members", "p99 latency", "everyday load", "300/s, p99"),
+  one(
+    "300 requests/s to three members",
+    "memory of each, without page cache",
+    "everyday load",
+    "anonymous memory",
+  ),
+  one("Kubernetes with 1,000 pods on one member", "CPU time", "control plane", "CPU"),
+  one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
+  one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
+  one("1,000 TLS clients of three members", "p99 latency of reads", READS.case, "p99"),
+  one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
 ];
 
 /** By the name of the page's generated region. */
 export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   deployed: [
-    one("300 requests/s", "CPU", "everyday load", "300/s, CPU", README),
-    one("300 requests/s", "p99", "everyday load", "300/s, p99", README),
-    one("Everyday load", "anonymous memory", "everyday load", "anonymous memory", README),
-    one("Control plane", "CPU time", "control plane", "CPU", README),
-    one("Control plane", "peak anonymous memory", "control plane", "peak anonymous memory", README),
+    one("300 requests/s", "CPU", "everyday load", "300/s, CPU"),
+    one("300 requests/s", "p99", "everyday load", "300/s, p99"),
+    one("Everyday load", "anonymous memory", "everyday load", "anonymous memory"),
+    one("Control plane", "CPU time", "control plane", "CPU"),
+    one("Control plane", "peak anonymous memory", "control plane", "peak anonymous memory"),
     one("Control plane", "bytes written", "control plane", "bytes written"),
-    { ...PUTS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
-    { ...PUTS, ...P99, isInReadme: true },
+    { ...PUTS, ...rate("mutual TLS, 1,000 clients") },
+    { ...PUTS, ...P99 },
     { ...PUTS, ...CPU },
     one(PUTS.title, "gRPC and HTTP on one port", `${PUTS.case}, shared port`, "throughput"),
     { ...LARGE_PUTS, ...rate("mutual TLS, 100 clients") },
-    { ...READS, ...rate("mutual TLS, 1,000 clients"), isInReadme: true },
+    { ...READS, ...rate("mutual TLS, 1,000 clients") },
     { ...READS, ...P99 },
   ],
   plain: [
@@ -67,9 +71,8 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
   faults: [
     one("Failover", "leader killed", "failover", "next acknowledged write", {
       chart: "costs",
-      isInReadme: true,
     }),
-    one("Isolated member", "p99 of all calls", "isolated member", "calls, p99", README),
+    one("Isolated member", "p99 of all calls", "isolated member", "calls, p99"),
     one("Distance", "puts, 70 ms between members", "distance 70 ms between members", "puts"),
     one("Distance", "snapshot", "distance 70 ms between members", "snapshot download"),
     one("Slow disk", "leader", "slow disk on the leader", "put, p50", { chart: "costs" }),
@@ -83,13 +86,7 @@ export const highlights: Readonly<Record<string, readonly Highlight[]>> = {
     one("Follower catch-up", "by snapshot", "cluster catch-up by snapshot", "catch-up", {
       chart: "costs",
     }),
-    one(
-      "400 MB of values",
-      "restart after SIGKILL",
-      "large store",
-      "restart after SIGKILL",
-      README,
-    ),
+    one("400 MB of values", "restart after SIGKILL", "large store", "restart after SIGKILL"),
     one("400 MB of values", "longest put in a compaction", "large store", "compaction, stall"),
     one("HashKV", "200 MB", "backup", "HashKV", { chart: "costs" }),
     one("Memory", "after a restart", "memory", "restarted, resident", { chart: "costs" }),

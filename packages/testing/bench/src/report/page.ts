@@ -8,7 +8,7 @@ import { completeCases } from "../recorder.ts";
 import type { RunFile } from "../run-file.ts";
 import { MEMBER_COUNTS } from "../scenarios/member-counts.ts";
 import { renderChart } from "./chart.ts";
-import { diskHighlights, type Highlight, highlights } from "./highlights.ts";
+import { type Highlight, highlights, readmeHighlights } from "./highlights.ts";
 import { formatValue, type Row, toRows, verdict, withSpread } from "./rows.ts";
 import type { Setup } from "./setup.ts";
 import { renderTable, table } from "./tables.ts";
@@ -72,10 +72,7 @@ export function generateFiles(
     members: membersTable(rows),
     cores: coresEstimate(rows),
   });
-  const inReadme = all.filter((one) => one.isInReadme);
   const versions = `Measured at commit ${results.commit} on Node.js ${results.node}, with Go etcd ${results.etcd}.`;
-  const readmeTable = summary([...inReadme, ...diskHighlights], [...rows, ...disks.rows]);
-  const diskVersions = `The [simulated disks](${DISKS_PAGE}) were measured at commit ${disks.commit}.`;
   return new Map([
     [RESULTS, formatResults(results)],
     [DISK_RESULTS, formatResults(disks)],
@@ -84,7 +81,7 @@ export function generateFiles(
     [
       "README.md",
       fillRegions("README.md", read("README.md"), {
-        benchmarks: `${readmeTable}\n\n${versions}\n${diskVersions}`,
+        benchmarks: `${summary(readmeHighlights, rows)}\n\n${versions}`,
       }),
     ],
     ["docs/reference/benchmark-results.md", allResults(results)],
@@ -112,7 +109,7 @@ function describeRun(
   const missing = cases.filter((name) => !rows.some((row) => row.case === name));
   return [
     `All figures come from one run of \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
-    `Host: ${host}. Figures are medians of ${rounds} rounds, with the minimum and maximum in parentheses.`,
+    `Host: ${host}. Figures are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses.`,
     ...(missing.length === 0 ? [] : [`Not measured: ${missing.join("; ")}.`]),
   ].join("\n");
 }

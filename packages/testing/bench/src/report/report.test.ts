@@ -6,10 +6,10 @@ import { repositoryRoot } from "@kvorum/testkit";
 import { DEFAULT_CASES } from "../case-selection.ts";
 import type { Sample } from "../recorder.ts";
 import { renderChart } from "./chart.ts";
-import { highlights } from "./highlights.ts";
+import { highlights, readmeHighlights } from "./highlights.ts";
 import { fillRegions, generateFiles, readResults, resultsOf } from "./page.ts";
 import { describeRegressions } from "./regressions.ts";
-import { toRows } from "./rows.ts";
+import { toRows, verdict } from "./rows.ts";
 import { checkSameSetup, commandLine } from "./setup.ts";
 import { renderTable } from "./tables.ts";
 
@@ -138,6 +138,19 @@ test("the page of a full run has fewer than 1,500 words", () => {
     .get("docs/reference/benchmarks.md")!
     .split(/\s+/).length;
   assert.ok(words < 1500, `${words} words`);
+});
+
+test("verdict() reports no factor if the ranges overlap", () => {
+  const verdictOf = (etcd: number[]) =>
+    verdict(toRows(samples("put", "p99", { kvorum: [10, 20, 30], etcd }))[0]!);
+  assert.equal(verdictOf([30, 40, 50]), "within noise");
+  assert.equal(verdictOf([31, 40, 50]), "2.0× faster");
+  assert.equal(verdictOf([4, 5, 9]), "4.0× slower");
+});
+
+test("the README has at most eight rows, all from the default run", () => {
+  assert.ok(readmeHighlights.length <= 8);
+  for (const one of readmeHighlights) assert.ok(DEFAULT_CASES.includes(one.case), one.case);
 });
 
 test("the pages and charts match the stored results (npm run bench -- --render)", () => {

@@ -84,10 +84,12 @@ export function withSpread(row: Row, server: string, { hasUnit = true } = {}): s
   return `${middle} (${formatValue(spread.min)}–${formatValue(spread.max)})`;
 }
 
-/** Compares Kvorum with etcd in words, such as "3.2× faster". */
+/** Compares Kvorum with etcd in words, such as "3.2× faster", unless their ranges overlap. */
 export function verdict(row: Row): string {
   const ratio = advantage(row, "kvorum", "etcd");
   if (ratio === undefined) return "-";
+  const { kvorum, etcd } = row.values;
+  if (kvorum!.min <= etcd!.max && etcd!.min <= kvorum!.max) return "within noise";
   const factor = Math.max(ratio, 1 / ratio);
   if (factor < 1.05) return "about equal";
   const isSpeed = row.better === "more" || row.unit === "ms";

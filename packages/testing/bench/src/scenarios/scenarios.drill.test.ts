@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { kvorumServer, referenceServer, skipWithout } from "@kvorum/testkit";
 import { deviceStatistics } from "../device-writes.ts";
 import { Recorder } from "../recorder.ts";
-import { diskHighlights, highlights } from "../report/highlights.ts";
+import { highlights, readmeHighlights } from "../report/highlights.ts";
 import { allScenarios } from "./all-scenarios.ts";
 import { compareScenario } from "./compare-scenarios.ts";
 
@@ -45,7 +45,10 @@ for (const scenario of allScenarios.filter(
     const figures = recorder.progress.samples.flatMap((one) => one.figures);
     assert.ok(figures.length > 0);
     for (const { name, value } of figures) assert.ok(Number.isFinite(value) && value >= 0, name);
-    for (const { case: name, figure } of [...Object.values(highlights).flat(), ...diskHighlights]) {
+    for (const { case: name, figure } of [
+      ...Object.values(highlights).flat(),
+      ...readmeHighlights,
+    ]) {
       if (name !== scenario.name) continue;
       assert.ok(
         figures.some((one) => one.name === figure),
