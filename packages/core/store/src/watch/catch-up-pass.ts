@@ -61,7 +61,8 @@ class ViewShare {
 
 export class CatchUpPass {
   readonly #history: HistoryReader;
-  readonly #headerRevision: number;
+  /** The store's revision when the pass was created. */
+  readonly #lastRevision: number;
   readonly #table = new WatchTable();
   readonly #shares: ViewShare[] = [];
   readonly #kept: KeptEvent[] = [];
@@ -86,7 +87,7 @@ export class CatchUpPass {
     this.#stepEvents = stepEvents;
     this.#history = history;
     this.#timer = new ReadTimer(history);
-    this.#headerRevision = history.revision;
+    this.#lastRevision = history.revision;
   }
 
   /** Adds the watcher's view to the pass. Call `finish` when the pass is over. */
@@ -102,7 +103,7 @@ export class CatchUpPass {
 
   /** Reads the history starting at `fromRevision`. */
   *read(fromRevision: number): Generator<void, void> {
-    const beforeRevision = this.#headerRevision + 1;
+    const beforeRevision = this.#lastRevision + 1;
     this.endRevision = beforeRevision;
     const visit = (event: HistoryEvent): boolean => this.#visit(event);
     this.#history.scanEvents({ fromRevision, beforeRevision }, visit);
@@ -140,7 +141,8 @@ export class CatchUpPass {
       assert(share.encoded !== null, "a batch was requested before it was prepared");
       batch = {
         revision: share.lastRevision,
-        headerRevision: this.#headerRevision,
+        // Some clients resume after the header's revision, so it must not cover unsent events.
+        headerRevision: this.endRevision - 1,
         events: share.encoded.subarray(share.offsets[first]),
         eventsCount: share.kept.length - first,
       };
@@ -150,20 +152,15 @@ export class CatchUpPass {
   }
 
   /**
-   * Returns the batch to queue for a retry after a sink has rejected `batch`. The returned batch's
-   * header revision is the revision that the watcher will have reached once the sink accepts that
-   * batch. The events are copied if they would otherwise pin a much larger buffer.
+   * Returns the batch to queue for a retry after a sink has rejected `batch`. The events are copied
+   * if they would otherwise pin a much larger buffer.
    */
   rejectedForm(batch: WatchBatch): WatchBatch {
     let rejected = this.#rejected.get(batch);
     if (rejected === undefined) {
       const { events } = batch;
       const isSmallPart = events.length * 2 < events.buffer.byteLength;
-      rejected = {
-        ...batch,
-        headerRevision: this.endRevision - 1,
-        events: isSmallPart ? events.slice() : events,
-      };
+      rejected = isSmallPart ? { ...batch, events: events.slice() } : batch;
       this.#rejected.set(batch, rejected);
     }
     return rejected;

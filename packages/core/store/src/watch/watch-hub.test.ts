@@ -211,7 +211,7 @@ test("2500 revisions of history are delivered in batches of at most 1000 whole r
   );
   assert.deepEqual(
     batches.map((batch) => batch.headerRevision),
-    [2501, 2501, 2501],
+    [1001, 2001, 2501],
   );
   const revisions = f.sink.eventsOf(watcher).map((event) => event.kv!.modRevision);
   assert.deepEqual(

@@ -199,7 +199,11 @@ class World {
     const expected = this.expected(watch);
     const batches = watch.sink.batchesOf(watch.watcher);
     let at = 0;
-    for (const batch of batches) {
+    for (const [i, batch] of batches.entries()) {
+      assert.ok(
+        decodeBatch(batch)[0]!.kv!.modRevision > (batches[i - 1]?.headerRevision ?? 0),
+        "an earlier header has covered this event",
+      );
       assert.ok(
         batch.headerRevision >= batch.revision,
         "header revision is lower than the events' revision",

@@ -71,7 +71,7 @@ export const WatcherState = {
 export interface WatchBatch {
   /** Revision of the last event. */
   readonly revision: number;
-  /** The response's header.revision. */
+  /** The response's header.revision. Every later event of the watcher has a higher revision. */
   readonly headerRevision: number;
   /** The events, encoded as field 11 of etcdserverpb.WatchResponse, one after the other. */
   readonly events: Uint8Array;
