@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Socket } from "node:net";
 import { after, before, beforeEach, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { CancelReason, StreamCall, UnaryCall } from "@kvorum/http2";
@@ -90,6 +91,21 @@ test("a watch spans several frames and takes its token from the subprotocol", as
   socket.close();
   while (reason === null) await setImmediate();
   assert.equal(reason, "closed");
+});
+
+test("the messages of one tick are separate frames in one socket write", async (t) => {
+  onWatch = (call) => {
+    call.onMessage(() => {
+      for (let i = 1n; i <= 20n; i++) call.send(etcdserverpb.encodeWatchResponse({ watchId: i }));
+    });
+  };
+  const { socket, frame } = converse("/v3/watch");
+  await new Promise((resolve) => socket.on("open", resolve));
+  socket.send("{}");
+  const writes = t.mock.method(Socket.prototype as Required<Socket>, "_writev");
+  assert.equal(await frame(19), '{"result":{"watch_id":"20"}}');
+  assert.equal(writes.mock.callCount(), 1);
+  socket.close();
 });
 
 test("a long line is still a single message", async () => {

@@ -15,6 +15,7 @@ import type { Duplex } from "node:stream";
 import { takenBytes } from "@kvorum/base/node-internals";
 import type * as ws from "ws";
 import type { WebSocket, WebSocketServer } from "ws";
+import { corkUntilNextTick } from "../http/cork.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 
 export interface WebSocketOptions {
@@ -141,6 +142,7 @@ class WebSocketExchange implements HttpExchange {
   /** Sends a line as a text frame, or a partial line as a fragment. */
   #send(text: string, isWhole: boolean): void {
     this.#isInsideLine = !isWhole;
+    corkUntilNextTick(this.#socket);
     this.#webSocket.send(text, { binary: false, fin: isWhole }, () => this.#sent());
   }
 

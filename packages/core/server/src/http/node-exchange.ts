@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
+import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
 
@@ -127,10 +128,7 @@ export class NodeExchange implements HttpExchange {
     // Unless the socket is corked already, recent Node.js versions merge the writes of one tick into
     // one HTTP chunk. Some clients parse each chunk as one message.
     const { socket } = this.#response;
-    if (socket?.writableCorked === 0) {
-      socket.cork();
-      process.nextTick(() => socket.uncork());
-    }
+    if (socket) corkUntilNextTick(socket);
     // Convert a string to a Buffer first. Otherwise Node would scan it twice: once for its length
     // and once to write it.
     this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
