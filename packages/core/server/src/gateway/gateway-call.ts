@@ -24,6 +24,7 @@ import { GrpcStatus, type MethodDescriptor } from "@kvorum/proto";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-requests.ts";
 import { OutputStall } from "../http/output-stall.ts";
+import { GatewayPeer } from "../services/gateway-peer.ts";
 import { droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
 import { JsonParts, jsonChunks } from "./json-parts.ts";
@@ -106,8 +107,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#options = options;
     this.path = route.path;
     this.deadlineMs = deadlineMs;
-    // The gateway never authenticates by the certificate's common name.
-    this.peer = { address: exchange.remoteAddress, tlsCommonName: null };
+    this.peer = new GatewayPeer(exchange.remoteAddress);
     this.#body = new JsonBody(limits.maxJsonValueBytes);
     this.#isUnary = route.isUnary;
     this.#isBidi = route.isBidi;

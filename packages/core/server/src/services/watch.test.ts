@@ -4,10 +4,16 @@ import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import { type CallRecord, ServedMemberAlone } from "../testing/served-member-alone.ts";
+import { GatewayPeer } from "./gateway-peer.ts";
 
-function watch(member: ServedMemberAlone, key: string, options = {}): Promise<CallRecord> {
+function watch(
+  member: ServedMemberAlone,
+  key: string,
+  options = {},
+  caller = {},
+): Promise<CallRecord> {
   const request = pb.encodeWatchRequest({ createRequest: { key: utf8ToBytes(key), ...options } });
-  return member.call("/etcdserverpb.Watch/Watch", request);
+  return member.call("/etcdserverpb.Watch/Watch", request, caller);
 }
 
 function put(member: ServedMemberAlone, key: string): void {
@@ -49,4 +55,15 @@ test("at shutdown, a synced watcher gets progress if it wants it or would resume
   assert.deepEqual(received(wanting), [[4, 4], [5]]);
   assert.deepEqual(received(behind), []);
   assert.equal(idle.errorText, "etcdserver: server stopped");
+});
+
+test("at shutdown, a JSON watcher gets progress only if it wants it", async () => {
+  const member = new ServedMemberAlone();
+  const caller = { peer: new GatewayPeer("here") };
+  const idle = await watch(member, "idle", {}, caller);
+  const wanting = await watch(member, "idle", { progressNotify: true }, caller);
+  for (const key of ["other", "other"]) put(member, key);
+  member.apply(RequestField.COMPACTION, pb.encodeCompactionRequest({ revision: 3 }), null);
+  member.services.endStreams();
+  assert.deepEqual([received(idle), received(wanting)], [[], [[3]]]);
 });

@@ -32,6 +32,7 @@ import {
   watchRejection,
 } from "@kvorum/store";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
+import { GatewayPeer } from "./gateway-peer.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
@@ -183,9 +184,12 @@ class WatchStream {
 
   /** Advances the revisions at which the client will resume its watchers. */
   sendLastProgress(): void {
+    // Some JSON clients, such as APISIX, fail on a response without events that they did not request.
+    const acceptsUnrequested = !(this.#call.peer instanceof GatewayPeer);
     for (const [watchId, state] of this.#watchers) {
       if (!this.#isSynced(state) || state.resumeRevision > this.#member.store.revision) continue;
-      if (state.wantsProgress || this.#isOutdated(state)) this.respond({ watchId });
+      if (state.wantsProgress || (acceptsUnrequested && this.#isOutdated(state)))
+        this.respond({ watchId });
     }
   }
 

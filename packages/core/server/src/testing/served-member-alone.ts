@@ -303,6 +303,7 @@ export class ServedMemberAlone implements ServedMember {
 export interface CallerSide {
   readonly metadata?: Readonly<Record<string, string>>;
   readonly tlsCommonName?: string;
+  readonly peer?: CallContext["peer"];
 }
 
 export interface CallRecord {
@@ -330,7 +331,7 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
   constructor(path: string, caller: CallerSide = {}) {
     this.path = path;
     this.#metadata = caller.metadata ?? {};
-    this.peer = { address: "here", tlsCommonName: caller.tlsCommonName ?? null };
+    this.peer = caller.peer ?? { address: "here", tlsCommonName: caller.tlsCommonName ?? null };
   }
 
   get isSilent(): boolean {
