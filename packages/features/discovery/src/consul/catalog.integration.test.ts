@@ -116,6 +116,24 @@ test("a blocking query returns only when its own result changes", async (t) => {
   assert.deepEqual((await waiting[1]!).json, []);
 });
 
+test("the index of catalog/services follows the instances, but not their health", async (t) => {
+  const { ok, register } = await startWithChecker(t);
+  const advances = async (change: () => Promise<unknown>): Promise<boolean> => {
+    const before = await ok("GET catalog/services");
+    await change();
+    const after = await ok("GET catalog/services");
+    assert.deepEqual(after.json, before.json);
+    return after.index > before.index;
+  };
+  const web = { Name: "web", Port: 1, Check: { TTL: "10m" } };
+  await register(web);
+  assert.equal(await advances(() => ok("PUT agent/check/pass/service:web")), false);
+  assert.equal(await advances(() => register(web)), false);
+  assert.equal(await advances(() => register({ ...web, Port: 2 })), true);
+  assert.equal(await advances(() => register({ Name: "web", ID: "second" })), true);
+  assert.equal(await advances(() => ok("PUT agent/service/deregister/second")), true);
+});
+
 test("instances of other clients appear with their node's address, metadata and checks", async (t) => {
   const { etcd, ok } = await startWithConsul(t);
   const node = {

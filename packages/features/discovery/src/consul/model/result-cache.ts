@@ -7,8 +7,13 @@
 
 import { MAX_CACHED_RESULT_BYTES, MAX_CACHED_RESULTS } from "../limits.ts";
 
-export interface Result {
+export interface Rendered {
   readonly body: string;
+  /** Covers data outside the body whose changes must also advance the index. */
+  readonly digest?: string;
+}
+
+export interface Result extends Rendered {
   readonly index: number;
 }
 
@@ -33,7 +38,7 @@ export class ResultCache {
   get(
     key: string,
     { revision, tag }: ResultVersion,
-    render: () => Promise<string>,
+    render: () => Promise<Rendered>,
   ): Promise<Result> {
     const previous = this.#entries.get(key);
     this.#delete(key);
@@ -77,10 +82,10 @@ export class ResultCache {
 async function next(
   previous: Promise<Result> | undefined,
   revision: number,
-  rendering: Promise<string>,
+  rendering: Promise<Rendered>,
 ): Promise<Result> {
-  const [before, body] = await Promise.all([previous, rendering]);
-  if (before?.body === body) return before;
+  const [before, rendered] = await Promise.all([previous, rendering]);
+  if (before?.body === rendered.body && before.digest === rendered.digest) return before;
   // A change of permissions alters the result without a new revision.
-  return { body, index: Math.max(revision, (before?.index ?? 0) + 1) };
+  return { ...rendered, index: Math.max(revision, (before?.index ?? 0) + 1) };
 }

@@ -11,7 +11,12 @@ import { httpError } from "../errors.ts";
 import { type BlockingQueries, untilNotified } from "../http/blocking.ts";
 import type { ConsulRequest, Reply } from "../http/route.ts";
 import { Presenter } from "../model/presenter.ts";
-import { type Result, ResultCache, type ResultVersion } from "../model/result-cache.ts";
+import {
+  type Rendered,
+  type Result,
+  ResultCache,
+  type ResultVersion,
+} from "../model/result-cache.ts";
 
 export interface CatalogQuery {
   /** The cache key of the result, unique within one data center and one user. */
@@ -22,7 +27,7 @@ export interface CatalogQuery {
    * Renders the result as JSON. The generator must finish reading `services` before it first
    * yields.
    */
-  render(presenter: Presenter, services: Services): Generator<void, string>;
+  render(presenter: Presenter, services: Services): Generator<void, Rendered>;
 }
 
 export class CatalogReader {

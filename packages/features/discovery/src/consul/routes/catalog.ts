@@ -1,5 +1,6 @@
 /** `/v1/catalog/` and `/v1/health/`. */
 
+import { createHash } from "node:crypto";
 import { HEALTH_STATES, type Instance, type Services } from "@kvorum/catalog";
 import { httpError } from "../errors.ts";
 import { compileFilter, type Filter } from "../filter/filter.ts";
@@ -14,6 +15,7 @@ import {
 import { type ConsulRequest, jsonReply, type Route } from "../http/route.ts";
 import { listJson } from "../model/json.ts";
 import { nodeNameOf, type Presenter } from "../model/presenter.ts";
+import type { Rendered } from "../model/result-cache.ts";
 import type { CatalogQuery, CatalogReader } from "./catalog-reader.ts";
 
 /** The filter defined by the `tag` and `node-meta` parameters. */
@@ -67,7 +69,7 @@ interface CatalogRoute {
   readonly shape: Shape;
   /** What the last part of the path names. */
   readonly subject?: "service name" | "node name" | "check state";
-  render(context: Context): Generator<void, string>;
+  render(context: Context): Generator<void, string | Rendered>;
 }
 
 const catalogRouteTable: readonly CatalogRoute[] = [
@@ -78,7 +80,14 @@ const catalogRouteTable: readonly CatalogRoute[] = [
     *render({ filter, presenter, request, selection, services }) {
       const isFiltered = Boolean(request.query.get("filter"));
       const tags = new Map<string, Set<string>>();
+      // APISIX reads the instances again only if this index changes. In Consul, it changes with each
+      // registration, even if the names and tags stay the same.
+      const hash = createHash("sha256");
       for (const instance of allInstances(services)) {
+        if (presenter.isVisible(instance)) {
+          const { CreateIndex, ModifyIndex, ...service } = presenter.service(instance);
+          hash.update(JSON.stringify([nodeNameOf(instance), service]));
+        }
         if (
           selection.hasInstance(instance) &&
           (!isFiltered || filter(presenter.catalogService(instance)))
@@ -89,9 +98,8 @@ const catalogRouteTable: readonly CatalogRoute[] = [
         }
         yield;
       }
-      return JSON.stringify(
-        Object.fromEntries(Array.from(tags, ([name, set]) => [name, [...set].sort()])),
-      );
+      const names = Array.from(tags, ([name, set]) => [name, [...set].sort()]);
+      return { body: JSON.stringify(Object.fromEntries(names)), digest: hash.digest("hex") };
     },
   },
   {
@@ -257,8 +265,8 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
           filterText,
           route.parameters.map((parameter) => request.query.getAll(parameter)),
         ],
-        render: (presenter, services) =>
-          route.render({
+        *render(presenter, services) {
+          const rendered = yield* route.render({
             request,
             name,
             presenter,
@@ -266,7 +274,9 @@ export function catalogRoutes(reader: CatalogReader): Route[] {
             nodeNames,
             filter,
             selection: new Selection(request, presenter),
-          }),
+          });
+          return typeof rendered === "string" ? { body: rendered } : rendered;
+        },
       };
       return reader.read(
         request,
