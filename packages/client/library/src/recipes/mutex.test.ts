@@ -106,3 +106,21 @@ test("Mutex: after a pause, a saved signal reports the loss and new listeners ar
   await etcd.time.advanceSettled(9_000);
   assert.equal(hearings, 1);
 });
+
+test("Mutex.run() does not start the work with a lock that is already lost", async (t) => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  const mutex = new (class extends Mutex {
+    override async acquire(): Promise<LockHandle> {
+      const lock = await super.acquire();
+      // The event loop is blocked for longer than the TTL, so no timer has reported the loss.
+      const laterMs = etcd.time.monotonicMs() + 60_000;
+      t.mock.method(etcd.time, "monotonicMs", () => laterMs);
+      return lock;
+    }
+  })(store, "x");
+  await assert.rejects(
+    mutex.run(() => assert.fail("the work has started")),
+    { name: "LeaseLostError" },
+  );
+});

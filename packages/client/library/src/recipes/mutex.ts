@@ -58,7 +58,10 @@ export class Mutex {
     });
   }
 
-  /** Acquires the lock, runs `work` and returns its result. The lock is released even if `work` throws. */
+  /**
+   * Acquires the lock, runs `work` and returns its result. The lock is released even if `work` throws.
+   * If the lock is lost before `work` starts, rejects with a `LeaseLostError` without calling it.
+   */
   async run<Result>(
     work: (lock: LockHandle) => Result | Promise<Result>,
     options: HoldOptions = {},
@@ -66,6 +69,8 @@ export class Mutex {
     const lock = await this.acquire(options);
     let result: Result;
     try {
+      // If the lock is already lost, `work` would miss the abort event.
+      lock.signal.throwIfAborted();
       result = await work(lock);
     } catch (error) {
       await lock.release().catch(() => {

@@ -47,6 +47,25 @@ test("Queue: a worker resumes after an outage", async () => {
   assert.deepEqual(etcd.keys, []);
 });
 
+test("Queue: an item is not yielded if the lease expired as it was claimed", async (t) => {
+  const etcd = new SmallEtcd();
+  const { store } = etcd.connect();
+  const queue = new Queue(store, "q");
+  await queue.push("a");
+  const nowMs = etcd.time.monotonicMs.bind(etcd.time);
+  etcd.onResponse = () => {
+    if (!etcd.keys.some((key) => key.startsWith("q/claims/"))) return;
+    etcd.onResponse = () => {};
+    // The process was suspended for longer than the TTL.
+    t.mock.method(etcd.time, "monotonicMs", () => nowMs() + 60_000);
+    for (const id of etcd.leases.keys()) etcd.endLease(id);
+  };
+  for await (const item of queue.take()) {
+    assert.deepEqual([item.attempts, item.signal.aborted], [2, false]);
+    break;
+  }
+});
+
 test("Queue: a worker whose lease was revoked gets a new one", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();

@@ -182,7 +182,8 @@ export class Queue<Value = string> {
           });
           await pause(RENEWAL_RETRY_MS, signal, timers);
         }
-        if (item !== null) yield item;
+        // If the lease has expired since the claim, another worker may already have the item.
+        if (item !== null && lease.isAlive) yield item;
       }
     } finally {
       await this.#releaseClaims(lease, signal);
