@@ -3,6 +3,7 @@
  * failure.
  */
 
+import { exitProcess } from "@kvorum/base/exit-process";
 import { extensions } from "@kvorum/features";
 import { systemTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
@@ -40,7 +41,7 @@ const FIRST_PROCESS_EXIT_CODE = 2;
 
 const stopSignals = ["SIGTERM", "SIGINT"] as const;
 
-const endEarly = (): never => process.exit(FIRST_PROCESS_EXIT_CODE);
+const endEarly = (): never => exitProcess(FIRST_PROCESS_EXIT_CODE);
 
 /** @param args - flags, without the program's name. */
 export function serve(
@@ -76,7 +77,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     const errorVerbose = error instanceof Error ? (error.stack ?? "") : String(error);
     log.fatal("uncaught error", { error, errorVerbose });
     log.flush();
-    process.exit(PANIC_EXIT_CODE);
+    exitProcess(PANIC_EXIT_CODE);
   });
   if (config.proxy.mode !== "off" || (!config.inMemory && isProxyDirectory(config.dataDir))) {
     await runProxy(config, log);
@@ -115,7 +116,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
       log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error, config) });
     }
     log.flush();
-    process.exit(isRejected ? error.exitCode : 1);
+    exitProcess(isRejected ? error.exitCode : 1);
   }
   let isStopping = false;
   for (const signal of stopSignals) {
@@ -142,7 +143,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     error: error instanceof Error ? error : String(error),
     ...corruptionAdvice(error, config),
   });
-  process.exit(1);
+  exitProcess(1);
 }
 
 /**
@@ -154,7 +155,7 @@ async function endRemoved(config: ServerConfig, log: Logger): Promise<never> {
   if (!inMemory) log.warn("data-dir used by this member must be removed", { "data-dir": dataDir });
   await afterRemoval(extensions, config, log);
   log.flush();
-  process.exit(0);
+  exitProcess(0);
 }
 
 async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
@@ -165,7 +166,7 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   } catch (error) {
     log.fatal("failed to start proxy", { error: describeStartupFailure(error).error });
     log.flush();
-    process.exit(1);
+    exitProcess(1);
   }
   const manager = new ServiceManager({
     environment: process.env,
@@ -199,11 +200,11 @@ async function stopBySignal(
     log.fatal("graceful shutdown failed", {
       error: error instanceof Error ? error : String(error),
     });
-    process.exit(1);
+    exitProcess(1);
   }
   log.flush();
   // PID 1 in a container cannot be killed by its own signal.
-  if (process.pid === 1) process.exit(0);
+  if (process.pid === 1) exitProcess(0);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);
 }

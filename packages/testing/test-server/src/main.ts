@@ -3,6 +3,7 @@
  * language.
  */
 
+import { exitProcess } from "@kvorum/base/exit-process";
 import { runTestServer } from "./command.ts";
 
 void runTestServer(process.argv.slice(2), {
@@ -17,4 +18,4 @@ void runTestServer(process.argv.slice(2), {
       process.stdin.once("error", () => resolve());
       process.stdin.resume();
     }),
-}).then((code) => process.exit(code));
+}).then(exitProcess);

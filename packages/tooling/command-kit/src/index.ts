@@ -4,6 +4,7 @@
  */
 
 export { formatSize } from "@kvorum/base";
+export { exitProcess } from "@kvorum/base/exit-process";
 export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand } from "./command-lookup.ts";
 export { type LogFields, writeLog } from "./console-log.ts";
@@ -19,7 +20,6 @@ export {
   invalidInput,
   parseOrFail,
 } from "./exit.ts";
-export { exitProcess } from "./exit-process.ts";
 export { bool, duration, int, list, text, uint } from "./flag-kinds.ts";
 export { clampToCounter, FlagError, FlagSet, type FlagSpec } from "./flags.ts";
 export { commandHelp, helpText, optionsText, pathName, usageText } from "./help.ts";

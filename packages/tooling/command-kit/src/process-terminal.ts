@@ -6,8 +6,8 @@
 import { readFileSync, readSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { bytesToText, LineReader } from "@kvorum/base";
+import { exitProcess } from "@kvorum/base/exit-process";
 import { CommandError, ExitCode } from "./exit.ts";
-import { exitProcess } from "./exit-process.ts";
 import { HiddenInput } from "./hidden-input.ts";
 import type { ChildResult, Terminal } from "./terminal.ts";
 

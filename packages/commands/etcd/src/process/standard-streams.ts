@@ -1,5 +1,6 @@
 /** Text output to stdout and stderr. A broken pipe exits the process silently, as SIGPIPE would. */
 
+import { exitProcess } from "@kvorum/base/exit-process";
 import type { SubcommandStreams } from "../subcommand.ts";
 
 const SIGPIPE_EXIT_CODE = 141;
@@ -10,7 +11,7 @@ function write(stream: NodeJS.WriteStream, text: string): void {
   if (!guarded.has(stream)) {
     guarded.add(stream);
     stream.on("error", (error: NodeJS.ErrnoException) => {
-      if (error.code === "EPIPE") process.exit(SIGPIPE_EXIT_CODE);
+      if (error.code === "EPIPE") exitProcess(SIGPIPE_EXIT_CODE);
       throw error;
     });
   }

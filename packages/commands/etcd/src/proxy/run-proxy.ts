@@ -1,6 +1,7 @@
 /** `etcd gateway` and `etcd grpc-proxy` in this process. */
 
 import { hostname } from "node:os";
+import { exitProcess } from "@kvorum/base/exit-process";
 import { systemClock, wakefulTimers } from "@kvorum/http2";
 import { createPprof } from "@kvorum/pprof/handler";
 import { run, type ServeProfile } from "@kvorum/proxy";
@@ -45,7 +46,7 @@ function endBySignal(work: () => Promise<void>): void {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.once(signal, () => {
       const end = (): void => {
-        if (process.pid === 1) process.exit(0);
+        if (process.pid === 1) exitProcess(0);
         process.removeAllListeners(signal);
         process.kill(process.pid, signal);
       };

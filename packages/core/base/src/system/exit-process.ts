@@ -1,5 +1,5 @@
 /**
- * Ends a command's process. `process.exit()` waits for V8's compiler threads, but no longer runs a
+ * Exits the process. `process.exit()` waits for V8's compiler threads, but no longer runs a
  * garbage collection that one of them is waiting for, so it can hang forever (nodejs/node#54918).
  */
 
