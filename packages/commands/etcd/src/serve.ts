@@ -24,6 +24,7 @@ import { startWithDiscovery } from "./discovery/start.ts";
 import { SurplusMember } from "./discovery/surplus-member.ts";
 import { optimizeEarly } from "./process/compilation.ts";
 import { processEnvironment } from "./process/environment.ts";
+import { exitAfterFailure } from "./process/failure-exit.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { releaseFreeMemory } from "./process/free-memory.ts";
 import { fitHeapToLoad } from "./process/heap-growth.ts";
@@ -77,7 +78,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     const errorVerbose = error instanceof Error ? (error.stack ?? "") : String(error);
     log.fatal("uncaught error", { error, errorVerbose });
     log.flush();
-    exitProcess(PANIC_EXIT_CODE);
+    exitAfterFailure(PANIC_EXIT_CODE);
   });
   if (config.proxy.mode !== "off" || (!config.inMemory && isProxyDirectory(config.dataDir))) {
     await runProxy(config, log);
@@ -116,7 +117,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
       log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error, config) });
     }
     log.flush();
-    exitProcess(isRejected ? error.exitCode : 1);
+    exitAfterFailure(isRejected ? error.exitCode : 1);
   }
   let isStopping = false;
   for (const signal of stopSignals) {
@@ -143,7 +144,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     error: error instanceof Error ? error : String(error),
     ...corruptionAdvice(error, config),
   });
-  exitProcess(1);
+  exitAfterFailure(1);
 }
 
 /**
@@ -166,7 +167,7 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   } catch (error) {
     log.fatal("failed to start proxy", { error: describeStartupFailure(error).error });
     log.flush();
-    exitProcess(1);
+    exitAfterFailure(1);
   }
   const manager = new ServiceManager({
     environment: process.env,
@@ -200,7 +201,7 @@ async function stopBySignal(
     log.fatal("graceful shutdown failed", {
       error: error instanceof Error ? error : String(error),
     });
-    exitProcess(1);
+    exitAfterFailure(1);
   }
   log.flush();
   // PID 1 in a container cannot be killed by its own signal.

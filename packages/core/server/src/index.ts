@@ -23,7 +23,12 @@ export { ClientListener } from "./listeners/client-listener.ts";
 export { UNLIMITED_HEAP } from "./memory/heap-budget.ts";
 export { nodeOptions, processHeap, v8FlagValue } from "./memory/process-heap.ts";
 export { registerProcessMetrics } from "./metrics/process-metrics.ts";
-export { allocatorTrimmer, replaceProcess, shortenTimeSlice } from "./process/c-library.ts";
+export {
+  allocatorTrimmer,
+  exitImmediately,
+  replaceProcess,
+  shortenTimeSlice,
+} from "./process/c-library.ts";
 export { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
 export { goArchitecture, type Platform, versionText } from "./process/version.ts";
 export { type RunningServer, startServer } from "./server.ts";

@@ -1,6 +1,6 @@
 /**
  * C library calls that Node.js does not expose: locking and releasing memory, scheduler time
- * slices, shared ports and accepting connections.
+ * slices, exiting, shared ports and accepting connections.
  */
 
 import { readFileSync } from "node:fs";
@@ -116,6 +116,18 @@ export function shortenTimeSlice(sliceNs: number): boolean {
   attributes.writeBigUInt64LE(BigInt(sliceNs), SCHED_ATTR.runtime);
   if (call(numbers.set, 0, attributes, 0, 0) !== 0) throw library.failure("sched_setattr");
   return true;
+}
+
+/**
+ * Exits without running exit handlers or waiting for other threads. Returns only if the C library
+ * cannot be called.
+ */
+export function exitImmediately(exitCode: number): void {
+  try {
+    new Library("_exit").call("void _exit(int)")(exitCode);
+  } catch {
+    // koffi is an optional dependency.
+  }
 }
 
 const F_SETFD = 2;
