@@ -157,6 +157,15 @@ for (const [addon, ...words] of [
   });
 }
 
+test("snapshot restore says that it needs Node.js on Deno, before it reads the snapshot", (t) => {
+  const cwd = temporaryPath(t);
+  writeFileSync(join(cwd, "deno.cjs"), `process.versions.deno = "2.9.6";`);
+  const args = ["--require=./deno.cjs", bin("etcdutl"), "snapshot", "restore", "missing.db"];
+  const { status, stderr } = spawnSync(process.execPath, args, { cwd, encoding: "utf8" });
+  assert.match(stderr, /^Error: this command needs Node\.js, .*Deno\n$/);
+  assert.equal(status, 1);
+});
+
 test("the test server loads neither lmdb nor the file lock addon", () => {
   const program = `require("kvorum/testing").startEtcd().then(async (server) => {
     await server.client().put("key", "x".repeat(1000));

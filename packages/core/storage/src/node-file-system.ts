@@ -71,6 +71,15 @@ function holdIfLarge(path: string): number | null {
   }
 }
 
+/**
+ * Why this runtime cannot lock files, or null if it can. Deno lacks a libuv function that the lock
+ * addon calls, and would crash.
+ */
+export const missingFileLocks: string | null =
+  process.versions["deno"] === undefined
+    ? null
+    : "this command needs Node.js, because its file locks do not work on Deno";
+
 class NodeFile implements OpenFile {
   path: string;
   #descriptor: number;
@@ -167,6 +176,7 @@ class NodeFile implements OpenFile {
 
   lock(kind?: "shared"): boolean {
     try {
+      if (missingFileLocks !== null) throw new Error(missingFileLocks);
       return tryLock(this.#descriptor, { shared: kind === "shared" });
     } catch (error) {
       throw failure("unusable", "lock", this.path, error);

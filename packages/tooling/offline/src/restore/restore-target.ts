@@ -4,18 +4,21 @@
  */
 
 import type { FlagSet } from "@kvorum/command-kit";
-import { NodeFileSystem } from "@kvorum/storage";
+import { missingFileLocks, NodeFileSystem } from "@kvorum/storage";
 import { parseRelease } from "../hand-back/parse-release.ts";
 import { newCluster } from "./new-cluster.ts";
 import { checkTargets, type RestoreOptions } from "./restore.ts";
+import { RestoreError } from "./restore-error.ts";
 
 export type RestoreTarget = Pick<
   RestoreOptions,
   "fileSystem" | "dataDirectory" | "walDirectory" | "cluster" | "release"
 >;
 
-/** Rejects if a flag is invalid or a target directory is not empty. */
+/** Rejects if a flag is invalid, a target directory is not empty, or the runtime cannot lock files. */
 export async function readRestoreTarget(flags: FlagSet): Promise<RestoreTarget> {
+  // The WAL is locked last, after the database has been copied.
+  if (missingFileLocks !== null) throw new RestoreError(missingFileLocks);
   const version = flags.string("target-version");
   const name = flags.string("name");
   const target = {
