@@ -24,6 +24,7 @@ export {
   utf8ToBytes,
   writeUint32,
 } from "./bytes.ts";
+export { CallerQueue, type QueuedWork, type QueueStatus } from "./caller-queue.ts";
 export { type Crc32c, carryCrc32c, crc32c, crc32cRange } from "./crc32c.ts";
 export { editDistance } from "./edit-distance.ts";
 export { messageOf } from "./error-message.ts";

@@ -12,6 +12,7 @@ import { connect as connectTls, createServer as createTlsServer, TLSSocket } fro
 import {
   allowHttpHalfOpen,
   descriptorOf,
+  hasReceivedEnd,
   latin1Slice,
   listeningDescriptorOf,
   overrideHttpClose,
@@ -154,4 +155,16 @@ test("overrideHttpClose() replaces the close that follows the last response", as
   const { client } = await connection(t, server);
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   assert.match(await text(client), /response, then closed by the hook$/);
+});
+
+test("hasReceivedEnd() reports an end that follows unread input", {
+  timeout: 30_000,
+}, async (t) => {
+  const { client, socket } = await connection(t);
+  client.write("hello");
+  await once(socket, "readable");
+  assert.equal(hasReceivedEnd(socket), false);
+  client.end();
+  while (!hasReceivedEnd(socket) && !t.signal.aborted) await setImmediate();
+  assert.deepEqual([socket.readableLength, socket.readableEnded], [5, false]);
 });

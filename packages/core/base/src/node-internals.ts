@@ -120,3 +120,12 @@ export function allowHttpHalfOpen(server: HttpServer): void {
 export function overrideHttpClose(socket: Socket, close: () => void): void {
   socket.destroySoon = close;
 }
+
+/**
+ * Whether the peer has closed its side of the connection. The `end` event and `readableEnded` report
+ * this only after the buffered input has been read.
+ */
+export function hasReceivedEnd(socket: Socket): boolean {
+  const { _readableState } = socket as { readonly _readableState?: { readonly ended?: boolean } };
+  return _readableState?.ended === true;
+}

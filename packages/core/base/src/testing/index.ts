@@ -15,5 +15,6 @@ export {
   sharedPath,
   skipWithoutShared,
 } from "./shared-files.ts";
+export { unservedAfterStorm } from "./storm.ts";
 export { drillLimitMs, HANG_LIMIT_MS } from "./time-limits.ts";
 export { until } from "./until.ts";
