@@ -92,7 +92,7 @@ export class LargeRead {
     this.caller = caller;
     this.#finished = finished;
     this.#estimating = parts.store.estimateRead(request);
-    caller.call.onCancel(() => this.#finish(() => {}));
+    caller.call.onCancel(() => this.#finish(() => {}, true));
   }
 
   get isSending(): boolean {
@@ -274,14 +274,14 @@ export class LargeRead {
    * @param notify - runs before memory is released, because the gRPC call uses the last chunk until
    *   the call has finished.
    */
-  #finish(notify: () => void): void {
+  #finish(notify: () => void, isCanceled = false): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
     try {
       notify();
     } finally {
       this.#release();
-      this.#ticket?.leave();
+      this.#ticket?.leave(isCanceled);
       this.#finished();
     }
   }

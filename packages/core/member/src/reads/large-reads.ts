@@ -3,7 +3,7 @@
  * slow clients from pinning the store or blocking other reads (docs/decisions/0008-large-reads.md).
  */
 
-import type { TimerHandle, Timers } from "@kvorum/base";
+import type { Clock, QueueStatus, TimerHandle, Timers } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { ReadRequest } from "@kvorum/store";
 import { LargeRead, type LargeReadCaller, type LargeReadParts } from "./large-read.ts";
@@ -22,6 +22,7 @@ import {
 import { ReadBudget } from "./read-budget.ts";
 
 export interface LargeReadsOptions extends Omit<LargeReadParts, "budget" | "isReplacingStore"> {
+  readonly clock: Pick<Clock, "monotonicMs">;
   readonly timers: Timers;
   readonly budget?: ReadBudget;
 }
@@ -37,12 +38,17 @@ export class LargeReads {
     const budget =
       options.budget ??
       new ReadBudget({
+        clock: options.clock,
         limitBytes: options.readers?.budgetBytes ?? READS_BUDGET_BYTES,
         maxWaiting: WAITING_READS,
         maxReading: CONCURRENT_READS,
       });
     this.#parts = { ...options, budget, isReplacingStore: () => this.#isReplacingStore };
     this.#timers = options.timers;
+  }
+
+  get queue(): QueueStatus {
+    return this.#parts.budget.queue;
   }
 
   /**

@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FakeTime, testSeeds, unservedAfterStorm } from "@kvorum/base/testing";
 import { ReadBudget } from "./read-budget.ts";
 
+const clock = { monotonicMs: () => 0 };
 const a = { name: "a" };
 const b = { name: "b" };
 
 function site(limitBytes: number, maxWaiting = 100) {
   const started: string[] = [];
-  const budget = new ReadBudget({ limitBytes, maxWaiting });
+  const budget = new ReadBudget({ clock, limitBytes, maxWaiting });
   const enter = (client: object, name: string, bytes: number) =>
     budget.enter(client, bytes, () => started.push(name))!;
   return { budget, started, enter };
@@ -62,7 +64,7 @@ test("a read may take extra memory as long as a quarter of the budget stays free
 
 test("at most maxReading reads fetch concurrently, and the next starts when one has data to send", () => {
   const started: string[] = [];
-  const budget = new ReadBudget({ limitBytes: 100, maxWaiting: 100, maxReading: 2 });
+  const budget = new ReadBudget({ clock, limitBytes: 100, maxWaiting: 100, maxReading: 2 });
   const tickets = ["1", "2", "3", "4"].map(
     (name) => budget.enter({ name }, 10, () => started.push(name))!,
   );
@@ -105,3 +107,25 @@ test("misuse of a ticket fails an assertion and leaves the accounting unchanged"
   assert.throws(() => running.leave(), /twice/);
   assert.equal(budget.usedBytes, 50);
 });
+
+for (const seed of testSeeds("3")) {
+  test(`a storm of large reads ends (seed ${seed})`, async () => {
+    const [time, costMs] = [new FakeTime(), 25];
+    const budget = new ReadBudget({ clock: time, limitBytes: 1, maxWaiting: 1000 });
+    const unserved = await unservedAfterStorm({ time, seed, costMs }, (attempt) => {
+      let reading: { cancel(): void } | undefined;
+      const ticket = budget.enter({}, 1, () => {
+        reading = time.after(costMs, () => {
+          attempt.onTimeout = () => {};
+          attempt.respond();
+          ticket.leave();
+        });
+      })!;
+      attempt.onTimeout = () => {
+        reading?.cancel();
+        ticket.leave(true);
+      };
+    });
+    assert.equal(unserved, 0);
+  });
+}

@@ -1,10 +1,10 @@
 /**
  * The memory budget that all large reads share. A read waits if the budget has too little free
  * memory for it. The next read to start belongs to the client with the fewest running reads, so a
- * greedy client delays only itself.
+ * greedy client delays only itself. `CallerQueue` decides among the reads of such clients.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, CallerQueue, type Clock, type QueuedWork, type QueueStatus } from "@kvorum/base";
 
 /** Optional memory is granted only while less than this share of the budget is in use. */
 const OPTIONAL_SHARE = 3 / 4;
@@ -20,11 +20,12 @@ export interface ReadTicket {
   hasRead(): void;
   /**
    * Releases all memory of the read, or removes the read from the queue. Must be called only once.
+   * @param isCanceled - whether the client canceled the read or timed out.
    */
-  leave(): void;
+  leave(isCanceled?: boolean): void;
 }
 
-interface Waiter {
+interface Waiter extends QueuedWork {
   readonly client: object;
   readonly bytes: number;
   readonly start: () => void;
@@ -38,22 +39,31 @@ export class ReadBudget {
   readonly #maxWaiting: number;
   readonly #maxReading: number;
   #readingCount = 0;
-  /** In arrival order. */
-  readonly #waiting = new Set<Waiter>();
+  readonly #waiting: CallerQueue<Waiter>;
   readonly #running = new Map<object, number>();
 
   /**
    * @param options.maxReading - the maximum number of running reads that have not yet called
    *   `hasRead`.
    */
-  constructor(options: { limitBytes: number; maxWaiting: number; maxReading?: number }) {
+  constructor(options: {
+    clock: Pick<Clock, "monotonicMs">;
+    limitBytes: number;
+    maxWaiting: number;
+    maxReading?: number;
+  }) {
+    this.#waiting = new CallerQueue(options.clock);
     this.#maxReading = options.maxReading ?? Number.POSITIVE_INFINITY;
     this.#limitBytes = options.limitBytes;
     this.#maxWaiting = options.maxWaiting;
   }
 
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waiting.length;
+  }
+
+  get queue(): QueueStatus {
+    return this.#waiting;
   }
 
   /**
@@ -62,7 +72,7 @@ export class ReadBudget {
    * @param client - an object that all reads of one client share.
    */
   enter(client: object, bytes: number, start: () => void): ReadTicket | null {
-    if (this.#waiting.size >= this.#maxWaiting) return null;
+    if (this.#waiting.length >= this.#maxWaiting) return null;
     let extraBytes = 0;
     let isReading = true;
     let hasLeft = false;
@@ -77,7 +87,7 @@ export class ReadBudget {
       this.usedBytes += more;
     };
     const waiter: Waiter = { client, bytes, start };
-    this.#waiting.add(waiter);
+    this.#waiting.push(waiter);
     this.#admit();
     return {
       tryTake: (more) => {
@@ -95,10 +105,11 @@ export class ReadBudget {
         stopReading();
         this.#admit();
       },
-      leave: () => {
+      leave: (isCanceled = false) => {
         assert(!hasLeft, "a read left the budget twice");
         hasLeft = true;
-        if (!this.#waiting.delete(waiter)) {
+        if (!this.#waiting.abandon(waiter)) {
+          if (isCanceled) this.#waiting.abandonStarted();
           stopReading();
           const running = this.#running.get(client)! - 1;
           if (running === 0) this.#running.delete(client);
@@ -110,25 +121,19 @@ export class ReadBudget {
     };
   }
 
+  readonly #runningCount = ({ client }: Waiter): number => this.#running.get(client) ?? 0;
+
   #admit(): void {
     this.isShort = false;
     while (this.#readingCount < this.#maxReading) {
-      let next: Waiter | null = null;
-      let fewest = Number.POSITIVE_INFINITY;
-      for (const waiter of this.#waiting) {
-        const running = this.#running.get(waiter.client) ?? 0;
-        if (running >= fewest) continue;
-        next = waiter;
-        fewest = running;
-        if (running === 0) break;
-      }
+      const next = this.#waiting.peek(this.#runningCount);
       if (next === null) return;
       this.isShort = this.usedBytes > 0 && this.usedBytes + next.bytes > this.#limitBytes;
       if (this.isShort) return;
-      this.#waiting.delete(next);
+      this.#waiting.start(next);
       this.#readingCount++;
       this.usedBytes += next.bytes;
-      this.#running.set(next.client, fewest + 1);
+      this.#running.set(next.client, this.#runningCount(next) + 1);
       next.start();
     }
   }

@@ -123,7 +123,7 @@ export function readFixture(backend: Backend, options: ReadFixtureOptions = {}):
     quotaBackendBytes,
     readSizes,
   });
-  const budget = new ReadBudget({ limitBytes, maxWaiting: 100 });
+  const budget = new ReadBudget({ clock: time, limitBytes, maxWaiting: 100 });
   const log = recordLog();
   const reads = new LargeReads({
     store,
@@ -131,6 +131,7 @@ export function readFixture(backend: Backend, options: ReadFixtureOptions = {}):
     readers,
     jobs,
     budget,
+    clock: time,
     timers: time,
     logger: log.log,
   });
