@@ -129,11 +129,11 @@ export class ClientListener {
     this.#servesPlain = options.servesPlain ?? this.#tls === null;
     this.#timers = options.timers ?? systemTimers;
     const loop = { clock: options.clock ?? systemClock, timers: this.#timers };
-    this.#firstRequests = new ConnectionStarts(
-      loop,
-      MIN_FIRST_REQUEST_COST_MS,
-      FIRST_REQUESTS_BATCH,
-    );
+    this.#firstRequests = new ConnectionStarts(loop, {
+      minCostMs: MIN_FIRST_REQUEST_COST_MS,
+      batchSize: FIRST_REQUESTS_BATCH,
+      keepsOrder: true,
+    });
     this.#isPortShared = options.isPortShared ?? false;
     this.#held =
       options.held ??
@@ -333,7 +333,7 @@ export class ClientListener {
       // Put the bytes back immediately. A socket with an empty read buffer ends as soon as the
       // client half-closes, even if nothing is reading from the socket.
       socket.unshift(seen);
-      this.#firstRequests.run(() => {
+      const start = (): void => {
         done();
         if (socket.destroyed) return;
         if (protocol === "http2" && http2 !== null) {
@@ -344,7 +344,8 @@ export class ClientListener {
         } else {
           socket.destroy();
         }
-      });
+      };
+      this.#firstRequests.run({ start });
     };
     socket.on("data", onData);
     socket.on("close", done);

@@ -6,7 +6,11 @@ import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
 
 function fixture() {
   const loop = new ManualLoop();
-  const starts = new ConnectionStarts(loop, MIN_HANDSHAKE_COST_MS);
+  const queued = new ConnectionStarts(loop, {
+    minCostMs: MIN_HANDSHAKE_COST_MS,
+    keepsOrder: false,
+  });
+  const starts = { run: (start: () => void) => queued.run({ start }) };
   const started: number[] = [];
   /**
    * Finishes the current event-loop iteration and returns how many connections start in the next

@@ -78,7 +78,10 @@ export class ServerSide {
       graceMs: HANDSHAKE_GRACE_MS,
       ...options.handshakeLimits,
     });
-    this.starts = new ConnectionStarts(options, MIN_HANDSHAKE_COST_MS);
+    this.starts = new ConnectionStarts(options, {
+      minCostMs: MIN_HANDSHAKE_COST_MS,
+      keepsOrder: options.name === "peer",
+    });
     this.resolver = options.resolver;
     this.requiresCertificate = files.trustedCaFile !== "" || files.clientCertAuth;
     this.identity = {

@@ -415,3 +415,22 @@ test("a peer that disconnects before receiving this member's certificate is not 
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(site.lines, []);
 });
+
+for (const name of ["client", "peer"] as const) {
+  test(`a queued ${name} handshake is dropped if its connection has been closed`, async (t) => {
+    const site = await openSite(t, { files: prepare(t).pair, name });
+    const { queue } = site.side.starts;
+    // Keep the scheduler from starting handshakes.
+    const run = t.mock.method(site.side.starts, "run", queue.push.bind(queue));
+    const socket = connectPlain(site.port, "127.0.0.1").on("error", () => {});
+    socket.end(clientHello).resume();
+    await until(() => {
+      queue.dropAbandoned();
+      return queue.droppedTotal === 1;
+    });
+    run.mock.restore();
+    await closed(socket);
+    assert.equal(queue.startedTotal, 0);
+    assert.match((await visit(site.port)).response, ok);
+  });
+}

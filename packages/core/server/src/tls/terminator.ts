@@ -10,7 +10,7 @@
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
 import { messageOf, type TimerHandle } from "@kvorum/base";
-import { rawSocketOf } from "@kvorum/base/node-internals";
+import { hasReceivedEnd, rawSocketOf } from "@kvorum/base/node-internals";
 import {
   type Certificate,
   type Chain,
@@ -115,12 +115,14 @@ export class TlsTerminator {
     // Time spent in the queue does not count toward the client's handshake timeout.
     side.handshakes.delete(raw);
     handshake.timer.cancel();
-    side.starts.run(() => {
-      if (!this.#pending.has(raw)) return;
+    const start = (): void => {
       side.handshakes.add(raw, raw.remoteAddress ?? null, side.clock.monotonicMs());
       handshake.timer = this.#limitTime(() => handshake);
       this.#begin(handshake);
-    });
+    };
+    // A client that has closed its side of the connection cannot finish the handshake.
+    const hasLeft = (): boolean => raw.destroyed || hasReceivedEnd(raw);
+    side.starts.run({ start, hasLeft, drop: () => raw.destroy() });
   }
 
   #limitTime(late: () => Handshake): TimerHandle {
@@ -133,7 +135,6 @@ export class TlsTerminator {
 
   #begin(handshake: Handshake): void {
     const { raw } = handshake;
-    if (raw.destroyed) return;
     try {
       this.#currentServer().emit("connection", raw);
     } catch (error) {
