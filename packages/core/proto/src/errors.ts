@@ -265,6 +265,15 @@ export const errorTable = {
     text: "there is no connection available",
     outcome: "did not happen",
   },
+  /**
+   * Specific to Kvorum: the member is too busy for a login. Go's client closes a watch if the login
+   * for its stream fails with any of etcd's messages, but retries after this one.
+   */
+  LoginBusy: {
+    status: GrpcStatus.Unavailable,
+    text: "etcdserver: too busy to log in; try again",
+    outcome: "did not happen",
+  },
   NotLeader: {
     status: GrpcStatus.FailedPrecondition,
     text: "etcdserver: not leader",

@@ -155,11 +155,13 @@ async function checkPassword(
   call: PasswordCall,
 ): Promise<RequestError | null> {
   const storedHash = (): string => bytesToUtf8(auth().user(user)?.password ?? new Uint8Array(0));
-  if (passwords.isRemembered(password, storedHash())) return null;
-  await catchUp();
-  const hash = storedHash();
   try {
-    const isCorrect = await passwords.verifyAndRemember(password, hash, call);
+    let hash = storedHash();
+    let isCorrect = await passwords.verifyBasic(password, hash, call, catchUp);
+    if (storedHash() !== hash) {
+      hash = storedHash();
+      isCorrect = await passwords.verifyBasic(password, hash, call);
+    }
     return isCorrect === true && storedHash() === hash ? null : new RequestError("AuthFailed");
   } catch (error) {
     if (error instanceof RequestError) return error;

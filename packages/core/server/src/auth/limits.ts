@@ -7,11 +7,17 @@
 export const MAX_CONCURRENT_PASSWORDS = 2;
 
 /**
- * Maximum number of queued password operations. Further operations are rejected with
- * TooManyRequests. At the default bcrypt cost, a full queue takes half a minute to drain, which is
- * longer than any client waits.
+ * Limits on the queued password operations whose callers are still waiting: their number, and the
+ * total size of their requests. Further operations are rejected.
  */
-export const MAX_WAITING_PASSWORDS = 1000;
+export const MAX_WAITING_PASSWORDS = 10_000;
+export const MAX_WAITING_PASSWORD_BYTES = 16 << 20;
+
+/**
+ * The time charged to the scheduler's budget for starting a password operation. It covers the work
+ * that follows a cache hit, such as the proposal of a login.
+ */
+export const PASSWORD_START_COST_MS = 0.1;
 
 /** bcrypt's input limit in bytes. A request to set a longer password is rejected. */
 export const MAX_PASSWORD_BYTES = 72;
@@ -25,5 +31,8 @@ export const MAX_VERIFIED_TOKENS = 10_000;
 /** The size of the cache of callers by name. The cache is cleared when it is full. */
 export const MAX_NAMED_CALLERS = 10_000;
 
-/** The size of the cache of verified passwords. The cache is cleared when it is full. */
+/** The size of the cache of verified passwords. The oldest entry is evicted when it is full. */
 export const MAX_REMEMBERED_PASSWORDS = 10_000;
+
+/** The number of verified passwords that one connection can reuse without queueing. */
+export const MAX_PASSWORDS_PER_CONNECTION = 16;

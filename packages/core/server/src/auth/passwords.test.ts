@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToUtf8 } from "@kvorum/base";
-import { MAX_CONCURRENT_PASSWORDS, MAX_WAITING_PASSWORDS } from "./limits.ts";
+import { ManualLoop } from "@kvorum/base/testing";
+import {
+  MAX_CONCURRENT_PASSWORDS,
+  MAX_WAITING_PASSWORD_BYTES,
+  MAX_WAITING_PASSWORDS,
+} from "./limits.ts";
 import { bcryptAlgorithm, bcryptHasher, Passwords } from "./passwords.ts";
 import { randomTokenPrefix } from "./token-prefix.ts";
 
@@ -25,7 +30,7 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 
 test("hash() and verify() run in order with bounded concurrency", async () => {
   const { running, algorithm } = heldAlgorithm();
-  const passwords = new Passwords(algorithm);
+  const passwords = new Passwords(algorithm, new ManualLoop());
   const done: string[] = [];
   for (const name of ["a", "b", "c", "d"]) {
     void passwords.hash(name, open).then((hash) => done.push(String(hash)));
@@ -42,27 +47,39 @@ test("hash() and verify() run in order with bounded concurrency", async () => {
   assert.deepEqual(done, ["hash(a)", "hash(b)", "hash(c)", "hash(d)"]);
 });
 
-test("work for a closed call is skipped, and a full queue rejects new work", async () => {
+test("a full queue rejects new work, but closed calls take no space in it", async () => {
   const { running, algorithm } = heldAlgorithm();
-  const passwords = new Passwords(algorithm);
+  const passwords = new Passwords(algorithm, new ManualLoop());
   const gone = { isOpen: true };
   const first = [passwords.hash("a", open), passwords.hash("b", open)];
-  const dropped = passwords.verify("c", "hash(c)", gone);
-  const waiting = Array.from({ length: MAX_WAITING_PASSWORDS - 1 }, () =>
-    passwords.hash("x", gone),
+  const waiting = Array.from({ length: MAX_WAITING_PASSWORDS }, () =>
+    passwords.verify("x", "hash(x)", gone),
   );
   await assert.rejects(passwords.hash("y", open), { code: "TooManyRequests" });
   gone.isOpen = false;
+  const last = passwords.hash("z", open);
+  assert.deepEqual(new Set(await Promise.all(waiting)), new Set([null]));
   for (const end of running.splice(0)) end();
   assert.deepEqual(await Promise.all(first), ["hash(a)", "hash(b)"]);
-  assert.equal(await dropped, null);
-  assert.deepEqual(new Set(await Promise.all(waiting)), new Set([null]));
-  assert.equal(running.length, 0);
+  await settled();
+  assert.equal(running.length, 1);
+  running.shift()!();
+  assert.equal(await last, "hash(z)");
+});
+
+test("the queue is bounded in bytes", async () => {
+  const passwords = new Passwords(heldAlgorithm().algorithm, new ManualLoop());
+  const large = { isOpen: true, heldBytes: MAX_WAITING_PASSWORD_BYTES / 2 - 1 };
+  for (let i = 0; i < MAX_CONCURRENT_PASSWORDS + 2; i++) void passwords.verify("x", "h", large);
+  await assert.rejects(passwords.verify("x", "h", open), { code: "TooManyRequests" });
+  large.isOpen = false;
+  void passwords.verify("x", "h", open);
+  assert.equal(passwords.queue.length, 1);
 });
 
 test("verify() takes just as long for a nonexistent user", async () => {
   const { running, algorithm } = heldAlgorithm();
-  const passwords = new Passwords(algorithm);
+  const passwords = new Passwords(algorithm, new ManualLoop());
   const verdict = passwords.verify("p", null, open);
   for (let step = 0; step < 2; step++) {
     assert.equal(running.length, 1);
@@ -78,10 +95,11 @@ test("verify() takes just as long for a nonexistent user", async () => {
 });
 
 test("a failed operation is reported and does not block the next one", async () => {
-  const passwords = new Passwords({
+  const algorithm = {
     hash: () => Promise.reject(new Error("no memory")),
     verify: () => Promise.resolve(true),
-  });
+  };
+  const passwords = new Passwords(algorithm, new ManualLoop());
   await assert.rejects(passwords.hash("p", open), /no memory/);
   assert.equal(await passwords.verify("p", "h", open), true);
 });

@@ -3,20 +3,34 @@
  * (docs/spec/reliability.md 11). A client that floods the server with logins slows down without
  * blocking the WAL or other clients.
  *
+ * A repeated correct password costs no hash, and a guess always does. A client that could query the
+ * cache without queueing would cancel each miss and guess at network speed. The cache is therefore
+ * consulted only in a hashing slot, and a miss keeps its slot for a whole hash.
+ *
  * Hashes use Go's bcrypt format ($2a$), so that etcd members can verify them.
  */
 
 import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
-import { utf8ToBytes } from "@kvorum/base";
+import {
+  CallerQueue,
+  type EventLoop,
+  type QueuedWork,
+  type QueueStatus,
+  Scheduler,
+  utf8ToBytes,
+} from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { PasswordHasher } from "@kvorum/store";
 import type * as bcryptLibrary from "@node-rs/bcrypt";
 import {
   MAX_CONCURRENT_PASSWORDS,
   MAX_PASSWORD_BYTES,
+  MAX_PASSWORDS_PER_CONNECTION,
   MAX_REMEMBERED_PASSWORDS,
+  MAX_WAITING_PASSWORD_BYTES,
   MAX_WAITING_PASSWORDS,
+  PASSWORD_START_COST_MS,
 } from "./limits.ts";
 
 let loaded: typeof bcryptLibrary | null = null;
@@ -64,20 +78,39 @@ export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
 /** The call that is waiting for a result. If the call closes, its queued work is dropped. */
 export interface PasswordCall {
   readonly isOpen: boolean;
+  /** An object that all calls of one connection share. */
+  readonly connection?: object | undefined;
+  /** The size of the request that stays in memory while the call waits, besides its password. */
+  readonly heldBytes?: number;
+}
+
+interface Job extends QueuedWork {
+  /** Returns the hashing that occupies the slot, or null if none is needed. */
+  start(): Promise<unknown> | null;
 }
 
 export class Passwords {
   readonly #algorithm: PasswordAlgorithm;
-  readonly #waiting: (() => void)[] = [];
+  readonly #scheduler: Scheduler;
+  readonly #waiting: CallerQueue<Job>;
+  #waitingBytes = 0;
   #running = 0;
-  /** A keyed hash of each (bcrypt hash, password) pair that is known to match. */
+  /** A keyed hash of each (bcrypt hash, password) pair that is known to match, oldest first. */
   readonly #remembered = new Set<string>();
+  /** For each connection, the fingerprints of the passwords that it has proved, by bcrypt hash. */
+  readonly #proofs = new WeakMap<object, Map<string, string>>();
   #secret: Buffer | null = null;
   /** A dummy hash against which the passwords of unknown users are verified. Created lazily. */
   #decoy: Promise<string> | null = null;
 
-  constructor(algorithm: PasswordAlgorithm) {
+  constructor(algorithm: PasswordAlgorithm, loop: EventLoop) {
     this.#algorithm = algorithm;
+    this.#scheduler = Scheduler.of(loop);
+    this.#waiting = new CallerQueue(loop.clock);
+  }
+
+  get queue(): QueueStatus {
+    return this.#waiting;
   }
 
   /**
@@ -88,79 +121,138 @@ export class Passwords {
     if (Buffer.byteLength(password) > MAX_PASSWORD_BYTES) {
       return Promise.reject(new RequestError("PasswordTooLong"));
     }
-    return this.#enqueue(call, () => this.#algorithm.hash(password));
+    return this.#enqueue(password, call, () => this.#algorithm.hash(password));
   }
 
   /**
-   * Resolves with whether the password matches, or with null if the call closed first. `stored` is
-   * null for an unknown user. Verification takes the same time for known and unknown users. Rejects
-   * with RequestError TooManyRequests.
+   * Verifies the password of a login. Resolves with whether it matches, or with null if the call
+   * closed first. `stored` is null for an unknown user. A wrong password takes the same time for
+   * known and unknown users. Rejects with RequestError TooManyRequests.
    */
   verify(password: string, stored: string | null, call: PasswordCall): Promise<boolean | null> {
-    return this.#enqueue(call, async () => {
-      if (stored !== null) return this.#algorithm.verify(password, stored);
-      this.#decoy ??= this.#algorithm.hash("");
-      await this.#algorithm.verify(password, await this.#decoy);
-      return false;
-    });
+    return this.#match("login", password, stored, call);
   }
 
   /**
-   * Like `verify`, for APIs that receive the password with every request. A correct password is
-   * cached, so `isRemembered` accepts it until the stored hash changes. If `hash` is empty or
+   * Like `verify`, for APIs that receive the password with every request. If `hash` is empty or
    * malformed, no password matches.
+   * @param catchUp - awaited after a miss and before the password is cached, so that the caller can
+   *   check whether `hash` is current. Hits skip it, so logins have a separate cache.
    */
-  async verifyAndRemember(
+  verifyBasic(
     password: string,
     hash: string,
     call: PasswordCall,
+    catchUp?: () => Promise<unknown>,
   ): Promise<boolean | null> {
-    const isCorrect = await this.verify(password, hash || null, call).catch((error: unknown) => {
+    return this.#match("basic", password, hash || null, call, catchUp).catch((error: unknown) => {
       if (error instanceof RequestError) throw error;
       return false;
     });
-    if (isCorrect !== true) return isCorrect;
-    if (this.#remembered.size >= MAX_REMEMBERED_PASSWORDS) this.#remembered.clear();
-    this.#remembered.add(this.#fingerprint(password, hash));
+  }
+
+  async #match(
+    cache: "login" | "basic",
+    password: string,
+    stored: string | null,
+    call: PasswordCall,
+    catchUp?: () => Promise<unknown>,
+  ): Promise<boolean | null> {
+    const account = `${cache} ${stored ?? ""}`;
+    const fingerprint = this.#fingerprint(account, password);
+    const { connection, heldBytes = 0 } = call;
+    const proofs = connection && this.#proofs.get(connection);
+    if (proofs?.get(account) === fingerprint) return true;
+    // The clients of a proxy share its connections, and one of them has just learned that a guess
+    // is wrong. That guess is hashed even if it is canceled, and the next one has to queue.
+    const payer = proofs?.delete(account) === true ? { isOpen: true, heldBytes } : call;
+    const match = await this.#enqueue<boolean | "cached">(password, payer, () =>
+      this.#remembered.has(fingerprint) ? "cached" : this.#compute(password, stored),
+    );
+    if (typeof match === "boolean" && catchUp !== undefined) await catchUp();
+    if (match === null || match === false) return match;
+    evictOldest(this.#remembered.add(fingerprint), MAX_REMEMBERED_PASSWORDS);
+    if (connection !== undefined) {
+      const proved = this.#proofs.get(connection) ?? new Map<string, string>();
+      this.#proofs.set(connection, proved.set(account, fingerprint));
+      evictOldest(proved, MAX_PASSWORDS_PER_CONNECTION);
+    }
     return true;
   }
 
-  isRemembered(password: string, hash: string): boolean {
-    return this.#remembered.has(this.#fingerprint(password, hash));
+  async #compute(password: string, stored: string | null): Promise<boolean> {
+    if (stored !== null) return this.#algorithm.verify(password, stored);
+    this.#decoy ??= this.#algorithm.hash("");
+    await this.#algorithm.verify(password, await this.#decoy);
+    return false;
   }
 
-  #fingerprint(password: string, hash: string): string {
+  #fingerprint(account: string, password: string): string {
     this.#secret ??= randomBytes(32);
-    return createHmac("sha256", this.#secret).update(`${hash}\0${password}`).digest("base64");
+    const input = `${account.length} ${account}${password}`;
+    return createHmac("sha256", this.#secret).update(input).digest("base64");
   }
 
-  #enqueue<Result>(call: PasswordCall, work: () => Promise<Result>): Promise<Result | null> {
-    if (this.#waiting.length >= MAX_WAITING_PASSWORDS) {
-      return Promise.reject(new RequestError("TooManyRequests"));
-    }
-    return new Promise((resolve, reject) => {
-      this.#waiting.push(() => {
-        if (!call.isOpen) {
+  /** Calls `work` in a hashing slot. If it returns a promise, the slot is held until that settles. */
+  #enqueue<Result>(
+    password: string,
+    call: PasswordCall,
+    work: () => Result | Promise<Result>,
+  ): Promise<Result | null> {
+    const bytes = Buffer.byteLength(password) + (call.heldBytes ?? 0);
+    if (this.#isFull(bytes)) this.#waiting.dropAbandoned();
+    if (this.#isFull(bytes)) return Promise.reject(new RequestError("TooManyRequests"));
+    this.#waitingBytes += bytes;
+    return new Promise((resolve) => {
+      this.#waiting.push({
+        hasLeft: () => !call.isOpen,
+        drop: () => {
+          this.#waitingBytes -= bytes;
           resolve(null);
-          return;
-        }
-        this.#running++;
-        work()
-          .then(resolve, reject)
-          .finally(() => {
-            this.#running--;
-            this.#startWaiting();
-          });
+        },
+        start: () => {
+          this.#waitingBytes -= bytes;
+          const result = work();
+          resolve(result);
+          return result instanceof Promise ? result : null;
+        },
       });
       this.#startWaiting();
     });
   }
 
-  #startWaiting(): void {
-    while (this.#running < MAX_CONCURRENT_PASSWORDS) {
-      const start = this.#waiting.shift();
-      if (start === undefined) return;
-      start();
-    }
+  #isFull(bytes: number): boolean {
+    const { length } = this.#waiting;
+    const isTooLarge = length > 0 && this.#waitingBytes + bytes > MAX_WAITING_PASSWORD_BYTES;
+    return length >= MAX_WAITING_PASSWORDS || isTooLarge;
   }
+
+  #startWaiting(): void {
+    if (this.#canStart) this.#scheduler.run("connections", this.#startNext);
+  }
+
+  get #canStart(): boolean {
+    return this.#running < MAX_CONCURRENT_PASSWORDS && this.#waiting.length > 0;
+  }
+
+  readonly #startNext = (): boolean => {
+    if (!this.#canStart) return false;
+    const hashing = this.#waiting.take()?.start();
+    this.#scheduler.charge(PASSWORD_START_COST_MS);
+    if (hashing) {
+      this.#running++;
+      // The job's own promise reports a failure.
+      hashing.then(this.#releaseSlot, this.#releaseSlot);
+    }
+    return this.#canStart;
+  };
+
+  readonly #releaseSlot = (): void => {
+    this.#running--;
+    this.#startWaiting();
+  };
+}
+
+function evictOldest(cache: Set<string> | Map<string, string>, maxSize: number): void {
+  if (cache.size > maxSize) cache.delete(cache.keys().next().value!);
 }

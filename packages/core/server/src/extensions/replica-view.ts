@@ -292,9 +292,9 @@ export class ReplicaView {
   /** Verifies the credentials of an HTTP request. */
   authenticate(
     credentials: Credentials,
-    exchange: Pick<HttpExchange, "onGone">,
+    exchange: Pick<HttpExchange, "onGone" | "connection">,
   ): Promise<Authenticated | RequestError> {
-    const call = { isOpen: true };
+    const call = { isOpen: true, connection: exchange.connection };
     exchange.onGone(() => {
       call.isOpen = false;
     });

@@ -23,6 +23,8 @@ export interface HttpExchange {
   /** All headers in the order sent, with lowercase names. Repeated headers are separate entries. */
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly remoteAddress: string;
+  /** An object that all requests of one connection share. */
+  readonly connection?: object;
   /** The connection is encrypted. */
   readonly isSecure: boolean;
   /** Common name of the verified client certificate. */

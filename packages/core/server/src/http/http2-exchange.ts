@@ -48,6 +48,10 @@ export class Http2Exchange implements HttpExchange {
     return ipv6 ?? host ?? address;
   }
 
+  get connection(): object {
+    return this.#call.peer;
+  }
+
   get tlsCommonName(): string | null {
     // HTTP handlers need only the common name, so a certificate with an empty one is treated as
     // absent.

@@ -64,6 +64,10 @@ export class NodeExchange implements HttpExchange {
     return this.#request.socket.remoteAddress ?? "";
   }
 
+  get connection(): object {
+    return this.#request.socket;
+  }
+
   get isSecure(): boolean {
     return isSecured(this.#request.socket);
   }

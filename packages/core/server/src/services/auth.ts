@@ -165,9 +165,13 @@ export function registerAuth(
   );
 
   gated.unary("Authenticate", etcdserverpb.decodeAuthenticateRequest, (request, call) => {
-    const check = (): void => authenticate(member, request, call, options);
+    const check = (error: RequestError | null = null): void => {
+      if (error === null) authenticate(member, request, call, options);
+      else throw loginError(member, call, error);
+    };
     // The stored password must reflect all changes made before the call.
-    const checkWhenCurrent = (): void => member.afterReadIndex(orFail(member, call, check), call);
+    const checkWhenCurrent = (): void =>
+      member.afterReadIndex((error) => orFail(member, call, () => check(error))(null), call);
     if (member.canReadNow) check();
     else if (!isLocal(member, call)) checkWhenCurrent();
     // A member that is behind waits only once. Applying the login's entry also reveals such changes.
@@ -232,7 +236,17 @@ function authenticate(
   }
   const { revision } = auth;
   const stored = user === undefined ? null : bytesToUtf8(user.password);
-  settle(member, call, options.passwords.verify(password, stored, call), (isRight) => {
+  const waiting = {
+    get isOpen() {
+      return call.isOpen;
+    },
+    connection: call.peer,
+    heldBytes: name.length,
+  };
+  const verified = options.passwords.verify(password, stored, waiting).catch((error: unknown) => {
+    throw error instanceof RequestError ? loginError(member, call, error) : error;
+  });
+  settle(member, call, verified, (isRight) => {
     if (!isRight) return reject("AuthFailed");
     // A caller that logs in as another user fetches a token to pass it on.
     const sender = member.callers.principalOf(call);
@@ -257,7 +271,7 @@ function authenticate(
             authenticate(member, request, call, options, recheck);
             return;
           }
-          if (error !== null) throw error;
+          if (error !== null) throw loginError(member, call, error);
           if (!call.isOpen) return;
           if (auth.revision === revision) {
             const header = member.headers.field(response.revision, member.appliedTerm);
@@ -275,6 +289,17 @@ function authenticate(
       () => call.isOpen,
     );
   });
+}
+
+/**
+ * Replaces the errors of a busy member, after which Go's client would close its watches. A timeout
+ * stays as in etcd for other clients, which retry it, and on a member that has no leader.
+ */
+function loginError(member: ServedMember, call: UnaryCall, error: RequestError): RequestError {
+  const { code } = error;
+  const isRejected = code === "TooManyRequests" || code === "ProposalDropped";
+  const isLate = code.startsWith("Timeout") && member.hasLeader && isGoClient(call);
+  return isRejected || isLate ? new RequestError("LoginBusy") : error;
 }
 
 function isLocal(member: ServedMember, login: UnaryCall): boolean {
@@ -306,8 +331,9 @@ function settle<Result>(
 ): void {
   work
     .then((result) => {
-      // Null means that the call has closed.
       if (result !== null && call.isOpen) then(result);
+      // The call has closed. Responding frees its handler slot.
+      else throw new RequestError("Canceled");
     })
     .catch((cause: unknown) => failCall(member, call, cause));
 }

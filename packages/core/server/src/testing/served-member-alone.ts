@@ -4,6 +4,7 @@
  */
 
 import { crc32c, utf8ToBytes } from "@kvorum/base";
+import { FakeTime } from "@kvorum/base/testing";
 import type {
   BidiStreamHandler,
   CallContext,
@@ -40,7 +41,7 @@ import { ResponseHeaders } from "../services/response-header.ts";
 import type { ServedMember } from "../services/served-member.ts";
 
 /** A fake for bcrypt that returns the plaintext password wrapped in `hash(...)`. */
-export const plainPasswords: PasswordAlgorithm = {
+const plainPasswords: PasswordAlgorithm = {
   hash: async (password) => `hash(${password})`,
   verify: async (password, hash) => hash === `hash(${password})`,
 };
@@ -115,7 +116,9 @@ export class ServedMemberAlone implements ServedMember {
   effects = 0;
   readonly #ids = new RequestIds(1n, 0);
 
-  constructor(options: { trustsCertificates?: boolean; tokens?: TokenAuthority } = {}) {
+  constructor(
+    options: { trustsCertificates?: boolean; tokens?: TokenAuthority; passwords?: Passwords } = {},
+  ) {
     this.store = Store.open({
       backend: new MemoryBackend(),
       crc32c,
@@ -143,7 +146,7 @@ export class ServedMemberAlone implements ServedMember {
       electionTimeoutMs: 1000,
       progressNotifyIntervalMs: 1000,
       jitter: () => 0,
-      passwords: new Passwords(plainPasswords),
+      passwords: options.passwords ?? createPlainPasswords(),
       tokens: options.tokens ?? null,
       tokenPrefix: () => `token${String.fromCharCode(97 + (tokens++ % 26))}`,
       runSliced: (job, done, failed) => {
@@ -418,4 +421,13 @@ function respondImmediately(
   call.respondPart(head);
   if (body.length > 0) call.respondPart(body);
   ended(null);
+}
+
+/** Passwords that are checked within a few microtasks, however busy the host is. */
+export function createPlainPasswords(): Passwords {
+  const soon = (callback: () => void) => {
+    queueMicrotask(callback);
+    return { cancel: () => {} };
+  };
+  return new Passwords(plainPasswords, { clock: new FakeTime(), timers: { ...idleTimers, soon } });
 }

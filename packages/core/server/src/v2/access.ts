@@ -180,21 +180,15 @@ export class Access {
     decided: (isRight: boolean) => void,
   ): void {
     const { passwords } = this.#options;
-    const done = (isRight: boolean): void => {
-      if (isRight) this.#verified.set(exchange, user);
-      decided(isRight);
-    };
-    if (passwords.isRemembered(password, hash)) {
-      done(true);
-      return;
-    }
-    const call = { isOpen: true };
+    const call = { isOpen: true, connection: exchange.connection };
     exchange.onGone(() => {
       call.isOpen = false;
     });
-    passwords.verifyAndRemember(password, hash, call).then(
+    passwords.verifyBasic(password, hash, call).then(
       (isRight) => {
-        if (isRight !== null) done(isRight);
+        if (isRight === null) return;
+        if (isRight) this.#verified.set(exchange, user);
+        decided(isRight);
       },
       (error: RequestError) => respondKeyError(exchange, error),
     );

@@ -4,9 +4,8 @@ import { utf8ToBytes } from "@kvorum/base";
 import { settled } from "@kvorum/base/testing";
 import { MemoryBackend } from "@kvorum/storage";
 import { Keyspace, KeyspaceRecords } from "@kvorum/store";
-import { Passwords } from "../auth/passwords.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { plainPasswords } from "../testing/served-member-alone.ts";
+import { createPlainPasswords } from "../testing/served-member-alone.ts";
 import { Access } from "./access.ts";
 import { Accounts, encodeUser, userPath } from "./accounts.ts";
 
@@ -67,7 +66,7 @@ test("Access accepts a v3 root user as root while v2 auth is disabled", async ()
     accounts,
     member: { store: { auth } },
     trustsCertificates: false,
-    passwords: new Passwords(plainPasswords),
+    passwords: createPlainPasswords(),
   });
   const verdict = async (credentials: string, meanwhile = () => {}): Promise<boolean | null> => {
     const header = `Basic ${Buffer.from(credentials).toString("base64")}`;

@@ -1,0 +1,46 @@
+/** The storms of the benchmark in short form, on fake time. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeTime, testSeeds, unservedAfterStorm } from "@kvorum/base/testing";
+import { MAX_CONCURRENT_PASSWORDS } from "./auth/limits.ts";
+import { Passwords } from "./auth/passwords.ts";
+import { ConnectionStarts } from "./tls/connection-starts.ts";
+
+const COST_MS = 25;
+
+function handshakeStorm(seed: number, keepsOrder: boolean): Promise<number> {
+  const time = new FakeTime();
+  // One handshake uses up the budget of an event-loop iteration, which then takes its time.
+  const timers = {
+    after: (delayMs: number, callback: () => void) => time.after(delayMs, callback),
+    soon: (callback: () => void) => time.after(COST_MS, callback),
+  };
+  const starts = new ConnectionStarts({ clock: time, timers }, { minCostMs: COST_MS, keepsOrder });
+  return unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) =>
+    starts.run({ start: attempt.respond, hasLeft: () => !attempt.isOpen }),
+  );
+}
+
+for (const seed of testSeeds("3")) {
+  test(`a storm of handshakes ends, unless they start in arrival order (seed ${seed})`, async () => {
+    assert.equal(await handshakeStorm(seed, false), 0);
+    assert.notEqual(await handshakeStorm(seed, true), 0);
+  });
+
+  for (const users of ["one user", "distinct users"]) {
+    test(`a storm of logins as ${users} ends (seed ${seed})`, async () => {
+      const time = new FakeTime();
+      const hashMs = COST_MS * MAX_CONCURRENT_PASSWORDS;
+      const verify = () =>
+        new Promise<boolean>((resolve) => time.after(hashMs, () => resolve(true)));
+      const loop = { clock: time, timers: time };
+      const passwords = new Passwords({ hash: async () => "", verify }, loop);
+      const unserved = await unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) => {
+        const hash = users === "one user" ? "hash" : `hash ${attempt.client}`;
+        void passwords.verify("pw", hash, attempt).then((isRight) => isRight && attempt.respond());
+      });
+      assert.equal(unserved, 0);
+    });
+  }
+}
