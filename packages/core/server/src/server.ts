@@ -60,6 +60,7 @@ import {
   readOpenFilesLimit,
   registerProcessMetrics,
 } from "./metrics/process-metrics.ts";
+import { monitorQueues } from "./metrics/queue-monitor.ts";
 import { wireMetrics } from "./metrics-wiring.ts";
 import { openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
@@ -289,7 +290,16 @@ async function serve(
       report: ended.report,
     });
     longStartup.cancel();
-    const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }));
+    const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }), ports);
+    monitorQueues(
+      {
+        client_handshakes: tls.client?.starts.queue,
+        peer_handshakes: tls.peer?.starts.queue,
+        passwords: passwords.queue,
+        large_reads: member.reads.queue,
+      },
+      { registry, metrics, logger, clock: ports.clock },
+    );
     const services = createServices(member, {
       timers: ports.timers,
       electionTimeoutMs: config.electionTimeoutMs,

@@ -10,6 +10,7 @@ import { cpu, network, slowDisk } from "./rules/latency.ts";
 import { memory, storms, watchers } from "./rules/load.ts";
 import { consistency, identity, membership, settings } from "./rules/membership.ts";
 import { type MigrationPlan, migrationPlan, migrationRules } from "./rules/migration.ts";
+import { queues } from "./rules/queues.ts";
 import { type Finding, type Rule, reached } from "./rules/rule.ts";
 import { compaction, fragmentation, runawayWriter, space } from "./rules/space.ts";
 
@@ -28,6 +29,7 @@ const RULES: readonly Rule[] = [
   memory,
   watchers,
   storms,
+  queues,
   dominantCaller,
   consistency,
   features,

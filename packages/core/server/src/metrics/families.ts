@@ -155,6 +155,12 @@ export const families = {
   heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
   v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),
 
+  queueLength: gauge("kvorum_queue_length", "Work that waits in a queue: client_handshakes, peer_handshakes, passwords or large_reads.", "queue"),
+  queueOldestWait: gauge("kvorum_queue_oldest_wait_seconds", "How long the oldest work in a queue has waited.", "queue"),
+  queueStarted: counter("kvorum_queue_started_total", "Work that was started from a queue.", "queue"),
+  queueWaited: counter("kvorum_queue_waited_seconds_total", "Total time that the started work had waited.", "queue"),
+  queueDropped: counter("kvorum_queue_dropped_total", "Waiting work that was dropped because its caller had left.", "queue"),
+
   isolated: gauge("kvorum_isolated", "1 while this member is cut off from the leader or is far behind it."),
   redirectedCalls: counter("kvorum_redirected_calls_total", "Calls that this member sent to other members while it was isolated.", "kind"),
 

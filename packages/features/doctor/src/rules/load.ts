@@ -153,7 +153,7 @@ export const storms: Rule = {
         summary: `Clients log in to ${member.name} for almost every request`,
         evidence: `${logins} of ${calls} requests in the window were logins.`,
         cause:
-          "A client creates a new connection for each request, or retries a wrong password. Each login computes a bcrypt hash.",
+          "A client creates a new connection for each request, or retries a wrong password. Each login writes to the Raft log or computes a bcrypt hash.",
         advice: "Make the client reuse its connection and token, or use client certificates.",
         commands: [`grep '"method":"Authenticate"' AUDIT_LOG | tail`, FIND_CLIENTS],
       });
