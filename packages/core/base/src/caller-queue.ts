@@ -80,6 +80,10 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     return this.#entries.has(item);
   }
 
+  get areCallersLeaving(): boolean {
+    return this.#clock.monotonicMs() - this.#droppedAtMs < OVERLOAD_MS;
+  }
+
   push(item: Item): void {
     const nowMs = this.#clock.monotonicMs();
     const entry: Entry<Item> = { item, sinceMs: nowMs, older: this.#newest, newer: null };

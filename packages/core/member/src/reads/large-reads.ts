@@ -102,6 +102,7 @@ export class LargeReads {
   /** Time is counted in sweeps, so that a process suspension does not make clients look slow. */
   #sweep(): void {
     const { budget } = this.#parts;
+    budget.admit();
     let lacksMemory = budget.isShort;
     for (const read of this.#reads) {
       this.#unpin(read);

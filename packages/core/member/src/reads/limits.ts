@@ -32,6 +32,14 @@ export const THREAD_MIN_RECORDS = 16;
 export const CONCURRENT_READS = 8;
 
 /**
+ * Maximum number of concurrent large reads, including those that are sending, while callers are
+ * leaving. Reads that share an overloaded CPU would all finish too late. A read counts for at most
+ * OVERLOAD_READ_MS, so that slow clients and very large reads cannot block the queue.
+ */
+export const OVERLOAD_READS = 2;
+export const OVERLOAD_READ_MS = 1000;
+
+/**
  * Maximum number of large reads that may wait for memory. Further reads fail with TooManyRequests.
  */
 export const WAITING_READS = 10_000;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime, testSeeds, unservedAfterStorm } from "@kvorum/base/testing";
+import { CONCURRENT_READS, OVERLOAD_READ_MS } from "./limits.ts";
 import { ReadBudget } from "./read-budget.ts";
 
 const clock = { monotonicMs: () => 0 };
@@ -108,23 +109,54 @@ test("misuse of a ticket fails an assertion and leaves the accounting unchanged"
   assert.equal(budget.usedBytes, 50);
 });
 
+test("while callers are leaving, two reads run at a time, and a slow one counts for a second", () => {
+  const time = new FakeTime();
+  const budget = new ReadBudget({ clock: time, limitBytes: 100, maxWaiting: 100, maxReading: 1 });
+  let started = 0;
+  const enter = () => budget.enter({}, 1, () => started++)!;
+  const [first, canceled] = [enter(), enter()];
+  canceled.leave(true);
+  first.hasRead();
+  enter().hasRead();
+  enter();
+  assert.equal(started, 2);
+  time.advance(OVERLOAD_READ_MS);
+  budget.admit();
+  assert.equal(started, 3);
+});
+
 for (const seed of testSeeds("3")) {
-  test(`a storm of large reads ends (seed ${seed})`, async () => {
-    const [time, costMs] = [new FakeTime(), 25];
-    const budget = new ReadBudget({ clock: time, limitBytes: 1, maxWaiting: 1000 });
+  test(`a storm of large reads that share one CPU ends (seed ${seed})`, async () => {
+    const [time, costMs, sliceMs] = [new FakeTime(), 100, 5];
+    const limits = { limitBytes: 1000, maxWaiting: 1000, maxReading: CONCURRENT_READS };
+    const budget = new ReadBudget({ clock: time, ...limits });
+    const running = new Set<() => void>();
+    const runSlice = (): void => {
+      const [step] = running;
+      if (step !== undefined) {
+        running.delete(step);
+        running.add(step);
+        step();
+      }
+      time.after(sliceMs, runSlice);
+    };
+    runSlice();
     const unserved = await unservedAfterStorm({ time, seed, costMs }, (attempt) => {
-      let reading: { cancel(): void } | undefined;
-      const ticket = budget.enter({}, 1, () => {
-        reading = time.after(costMs, () => {
-          attempt.onTimeout = () => {};
-          attempt.respond();
-          ticket.leave();
-        });
-      })!;
-      attempt.onTimeout = () => {
-        reading?.cancel();
-        ticket.leave(true);
+      let spentMs = 0;
+      const leave = (isCanceled: boolean): void => {
+        attempt.onTimeout = () => {};
+        running.delete(step);
+        ticket.leave(isCanceled);
       };
+      const step = (): void => {
+        spentMs += sliceMs;
+        if (spentMs === costMs / 2) ticket.hasRead();
+        if (spentMs < costMs) return;
+        attempt.respond();
+        leave(false);
+      };
+      const ticket = budget.enter({}, 1, () => running.add(step))!;
+      attempt.onTimeout = () => leave(true);
     });
     assert.equal(unserved, 0);
   });

@@ -5,6 +5,7 @@
  */
 
 import { assert, CallerQueue, type Clock, type QueuedWork, type QueueStatus } from "@kvorum/base";
+import { OVERLOAD_READ_MS, OVERLOAD_READS } from "./limits.ts";
 
 /** Optional memory is granted only while less than this share of the budget is in use. */
 const OPTIONAL_SHARE = 3 / 4;
@@ -41,6 +42,9 @@ export class ReadBudget {
   #readingCount = 0;
   readonly #waiting: CallerQueue<Waiter>;
   readonly #running = new Map<object, number>();
+  /** The start times of the running reads that count toward OVERLOAD_READS, oldest first. */
+  readonly #recent = new Map<Waiter, number>();
+  readonly #clock: Pick<Clock, "monotonicMs">;
 
   /**
    * @param options.maxReading - the maximum number of running reads that have not yet called
@@ -52,6 +56,7 @@ export class ReadBudget {
     maxWaiting: number;
     maxReading?: number;
   }) {
+    this.#clock = options.clock;
     this.#waiting = new CallerQueue(options.clock);
     this.#maxReading = options.maxReading ?? Number.POSITIVE_INFINITY;
     this.#limitBytes = options.limitBytes;
@@ -88,7 +93,7 @@ export class ReadBudget {
     };
     const waiter: Waiter = { client, bytes, start };
     this.#waiting.push(waiter);
-    this.#admit();
+    this.admit();
     return {
       tryTake: (more) => {
         if (this.isShort || this.usedBytes + more > this.#limitBytes * OPTIONAL_SHARE) return false;
@@ -98,12 +103,12 @@ export class ReadBudget {
       take,
       give: (less) => {
         take(-less);
-        this.#admit();
+        this.admit();
       },
       hasRead: () => {
         assert(!this.#waiting.has(waiter), "a read started to send before it was admitted");
         stopReading();
-        this.#admit();
+        this.admit();
       },
       leave: (isCanceled = false) => {
         assert(!hasLeft, "a read left the budget twice");
@@ -111,25 +116,38 @@ export class ReadBudget {
         if (!this.#waiting.abandon(waiter)) {
           if (isCanceled) this.#waiting.abandonStarted();
           stopReading();
+          this.#recent.delete(waiter);
           const running = this.#running.get(client)! - 1;
           if (running === 0) this.#running.delete(client);
           else this.#running.set(client, running);
           this.usedBytes -= bytes + extraBytes;
         }
-        this.#admit();
+        this.admit();
       },
     };
   }
 
   readonly #runningCount = ({ client }: Waiter): number => this.#running.get(client) ?? 0;
 
-  #admit(): void {
+  #isThrottled(): boolean {
+    if (!this.#waiting.areCallersLeaving) return false;
+    const nowMs = this.#clock.monotonicMs();
+    for (const [waiter, startMs] of this.#recent) {
+      if (nowMs - startMs < OVERLOAD_READ_MS) break;
+      this.#recent.delete(waiter);
+    }
+    return this.#recent.size >= OVERLOAD_READS;
+  }
+
+  /** Starts the waiting reads that fit. Must be called periodically, because limits expire. */
+  admit(): void {
     this.isShort = false;
     while (this.#readingCount < this.#maxReading) {
       const next = this.#waiting.peek(this.#runningCount);
       if (next === null) return;
       this.isShort = this.usedBytes > 0 && this.usedBytes + next.bytes > this.#limitBytes;
-      if (this.isShort) return;
+      if (this.isShort || this.#isThrottled()) return;
+      this.#recent.set(next, this.#clock.monotonicMs());
       this.#waiting.start(next);
       this.#readingCount++;
       this.usedBytes += next.bytes;
