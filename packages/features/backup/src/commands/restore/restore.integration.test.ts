@@ -130,6 +130,13 @@ test("a restore omits learners, obeys flags, and resumes after an interruption",
     assert.deepEqual([uid, gid], [999, 998], name);
   }
 
+  await backupJson("export", path("file.db"), from);
+  const clusterIdFrom = async (source: string) =>
+    (await backupJson(...a.restore, source, ...elsewhere, "--replace")).clusterId;
+  assert.ok(
+    isSameCluster(await clusterIdFrom(`--from=${path("file.db")}`), await clusterIdFrom(from)),
+  );
+
   // This is the state after a crash between the two renames.
   fs.renameSync(path("a/member"), path("a/replaced-1"));
   fs.mkdirSync(path("a/member.tmp/member/snap"), { recursive: true });
