@@ -1,17 +1,34 @@
-/** Admits messages in FIFO order while their total size fits a limit. One is always admitted. */
+/**
+ * Admits messages in FIFO order while their total size fits a limit. One is always admitted.
+ *
+ * A proxy such as HAProxy stops reading from its client while any one stream is blocked. The rest of
+ * the admitted messages may then never arrive. A queue that makes no progress therefore borrows
+ * from the shared budget to admit the waiting messages too, until it is empty again.
+ */
 
+import type { MemoryBudget } from "./memory-account.ts";
 import type { Http2Stream } from "./stream.ts";
 
 export class AdmissionQueue {
   /** The size of each stream's message. */
   readonly waiting = new Map<Http2Stream, number>();
   readonly admitted = new Map<Http2Stream, number>();
+  borrowedBytes = 0;
+  readonly #budget: MemoryBudget;
   #admittedBytes = 0;
+  #isBorrowing = false;
+
+  constructor(budget: MemoryBudget) {
+    this.#budget = budget;
+  }
 
   /** Admits and returns the oldest waiting stream, or returns null if its message does not fit. */
   next(limitBytes: number): Http2Stream | null {
     for (const [stream, bytes] of this.waiting) {
-      if (this.admitted.size > 0 && this.#admittedBytes + bytes > limitBytes) break;
+      if (this.admitted.size > 0 && this.#admittedBytes + bytes > limitBytes + this.borrowedBytes) {
+        if (!this.#isBorrowing || !this.#budget.reserve(bytes)) break;
+        this.borrowedBytes += bytes;
+      }
       this.waiting.delete(stream);
       this.admitted.set(stream, bytes);
       this.#admittedBytes += bytes;
@@ -20,11 +37,25 @@ export class AdmissionQueue {
     return null;
   }
 
+  /** Starts borrowing if messages wait, and no admitted one has received data since `sinceTick`. */
+  borrowIfStalled(sinceTick: number): void {
+    if (this.waiting.size === 0) return;
+    this.#isBorrowing ||= [...this.admitted.keys()].every((one) => one.receivedTick < sinceTick);
+  }
+
   /** Returns whether the stream was waiting or admitted. */
   remove(stream: Http2Stream): boolean {
     // No stream waits unless another one is admitted.
     if (this.admitted.size === 0) return false;
     this.#admittedBytes -= this.admitted.get(stream) ?? 0;
-    return this.admitted.delete(stream) || this.waiting.delete(stream);
+    const wasQueued = this.admitted.delete(stream) || this.waiting.delete(stream);
+    if (this.admitted.size + this.waiting.size === 0) this.repay();
+    return wasQueued;
+  }
+
+  repay(): void {
+    this.#budget.reserve(-this.borrowedBytes);
+    this.borrowedBytes = 0;
+    this.#isBorrowing = false;
   }
 }

@@ -597,11 +597,8 @@ test("partial messages on 10,000 streams use bounded memory and all time out", (
   );
   assert.ok(rounds > 1_000, `${rounds} rounds: ${harness.connection.endReason}`);
   assert.ok(harness.limitsReached.includes("connection_memory"));
-  // Messages time out once they have been admitted, 1 MiB of them at a time.
-  for (let i = 0; i < 200 && harness.connection.streams.size > 0; i++) {
-    harness.time.advance(DEFAULT_LIMITS.requestStallTimeoutMs);
-    harness.advance(1_000);
-  }
+  // A message can time out only after it has been admitted.
+  harness.advance(2 * DEFAULT_LIMITS.requestStallTimeoutMs);
   assert.equal(harness.connection.streams.size, 0);
   assert.equal(harness.memory.usedBytes, harness.connection.memoryBytes);
 });

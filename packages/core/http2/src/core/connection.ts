@@ -428,7 +428,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     }
     if (due === "ping") this.writer.ping(0, KEEPALIVE_PING);
     this.#bdpAck.send();
-    this.credit.review();
+    this.credit.tick();
     this.#giveUpSilent();
     this.#resetUnread(nowMs);
     if (this.isLeaving && this.#hasOnlyUnreadStreams(nowMs))

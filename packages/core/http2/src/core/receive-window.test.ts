@@ -12,11 +12,12 @@ const MIB = 1024 * 1024;
 const HANG = "/test.Hang/Unary";
 
 /** Returns a client whose calls to `HANG` are collected in `running`. */
-function hanging(maxRunningHandlers: number) {
+function hanging(maxRunningHandlers: number, maxTotalMemoryBytes = 512 * MIB) {
   const routes = echoRoutes();
   const running: UnaryCall[] = [];
   routes.unary(HANG, (_request, call) => void running.push(call));
-  return { client: new InterleavingClient({ routes, limits: { maxRunningHandlers } }), running };
+  const limits = { maxRunningHandlers, maxTotalMemoryBytes };
+  return { client: new InterleavingClient({ routes, limits }), running };
 }
 
 for (const [count, bytes] of [
@@ -68,7 +69,7 @@ test("the initial window is restored as soon as a burst is over, with few SETTIN
 });
 
 test("requests that wait for a handler hold back further ones, which do not time out", () => {
-  const { client, running } = hanging(1);
+  const { client, running } = hanging(1, 16 * MIB);
   const calls = client.start(100, 500_000, HANG);
   for (let i = 0; i < 10; i++) client.roundTrip();
   // Keep the slot occupied, as blocked output would.
@@ -81,6 +82,27 @@ test("requests that wait for a handler hold back further ones, which do not time
   client.complete(calls);
   assert.deepEqual(client.harness.limitsReached, []);
   assert.ok(client.peakBytes <= 16 * MIB, `${client.peakBytes} bytes`);
+});
+
+test("uploads through a proxy with head-of-line blocking borrow memory, and then repay it", () => {
+  const client = new InterleavingClient();
+  const { harness } = client;
+  const { memory } = harness;
+  const isFree = () =>
+    memory.reserve(memory.limitBytes / 2) && memory.reserve(-memory.limitBytes / 2);
+  client.blocksHeadOfLine = true;
+  for (const finish of ["complete", "disconnect"]) {
+    const calls = client.start(30, 1_000_000);
+    for (let i = 0; i < 10; i++) client.roundTrip();
+    assert.ok(
+      calls.every(({ rest }) => rest.length > 0),
+      "the proxy is blocked",
+    );
+    harness.advance(1_000);
+    if (finish === "complete") client.complete(calls);
+    else harness.connection.lost("closed");
+    assert.ok(isFree());
+  }
 });
 
 test("canceling admitted requests admits the next ones", () => {

@@ -18,6 +18,7 @@ import type { Http2Limits } from "./limits.ts";
 import type { MemoryBudget } from "./memory-account.ts";
 import type { Http2Stream } from "./stream.ts";
 import type { StreamTable } from "./stream-table.ts";
+import { ticksOf } from "./ticks.ts";
 import { type GrowthSink, MIN_STREAM_WINDOW_BYTES, WindowGrowth } from "./window-growth.ts";
 
 export interface WindowUpdateSink {
@@ -37,6 +38,8 @@ export interface WindowUpdateSink {
 
 /** Keeps each promised window grant well below the maximum window size of 2^31-1. */
 const MAX_PROMISE_BYTES = 2 ** 30;
+/** Longer than a round trip, after which an admitted message should be arriving. */
+const ADMISSION_STALL_MS = 500;
 
 export class ReceiveWindow implements GrowthSink {
   readonly #growth: WindowGrowth;
@@ -49,14 +52,16 @@ export class ReceiveWindow implements GrowthSink {
   /** Streams that have memory charged for received data, oldest first. */
   readonly #holders = new Set<Http2Stream>();
   /** Messages up to the usual initial window have a separate queue, which uploads cannot block. */
-  readonly #short = new AdmissionQueue();
-  readonly #long = new AdmissionQueue();
+  readonly #short: AdmissionQueue;
+  readonly #long: AdmissionQueue;
   /** Streams with an incomplete message, and the number of bytes that each one lacks. */
   readonly #incomplete = new Map<Http2Stream, number>();
   #isShedding = false;
 
   constructor(limits: Http2Limits, sink: WindowUpdateSink, budget: MemoryBudget) {
     this.#growth = new WindowGrowth(limits, budget, this, sink.nowMs);
+    this.#short = new AdmissionQueue(budget);
+    this.#long = new AdmissionQueue(budget);
     this.#limits = limits;
     this.#sink = sink;
     this.#halfConnection = limits.connectionWindowBytes >>> 1;
@@ -70,15 +75,25 @@ export class ReceiveWindow implements GrowthSink {
   /** The limit on `inboundBytes`. Flow control keeps a correct peer below it. */
   get memoryLimitBytes(): number {
     const initialBytes = this.#sink.streams.size * MIN_STREAM_WINDOW_BYTES;
-    return 2 * this.#limits.maxConnectionMemoryBytes + this.#growth.reservedBytes + initialBytes;
+    const sharedBytes =
+      this.#growth.reservedBytes + this.#short.borrowedBytes + this.#long.borrowedBytes;
+    return 2 * this.#limits.maxConnectionMemoryBytes + sharedBytes + initialBytes;
   }
 
   settingsAcknowledged(): void {
     this.#growth.settingsAcknowledged(this.#sink.nowMs);
   }
 
-  /** Resizes the windows if necessary. Called after each DATA frame and on each tick. */
-  review(): void {
+  /** Call about once a second. */
+  tick(): void {
+    for (const queue of [this.#short, this.#long]) {
+      queue.borrowIfStalled(this.#sink.nowTick - ticksOf(ADMISSION_STALL_MS));
+      this.#admit(queue);
+    }
+    this.#resize();
+  }
+
+  #resize(): void {
     const waitingCount = this.#short.waiting.size + this.#long.waiting.size;
     this.#growth.review(this.#inboundBytes, waitingCount, this.#sink.nowMs);
   }
@@ -119,7 +134,7 @@ export class ReceiveWindow implements GrowthSink {
 
   /** Replenishes the windows for consumed bytes. Call after handling each DATA frame. */
   settle(stream: Http2Stream | null): void {
-    this.review();
+    this.#resize();
     if (stream !== null) this.grantStream(stream);
     if (this.#used < this.#halfConnection) return;
     this.#sink.sendWindowUpdate(0, this.#used);
@@ -246,6 +261,8 @@ export class ReceiveWindow implements GrowthSink {
     this.#holders.clear();
     this.#incomplete.clear();
     this.#growth.release();
+    this.#short.repay();
+    this.#long.repay();
     return rest;
   }
 }

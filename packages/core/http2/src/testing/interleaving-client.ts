@@ -36,6 +36,8 @@ export class InterleavingClient {
   initialWindowBytes = 65_535;
   /** The most memory that the server's connection has held. */
   peakBytes = 0;
+  /** If true, a stream without window blocks all others, as in HAProxy. */
+  blocksHeadOfLine = false;
   readonly #roundTripMs: number;
   /** Window updates minus sent bytes, by stream. */
   readonly #credit = new Map([[0, 4 << 20]]);
@@ -84,10 +86,13 @@ export class InterleavingClient {
   }
 
   roundTrip(): void {
-    for (let able = this.#sending; able.length > 0; ) {
-      able = able.filter((upload) => this.#sendFrame(upload));
+    const queue = this.#sending;
+    this.#sending = [];
+    for (const upload of queue) {
+      if (upload.rest.length === 0) continue;
+      const isBlocked = this.blocksHeadOfLine && this.#sending.length > 0;
+      (!isBlocked && this.#sendFrame(upload) ? queue : this.#sending).push(upload);
     }
-    this.#sending = this.#sending.filter(({ rest }) => rest.length > 0);
     this.receive();
   }
 

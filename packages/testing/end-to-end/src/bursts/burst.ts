@@ -55,7 +55,6 @@ export function burstOf(seed: number): Burst {
   const client = CLIENTS[seed % CLIENTS.length]!;
   const routes = ["direct", "tls", "haproxy", "grpc-proxy"] as const;
   const bytes = random.pick([100, 2_000, 20_000, 100_000, 200_000, 1_000_000]);
-  // The totals fit the memory budget of a member with a heap of 256 MB.
   const totalBytes = random.pick([20e6, 30e6, 50e6]);
   // HTTP/1 needs a connection for each call.
   const maxCount = client === "gateway" ? 300 : random.pick([1_500, 5_000]);
