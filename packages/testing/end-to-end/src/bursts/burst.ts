@@ -20,7 +20,7 @@ export const WATCHED_BYTES = 100_000;
 export const SMALL_PUTS = 10;
 
 const CLIENTS = ["go", "jetcd", "grpcio", "library", "gateway"] as const;
-export type ClientKind = (typeof CLIENTS)[number];
+type ClientKind = (typeof CLIENTS)[number];
 
 export interface Burst {
   readonly client: ClientKind | "kube-apiserver";

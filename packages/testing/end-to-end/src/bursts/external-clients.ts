@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { repositoryRoot } from "@kvorum/testkit";
+import { endInput, repositoryRoot } from "@kvorum/testkit";
 import type { BurstClient } from "./burst.ts";
 
 const run = promisify(execFile);
@@ -26,7 +26,7 @@ function externalClient(build: () => Promise<readonly [string, ...string[]]>): B
     });
     running.child.stdout!.once("data", () => {
       target.ready();
-      running.child.stdin!.end("\n");
+      endInput(running.child, "\n");
     });
     return (await running).stdout.split("\n").slice(1, -1);
   };
