@@ -80,6 +80,10 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     return this.#entries.has(item);
   }
 
+  get isOverloaded(): boolean {
+    return this.#isOverloaded(this.#clock.monotonicMs());
+  }
+
   get areCallersLeaving(): boolean {
     return this.#clock.monotonicMs() - this.#droppedAtMs < OVERLOAD_MS;
   }

@@ -7,19 +7,25 @@ import { MAX_CONCURRENT_PASSWORDS } from "./auth/limits.ts";
 import { Passwords } from "./auth/passwords.ts";
 import { ConnectionStarts } from "./tls/connection-starts.ts";
 
-const COST_MS = 25;
+const COST_MS = 10;
 
 function handshakeStorm(seed: number, keepsOrder: boolean): Promise<number> {
   const time = new FakeTime();
-  // One handshake uses up the budget of an event-loop iteration, which then takes its time.
+  // An event-loop iteration lasts until the handshakes that it started are computed.
+  let idleAtMs = 0;
+  const busyMs = (): number => Math.max(0, idleAtMs - time.monotonicMs());
   const timers = {
     after: (delayMs: number, callback: () => void) => time.after(delayMs, callback),
-    soon: (callback: () => void) => time.after(COST_MS, callback),
+    soon: (callback: () => void) => time.after(busyMs(), callback),
   };
   const starts = new ConnectionStarts({ clock: time, timers }, { minCostMs: COST_MS, keepsOrder });
-  return unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) =>
-    starts.run({ start: attempt.respond, hasLeft: () => !attempt.isOpen }),
-  );
+  return unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) => {
+    const start = (): void => {
+      idleAtMs = time.monotonicMs() + busyMs() + COST_MS;
+      time.after(busyMs(), attempt.respond);
+    };
+    starts.run({ start, hasLeft: () => !attempt.isOpen });
+  });
 }
 
 for (const seed of testSeeds("3")) {

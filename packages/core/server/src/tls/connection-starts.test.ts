@@ -21,7 +21,7 @@ function fixture() {
     loop.iterate();
     return started.length - before;
   };
-  return { loop, starts, started, startsInNextIteration };
+  return { loop, queue: queued.queue, starts, started, startsInNextIteration };
 }
 
 test("ConnectionStarts starts a few connections per iteration, in order", () => {
@@ -68,4 +68,32 @@ test("ConnectionStarts includes work deferred to a later tick in the cost of sta
     counts.push(startsInNextIteration());
   }
   assert.deepEqual(counts, [2, 1, 4]);
+});
+
+test("an overloaded ConnectionStarts starts growing batches, limited by their measured cost", async () => {
+  const { loop, queue, starts, started, startsInNextIteration } = fixture();
+  let tickMs = 0;
+  for (let i = 0; i < 200; i++) {
+    starts.run(() => {
+      started.push(i);
+      process.nextTick(() => {
+        loop.nowMs += tickMs;
+      });
+    });
+  }
+  loop.iterate();
+  loop.nowMs += 2000;
+  const counts: number[] = [];
+  for (tickMs of [2, 2, 2, 2, 2, 10, 100]) {
+    await settled();
+    counts.push(startsInNextIteration());
+  }
+  assert.deepEqual(counts, [2, 4, 8, 16, 16, 5, 1]);
+
+  tickMs = 0;
+  queue.abandonStarted();
+  for (let i = 0; i < 4; i++) {
+    await settled();
+    assert.ok(startsInNextIteration() <= 4, "no batches while callers are leaving");
+  }
 });

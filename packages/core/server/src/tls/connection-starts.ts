@@ -7,6 +7,14 @@
 import { nextTick } from "node:process";
 import { CallerQueue, type EventLoop, type QueuedWork, Scheduler } from "@kvorum/base";
 
+/**
+ * Limits of a batch while a queue that can be reordered is overloaded. Connections that start
+ * together share the work that follows, such as a forwarded lease renewal and a pass over the watch
+ * history. On a member with little CPU time, that halves the cost of a connection.
+ */
+const OVERLOAD_BATCH_SIZE = 16;
+const OVERLOAD_BATCH_MS = 50;
+
 export interface ConnectionStart extends QueuedWork {
   start(): void;
 }
@@ -30,6 +38,7 @@ export class ConnectionStarts {
   readonly #options: ConnectionStartsOptions;
   /** The measured cost of one connection in the last batch. */
   #costMs = 0;
+  #lastCount = 1;
 
   constructor(loop: EventLoop, options: ConnectionStartsOptions) {
     this.queue = new CallerQueue(loop.clock, options);
@@ -44,9 +53,19 @@ export class ConnectionStarts {
     this.#scheduler.run("connections", this.#startBatch);
   }
 
+  #nextBatchSize(): number {
+    const { batchSize = 1, keepsOrder } = this.#options;
+    // Batches lengthen each event-loop iteration, which callers that are timing out cannot afford.
+    if (keepsOrder || !this.queue.isOverloaded || this.queue.areCallersLeaving) return batchSize;
+    // Batches grow gradually, because the cost of a few connections is an unreliable estimate.
+    const affordable = Math.floor(OVERLOAD_BATCH_MS / this.#costMs);
+    return Math.max(batchSize, Math.min(OVERLOAD_BATCH_SIZE, 2 * this.#lastCount, affordable));
+  }
+
   readonly #startBatch = (): boolean => {
     const { clock } = this.#loop;
-    const { minCostMs, batchSize = 1 } = this.#options;
+    const { minCostMs } = this.#options;
+    const batchSize = this.#nextBatchSize();
     let count = 0;
     let tickStartMs = 0;
     // Node.js processes the buffered bytes in a later tick, which the scheduler cannot measure.
@@ -63,6 +82,7 @@ export class ConnectionStarts {
     nextTick(() => {
       if (count > 0) this.#costMs = (clock.monotonicMs() - tickStartMs) / count;
     });
+    this.#lastCount = count;
     this.#scheduler.charge(count * Math.max(minCostMs, this.#costMs));
     return this.queue.length > 0;
   };
