@@ -40,6 +40,7 @@ export const DEFAULT_CASES: readonly string[] = [
   "slow disk on the leader",
   "slow disk on the follower",
   "failover",
+  "tls storm recovery, RSA handshakes",
   "isolated member",
   "distance 70 ms between members",
   "members 1",

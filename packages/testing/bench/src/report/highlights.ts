@@ -42,6 +42,12 @@ export const readmeHighlights: readonly Highlight[] = [
   one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
   one("1,000 TLS clients of three members", "p99 latency of reads", READS.case, "p99"),
   one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
+  one(
+    "TLS storm at 5× capacity, 0.25 cores per member",
+    "clients unserved after 30 s",
+    "tls storm recovery, RSA handshakes",
+    "unserved",
+  ),
 ];
 
 /** By the name of the page's generated region. */

@@ -33,6 +33,7 @@ import { plainApiScenarios } from "./plain-api.ts";
 import type { Scenario } from "./scenario.ts";
 import { slowDiskScenarios } from "./slow-disk.ts";
 import { startScenario } from "./start.ts";
+import { stormRecoveryScenarios } from "./storm-recovery.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
@@ -67,6 +68,7 @@ export const allScenarios: readonly Scenario[] = [
   consoleScenario,
   ...featureOverheadScenarios,
   tlsStormScenario,
+  ...stormRecoveryScenarios,
   kubernetesMixScenario,
   kubeApiserverScenario,
 ];

@@ -3,13 +3,9 @@
  * each, at a fixed rate to three members with mutual TLS.
  */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { deviceCounters } from "../device-writes.ts";
-import { LoadError } from "../load-run.ts";
 import { processUsage, startPreciseCpuMeter } from "../process-usage.ts";
+import { startLineClient } from "./line-client.ts";
 import {
   type Figure,
   latencyFigures,
@@ -29,23 +25,11 @@ async function startLoad(site: ScenarioSite) {
   const { isQuick } = site.options;
   const { cluster, endpoints, clientFlags } = await startTlsCluster(site, { keyType: "RSA-2048" });
   const shape = [`--keys=${isQuick ? 20 : 2000}`, `--value-bytes=${VALUE_BYTES}`];
-  const client = spawn(CLIENT, [...clientFlags, ...shape, ...endpoints]);
-  const closed = once(client, "close");
-  const errors = text(client.stderr);
-  site.onDispose(async () => {
-    client.kill();
-    await closed;
-  });
-  const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
-  const nextLine = async (): Promise<string> => {
-    const line = await lines.next();
-    if (line.done) throw new LoadError(`${CLIENT}: ${await errors}`);
-    return line.value;
-  };
+  const nextLine = startLineClient(site, CLIENT, [...clientFlags, ...shape, ...endpoints]);
   await nextLine();
   const send = async (perSecond: number, count: number) => {
-    client.stdin.write(`${perSecond} ${isQuick ? 10 : count}\n`);
-    return JSON.parse(await nextLine()) as { p50Us: number; p99Us: number };
+    const line = await nextLine(`${perSecond} ${isQuick ? 10 : count}`);
+    return JSON.parse(line) as { p50Us: number; p99Us: number };
   };
   return { cluster, send };
 }

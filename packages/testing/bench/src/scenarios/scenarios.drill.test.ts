@@ -19,11 +19,13 @@ const noDisks =
 for (const scenario of allScenarios.filter(
   ({ name }) => !/^(members [57]|distance 70 ms between)/.test(name),
 )) {
+  const missing = scenario.findMissing?.() ?? null;
   const skip =
     noServer ||
     (/^(simulated|delayed syncs)/.test(scenario.name) && noDisks) ||
     (scenario.name === "everyday disk writes" && noDevice) ||
-    (scenario.needs !== undefined && skipWithout(scenario.needs));
+    (scenario.needs !== undefined && skipWithout(scenario.needs)) ||
+    (missing !== null && `requires ${missing}`);
   test(`scenario "${scenario.name}" runs at minimal scale`, { skip }, async () => {
     const recorder = new Recorder();
     await compareScenario(scenario, {
