@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { systemTimers } from "@kvorum/base/system";
 import { until } from "@kvorum/base/testing";
 import { AbandonedConnections } from "./abandoned-connections.ts";
@@ -26,3 +27,19 @@ for (const [method, hasLeft, isServed] of [
     }
   });
 }
+
+test("a stall of the member is not taken for the end of a held request's input", async () => {
+  const socket = new PassThrough();
+  socket.write(`POST /${"x".repeat(100_000)}`);
+  let isServed = false;
+  new AbandonedConnections(systemTimers).check(socket as unknown as Socket, () => {
+    isServed = true;
+  });
+  await setImmediate();
+  // Overdue timers fire before the input that arrives during this stall is read.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  await setImmediate();
+  socket.end("the rest");
+  await until(() => socket.destroyed || isServed);
+  assert.equal(isServed, false);
+});

@@ -5,7 +5,7 @@
  */
 
 import type { Socket } from "node:net";
-import type { Timers } from "@kvorum/base";
+import { setSuspendAwareTimeout, type Timers } from "@kvorum/base";
 
 /** How long to wait for more input if TCP flow control had stopped the client. */
 const QUIET_MS = 200;
@@ -62,6 +62,10 @@ export class AbandonedConnections {
   }
 
   #sleep(durationMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#timers.after(durationMs, resolve));
+    return new Promise((resolve) => {
+      if (durationMs === 0) this.#timers.after(0, resolve);
+      // After a stall, a plain timer would fire before the input that has arrived is read.
+      else setSuspendAwareTimeout(this.#timers, durationMs, resolve);
+    });
   }
 }
