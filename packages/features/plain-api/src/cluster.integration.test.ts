@@ -11,6 +11,7 @@ import {
   Cluster,
   clusterPrograms,
   freePorts,
+  IS_DRILL,
   MemberProcess,
   OpensslCa,
   RawClient,
@@ -29,7 +30,7 @@ import {
 import { MirroredOperations } from "./testing/mirrored-operations.ts";
 
 const SEED = testSeed(31);
-const STEPS = Number(process.env["KVORUM_STEPS"] ?? 500);
+const STEPS = Number(process.env["KVORUM_STEPS"] ?? (IS_DRILL ? 500 : 150));
 
 async function compare(api: PlainClient, referencePort: number): Promise<void> {
   using reference = await RawClient.connect({ port: referencePort });
