@@ -3,10 +3,17 @@
 import { assert } from "@kvorum/base";
 import { loadBucket, type StoreRecords } from "@kvorum/offline";
 import type { BucketName } from "@kvorum/storage";
-import { type KeySurvey, unreadableGaps, withRevisions } from "./key-survey.ts";
+import { type KeySurvey, withRevisions } from "./key-survey.ts";
 import { findPositions, type Position } from "./positions.ts";
 import { type Certainty, type Reproduction, reproduce } from "./reproduction.ts";
-import { type Change, changeOf, mainOf, type RevisionGap, withoutRevisions } from "./revisions.ts";
+import {
+  type Change,
+  changeOf,
+  mainOf,
+  type RevisionGap,
+  type StoredRecord,
+  withoutRevisions,
+} from "./revisions.ts";
 import type { SalvageTask, Window } from "./window.ts";
 
 /** Each replay reads the whole store. */
@@ -20,7 +27,7 @@ export interface Filled {
   readonly gaps: readonly RevisionGap[];
 }
 
-/** @param guessedGaps - the gaps that a run without guesses has left. If set, the replays guess. */
+/** @param guessedGaps - the gaps that a run without guesses has left. If set, this run guesses. */
 export function* fillGaps(
   task: SalvageTask,
   window: Window,
@@ -35,61 +42,48 @@ export function* fillGaps(
   const lowest = reachesStore ? keys.lastRevision - 1 - writes.size : 0;
   const changes = yield* readChanges(task.records, lowest);
   const isGuarded = task.isAuthEnabled || loadBucket(task.records, "alarm").records.length > 0;
-  const hasEnd = isAppliedExact && reachesStore && keys.gaps.at(-1)?.before !== Infinity;
-  const positions = findPositions({
-    first,
-    last,
-    writes,
-    changes,
-    known: hasEnd ? [{ index: last, revision: keys.lastRevision }] : [],
-    mayBeRejected: (index) => isGuarded || index <= lastAccess,
-  });
+  const mayBeRejected = (index: number) => isGuarded || index <= lastAccess;
+  const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(keys) : Infinity;
+  const end = maxRevision === keys.lastRevision ? maxRevision : undefined;
+  // If the store ends at revision 9, and three of the writes cannot fail, they start at or below 7.
+  const certainWrites = [...writes].filter(
+    ([at, write]) => write.alwaysWrites && !mayBeRejected(at),
+  );
+  const floor = guessedGaps ? 0 : maxRevision - certainWrites.length;
+  const positions = findPositions({ first, last, writes, changes, end, floor, mayBeRejected });
   const usable = positions.filter((at) => at.revision >= compacted && at.index >= lastAccess);
 
   // The stored leases and permissions can be rewound only along a log that leads to the store.
   const isInStep = first <= applied.index + 1 && reachesStore;
   const reproductions: Reproduction[] = [];
-  const attempt = (start: Position, gaps: readonly RevisionGap[]) => {
-    const known = certaintyOf(task, gaps, start.revision);
+  const isWhole = isAppliedExact && keys.loss.lostCount === 0 && keys.gaps.length === 0;
+  let start = isWhole ? undefined : nextStart(keys, usable, usable[0]?.revision ?? 0);
+  while (start !== undefined) {
+    const added = reproductions.flatMap((done) => done.added);
+    const gaps = guessedGaps ?? remainingGaps(task, window, reproductions);
+    const known = certaintyOf(task, gaps, start.revision, guessedGaps ? [] : added);
     const certainty = {
       ...known,
       areLeasesKnown: known.areLeasesKnown && isInStep,
       isAccessKnown: known.isAccessKnown && (isInStep || !isGuarded) && lastAccess <= applied.index,
     };
-    const records = withRevisions(
-      task.records,
-      reproductions.flatMap(({ added }) => added),
-    );
-    const storedIndex = applied.index;
-    return reproduce({
-      records,
-      log,
-      start,
-      last,
-      storedIndex,
-      writes,
-      changes,
-      certainty,
-      guessedGaps,
-    });
-  };
-  const isWhole = isAppliedExact && keys.loss.lostCount === 0 && keys.gaps.length === 0;
-  let start = isWhole ? undefined : firstStart(task, usable);
-  while (start !== undefined) {
-    // Assume that nothing before the start is lost. The number of records can prove that afterwards.
-    const { revision } = start;
-    let done: Reproduction = yield* attempt(start, guessedGaps ?? []);
-    const left = remainingGaps(task, window, [...reproductions, done]);
-    if (!guessedGaps && left.some(({ after }) => after <= revision))
-      done = yield* attempt(start, left);
+    const records = withRevisions(task.records, added);
+    const stored = { records, log, last, storedIndex: applied.index, writes, changes };
+    const done: Reproduction = yield* reproduce({ ...stored, start, certainty, guessedGaps });
     assert(start.index > (reproductions.at(-1)?.end.index ?? -1), "two reproductions overlap");
     reproductions.push(done);
     const later = usable.filter(({ index }) => index > done.end.index);
     // The last replay starts at the last position, because a power cut loses the newest records.
-    start =
-      reproductions.length < MAX_REPLAYS - 1 ? nextStart(task, later, done.end) : later.at(-1);
+    const isLast = reproductions.length >= MAX_REPLAYS - 1;
+    start = isLast ? later.at(-1) : nextStart(keys, later, done.end.revision + 1);
   }
   return { positions, reproductions, gaps: remainingGaps(task, window, reproductions) };
+}
+
+/** Returns an upper bound on the store's revision. Each lost record is at most one more revision. */
+function maxRevisionOf({ gaps, lastRevision, loss }: KeySurvey): number {
+  const isEndLost = gaps.some(({ before }) => before === Infinity);
+  return lastRevision + (isEndLost ? (loss.lostCount ?? Infinity) : 0);
 }
 
 /** The state before a compaction, or before a change of permissions or alarms, cannot be reconstructed. */
@@ -109,22 +103,10 @@ function barriersOf(
   return barriers;
 }
 
-/** Returns the last position before the first gap that the log can fill. */
-function firstStart({ keys }: SalvageTask, usable: readonly Position[]): Position | undefined {
-  const [earliest] = usable;
-  const gap = keys.gaps.find(({ before }) => before > (earliest?.revision ?? 0));
-  return (
-    usable.findLast(({ revision }) => revision < (gap?.after ?? keys.lastRevision)) ?? earliest
-  );
-}
-
-/** Skips the positions before the last one that precedes the next gap. */
-function nextStart({ keys }: SalvageTask, later: readonly Position[], end: Position) {
-  const gap = keys.gaps.find(({ before }) => before > end.revision + 1);
-  const limit = gap?.after ?? keys.lastRevision;
-  // Without located gaps, only a replay of every entry finds the missing records.
-  if (keys.loss.lostCount !== null) return later[0];
-  return later.findLast(({ revision }) => revision < limit) ?? later[0];
+/** Returns the last position before the first gap that extends past `revision`, or else the first. */
+function nextStart(keys: KeySurvey, positions: readonly Position[], revision: number) {
+  const limit = keys.gaps.find(({ before }) => before > revision)?.after ?? keys.lastRevision;
+  return positions.findLast((position) => position.revision < limit) ?? positions[0];
 }
 
 function remainingGaps(
@@ -138,8 +120,8 @@ function remainingGaps(
     isAppliedExact && loss.lostCount !== null
       ? loss.lostCount - loss.foundCount - addedCount
       : null;
-  // A record that a search has found may be one that a compaction had deleted.
-  if (missingCount === 0 && loss.foundCount === 0 && !mayHideLoss(keys, reproductions)) return [];
+  // A record found outside the tree may be a compacted one, so it does not make up for a lost one.
+  if (missingCount === 0 && loss.foundCount === 0) return [];
   let { gaps } = keys;
   let to = 0;
   for (const { start, end } of reproductions) {
@@ -148,25 +130,12 @@ function remainingGaps(
     to = isLast ? Infinity : end.revision;
     gaps = withoutRevisions(gaps, start.revision, to);
   }
-  // A stale last page lacks the newest records.
-  if (to < Infinity && loss.lostCount !== 0 && gaps.at(-1)?.before !== Infinity)
+  // Unless a replay has reached the store's last entry, the newest records may be missing too.
+  const isEndUnproved = to < Infinity && (loss.lostCount !== 0 || !isAppliedExact);
+  if (isEndUnproved && gaps.at(-1)?.before !== Infinity)
     return [...gaps, { after: Math.max(to, lastRevision), before: Infinity }];
-  // If the count shows further losses, they precede the first reproduction.
-  if (gaps.length > 0 || missingCount === null || missingCount <= 0) return gaps;
-  return [{ after: 0, before: (reproductions[0]?.start.revision ?? lastRevision) + 1 }];
-}
-
-/**
- * Whether a record after the last readable one may offset the loss in a gap that no replay has
- * reached. A replay creates such a record if a transaction had failed because of a lost key.
- */
-function mayHideLoss(keys: KeySurvey, reproductions: readonly Reproduction[]) {
-  const isReached = ({ after, before }: RevisionGap) =>
-    reproductions.some(({ start, end }) => before > start.revision && after <= end.revision);
-  return (
-    reproductions.some(({ end }) => end.revision > keys.lastRevision) &&
-    unreadableGaps(keys.loss).some((gap) => !isReached(gap))
-  );
+  // If every gap is closed but records are still missing, they can be anywhere.
+  return gaps.length === 0 && (missingCount ?? 0) > 0 ? [{ after: 0, before: Infinity }] : gaps;
 }
 
 function* readChanges(records: StoreRecords, fromRevision: number) {
@@ -181,16 +150,21 @@ function* readChanges(records: StoreRecords, fromRevision: number) {
   return changes;
 }
 
-/** @param revision - later gaps are ignored. */
+/**
+ * @param revision - later gaps are ignored.
+ * @param added - reproduced records. After a gap, their versions and create revisions can be wrong.
+ */
 export function certaintyOf(
   task: SalvageTask,
   gaps: readonly RevisionGap[],
   revision: number,
+  added: readonly StoredRecord[],
 ): Certainty {
   const isWhole = (bucket: BucketName) => loadBucket(task.records, bucket).gaps.length === 0;
-  const earlier = gaps.filter(({ after }) => after <= revision);
+  const ends = gaps.filter(({ after }) => after <= revision).map(({ before }) => before);
+  const lastAdded = added.reduce((last, record) => Math.max(last, mainOf(record)), 0);
   return {
-    lostUpTo: Math.max(0, ...earlier.map(({ before }) => before + 1)),
+    lostUpTo: ends.length === 0 ? 0 : Math.max(lastAdded, ...ends) + 1,
     areLeasesKnown: isWhole("lease"),
     isAccessKnown:
       !task.isAuthEnabled || (["auth", "authUsers", "authRoles"] as const).every(isWhole),

@@ -1,7 +1,7 @@
 /**
- * Applies transactions whose guards refer to lost records. A client takes a guard's revision from a read
- * of the key. If that is newer than the state that the replay has for the key, the replay lacks a write,
- * and the guard has most likely held. If it is older, the client was outdated, and the guard has failed.
+ * Applies transactions whose guards refer to lost records. Suppose that a guard expects `mod("a") = 7`.
+ * If the replay has "a" at revision 5, and 7 is in a gap, the client read a lost write, so the guard
+ * most likely held. If the replay has "a" at revision 9, the client was outdated, and the guard failed.
  */
 
 import { guardOf } from "@kvorum/offline";
@@ -15,7 +15,7 @@ interface Written {
   /** The revision in the replay, which each wrong guess before it has shifted by one. */
   readonly revision: number;
   readonly isDeleted: boolean;
-  /** A revision that the key had before. */
+  /** The highest revision that is known to precede the change. */
   readonly previous: number;
   /** The number of guesses before the change. */
   readonly guessesCount: number;

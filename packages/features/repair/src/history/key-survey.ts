@@ -34,11 +34,10 @@ export function* surveyKeys(
     if (++count % YIELD_RECORDS === 0) yield bytes / sizeBytes;
   }
   const loss = step.value;
-  let gaps = unreadableGaps(loss);
-  // If the tree is readable but has too few records, only the runs can locate the loss.
-  const isUnlocated = gaps[0]?.after === 0 && gaps[0].before === Infinity;
-  const isOnlyStale = isUnlocated && loss.lostCount !== null && count > loss.foundCount;
-  if (isOnlyStale) gaps = compacted > 0 ? [{ after: 0, before: compacted + 1 }] : [];
+  const gaps = loss.gaps.map(({ after, before }) => ({
+    after: after === null ? 0 : readUint64(after, 0),
+    before: before === null ? Infinity : readUint64(before, 0),
+  }));
   let lastRevision = Math.max(1, compacted);
   for (const { first, last } of runs.sort((a, b) => a.first - b.first)) {
     const gap = { after: lastRevision, before: first };
@@ -48,13 +47,6 @@ export function* surveyKeys(
   }
   return { loss, gaps: gaps.sort((a, b) => a.after - b.after), lastRevision };
 }
-
-/** The gaps in which the store's reader has found damage. */
-export const unreadableGaps = (loss: BucketLoss): RevisionGap[] =>
-  loss.gaps.map(({ after, before }) => ({
-    after: after === null ? 0 : readUint64(after, 0),
-    before: before === null ? Infinity : readUint64(before, 0),
-  }));
 
 /** Identifies a record by its revision, whether or not it is a tombstone. */
 export const revisionName = ({ key }: StoredRecord): string =>

@@ -3,7 +3,6 @@
  * a revision only if it succeeds and changes a key.
  */
 
-import { assert } from "@kvorum/base";
 import { canChangeKeys, type Write } from "@kvorum/offline";
 import type { Change } from "./revisions.ts";
 
@@ -15,8 +14,7 @@ export interface Position {
 
 /**
  * Returns the positions that follow from the evidence, in ascending order. It walks the log backwards
- * from each known position or unique put, for as long as it can decide whether an entry has created the
- * current revision.
+ * from `end` and from each unique put, until it cannot decide whether an entry created a revision.
  */
 export function findPositions(evidence: {
   readonly first: number;
@@ -25,20 +23,19 @@ export function findPositions(evidence: {
   readonly writes: ReadonlyMap<number, Write>;
   /** The readable records of all revisions that those entries can have created. */
   readonly changes: ReadonlyMap<number, readonly Change[]>;
-  readonly known: readonly Position[];
+  /** The store's revision after `last`, if it is known. */
+  readonly end: number | undefined;
+  /** The revisions above this one were created by the entries `first..last`. */
+  readonly floor: number;
   /** Whether authentication or an alarm can have rejected the entry. */
   readonly mayBeRejected: (index: number) => boolean;
 }): Position[] {
-  const { first, last, writes, changes, known, mayBeRejected } = evidence;
-  assert(
-    known.every(({ index }) => index <= last),
-    "a known position is after the window",
-  );
-  const created = uniquePuts(writes, changes);
+  const { first, last, writes, changes, floor, mayBeRejected } = evidence;
+  const created = uniquePuts(writes, changes, floor);
   const positions: Position[] = [];
-  let revision: number | undefined;
+  let revision = evidence.end;
   for (let index = last; index >= first - 1; index--) {
-    revision = known.find((one) => one.index === index)?.revision ?? created.get(index) ?? revision;
+    if (index < last || revision === undefined) revision = created.get(index) ?? revision;
     if (revision === undefined) continue;
     positions.push({ index, revision });
     const write = writes.get(index);
@@ -54,10 +51,14 @@ export function findPositions(evidence: {
   return positions.reverse();
 }
 
-/** Maps an entry to its revision if it has a put that no other entry and only one record has. */
+/**
+ * Maps an entry to its revision if only that entry and only one record have the same key and value.
+ * A record at or below `floor` proves nothing: the entry can be a failed retry of an earlier write.
+ */
 function uniquePuts(
   writes: ReadonlyMap<number, Write>,
   changes: ReadonlyMap<number, readonly Change[]>,
+  floor: number,
 ): Map<number, number> {
   const ownersOf = (lists: Iterable<readonly [number, Write["puts"] | readonly Change[]]>) => {
     const owners = new Map<string, number | null>();
@@ -77,7 +78,7 @@ function uniquePuts(
       const revision = revisions.get(`${value} ${key}`);
       // A put that keeps the value creates another record with the same contents.
       const isUnique = indexes.get(`${value} ${key}`) === index && !indexes.has(`null ${key}`);
-      if (isUnique && revision) created.set(index, revision);
+      if (isUnique && revision && revision > floor) created.set(index, revision);
     }
   }
   return created;

@@ -1,6 +1,6 @@
 /**
  * Reproduces the revisions that a corrupt store lacks by applying the log again from an earlier
- * position. Every readable revision on the way must come out the same. The replay stops at the first
+ * position. Each readable revision must be reproduced unchanged. The replay stops at the first
  * entry that is not certain, unless it may guess.
  */
 
@@ -60,7 +60,7 @@ export function* reproduce(task: {
   readonly writes: ReadonlyMap<number, Write>;
   readonly changes: ReadonlyMap<number, readonly Change[]>;
   readonly certainty: Certainty;
-  /** If set, the replay guesses. These are the gaps that it must expect. */
+  /** The gaps that certain replays could not close. If set, the replay guesses. */
   readonly guessedGaps?: readonly RevisionGap[] | undefined;
 }): Generator<number, Reproduction> {
   const { records, log, start, last, storedIndex, writes, changes, certainty } = task;
@@ -82,6 +82,7 @@ export function* reproduce(task: {
     const write = writes.get(entry.Index);
     const readable = changes.get(replay.revision + 1) ?? [];
     const isSure = write === undefined || isCertain(write, certainty, replay.loaded);
+    if (!isSure && !guesser) break;
     const created = guesser ? guesser.apply(entry, isSure).records : replay.apply(entry);
     const made = created.map(changeOf);
     const isSame = ({ sub, key, value }: Change) =>
@@ -93,7 +94,7 @@ export function* reproduce(task: {
       break;
     }
     const isReadable = readable.length > 0 && readable.length >= made.length;
-    if (!isReadable && !isSure && !(guesser && certainty.isAccessKnown)) break;
+    if (!isReadable && !isSure && !certainty.isAccessKnown) break;
     const subs = new Set(readable.map(({ sub }) => sub));
     for (const [sub, record] of created.entries()) if (!subs.has(sub)) added.push(record);
     end = { index: entry.Index, revision: replay.revision };

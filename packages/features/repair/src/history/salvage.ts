@@ -25,7 +25,7 @@ export interface Salvage {
   readonly assumed: ReadonlyMap<number, readonly number[]>;
   /** The number of writes whose results are guesses. */
   readonly guessedCount: number;
-  /** The index is null if the log does not show it. */
+  /** The end of the history that is proved complete. Its index is null if it is unknown. */
   readonly proved: { readonly index: number | null; readonly revision: number };
   /** The keys that entries whose result is unknown could have changed. */
   readonly uncertainKeys: readonly string[];
@@ -45,7 +45,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   const added = replays.flatMap((replay) => replay.added);
   const { end, leases = null } = replays.toSorted((a, b) => a.end.index - b.end.index).at(-1) ?? {};
 
-  // The log continues from the store only if the store's position in it is known.
+  // Without an exact applied index, only a guess can show where the log continues the store.
   const isPlaced =
     end !== undefined && end.revision >= keys.lastRevision && end.index >= applied.index;
   const index = isAppliedExact ? applied.index : Math.max(applied.index, window.first - 1);
@@ -53,7 +53,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   const isContinued = isAppliedExact || isPlaced;
   const lastIndex = isContinued ? Math.max(stored, window.last) : stored;
   assert(index <= stored && stored <= lastIndex, "the tail starts before the store's index");
-  const certainty = certaintyOf(task, gaps, Infinity);
+  const certainty = certaintyOf(task, gaps, Infinity, added);
   const tail = yield* planTail(task, window, { added, stored, lastIndex, certainty, gaps });
 
   const isReproduced = (at: number) =>
@@ -90,7 +90,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
     skipped: new Set([...included, ...tail.skipped]),
     assumed: tail.assumed,
     guessedCount: new Set(guessed.map(mainOf)).size + tail.uncertain.size - tail.skipped.size,
-    proved: gaps.length === 0 && isContinued ? tail.proved : (known ?? { index: null, revision }),
+    proved: gaps.length === 0 ? tail.proved : (known ?? { index: null, revision }),
     uncertainKeys,
     mayRepeat:
       index > applied.index ||
@@ -98,7 +98,7 @@ export function* salvage(task: SalvageTask): Generator<number, Salvage> {
   };
 }
 
-/** Replays the stored entries again, through those that are not certain. */
+/** Replays the stored entries again, and guesses the positions and results that are not certain. */
 function* guessGaps(
   task: SalvageTask,
   window: Window,

@@ -21,7 +21,7 @@ export function* uncertainKeysOf(task: {
   readonly records: StoreRecords;
   readonly guessed: readonly StoredRecord[];
   readonly writes: ReadonlyMap<number, Write>;
-  /** The last entry whose changes belong in the records. */
+  /** The last entry that the store had applied. */
   readonly stored: number;
   readonly lostUpTo: number;
   readonly isUncertain: (index: number) => boolean;
@@ -43,7 +43,7 @@ export function* uncertainKeysOf(task: {
     if (lastValues.has(key) && mainOf(record) >= (newest.get(key)?.revision ?? 0))
       newest.set(key, { revision: mainOf(record), value });
   }
-  /** Whether the record of the key's last change is there. */
+  /** Whether the key's newest record follows every gap, or has the value of the key's last put. */
   const isSettled = (key: string): boolean => {
     const { revision = -1, value = null } = newest.get(key) ?? {};
     return revision >= lostUpTo || (value !== null && value === lastValues.get(key));
@@ -61,7 +61,7 @@ export function* uncertainKeysOf(task: {
   ]);
   for (const record of task.guessed) {
     const { key } = changeOf(record);
-    if (mainOf(record) > (newest.get(key)?.revision ?? 0)) names.push(quoted(key));
+    if (mainOf(record) >= (newest.get(key)?.revision ?? 0)) names.push(quoted(key));
   }
   return [...new Set(names)];
 }

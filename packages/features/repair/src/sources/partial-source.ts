@@ -193,8 +193,7 @@ async function merge(
     records: withRevisions(withoutRecords(records, deleted), added),
     keys: {
       gaps: left,
-      // The added records may have filled any of the reader's gaps.
-      loss: added.length === 0 ? loss : { ...loss, lostCount, gaps: [] },
+      loss: added.length === 0 ? loss : { ...loss, lostCount },
       lastRevision: Math.max(keys.lastRevision, source.revision),
     },
   };
