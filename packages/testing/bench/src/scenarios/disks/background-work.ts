@@ -1,6 +1,6 @@
 /**
- * Background work on one member with a `small-cloud` disk. Without peers, no quorum can hide a wait
- * for that disk. The store holds 100,000 puts of 3 kB to 60,000 random keys.
+ * Background work on a `small-cloud` disk. Most cases have one member, so that no quorum can hide a
+ * wait for that disk. The store holds 100,000 puts of 3 kB to 60,000 random keys.
  */
 
 import { execFileSync } from "node:child_process";
@@ -26,8 +26,12 @@ type Cache = "warm" | "cold";
 type Work = () => Promise<unknown>;
 type Fixture = Awaited<ReturnType<typeof prepare>>;
 
+function storeFile({ options }: ScenarioSite, { dataDirectory }: ClusterMember): string {
+  return join(dataDirectory, "member/snap", options.command.isKvorum ? "kvorum.mdb" : "db");
+}
+
 async function prepare(site: ScenarioSite, cache: Cache) {
-  const { command, isQuick } = site.options;
+  const { isQuick } = site.options;
   const disk = await mountDisk(site, MODEL);
   const cluster = await site.startCluster([], { size: 1, dataParents: [disk.path] });
   const member = cluster.members[0]!;
@@ -37,8 +41,7 @@ async function prepare(site: ScenarioSite, cache: Cache) {
   const rest = (ms: number): Promise<void> => sleep(isQuick ? 100 : ms);
   await rest(2000);
   execFileSync("sync", ["-f", disk.path]);
-  const store = join(member.dataDirectory, "member/snap", command.isKvorum ? "kvorum.mdb" : "db");
-  if (cache === "warm") await disk.pin(store);
+  if (cache === "warm") await disk.pin(storeFile(site, member));
   disk.limit();
   const timed = async (name: string, work: Work): Promise<void> => {
     const startMs = performance.now();
@@ -75,6 +78,14 @@ async function prepare(site: ScenarioSite, cache: Cache) {
 
 async function compact(member: ClusterMember): Promise<void> {
   await invoke(member, "KV/Compact", { revision: await revisionOf(member), physical: true });
+}
+
+async function untilMetric(member: ClusterMember, pattern: RegExp): Promise<void> {
+  const matches = async (): Promise<boolean> => {
+    await sleep(200);
+    return pattern.test(await (await fetch(`${member.clientUrl}/metrics`)).text());
+  };
+  await until(matches, { limitMs: LIMIT_MS, what: `a metric that matches ${pattern}` });
 }
 
 async function downloadSnapshot(member: ClusterMember): Promise<void> {
@@ -134,6 +145,39 @@ const compaction = scenario("compaction", "warm", async ({ member, rest, timed, 
   await writing("afterwards", () => rest(4000));
 });
 
+/** Three members compact right after a burst of 40,000 puts to 30,000 keys. */
+const clusterCompaction: Scenario = {
+  name: "simulated cluster compaction",
+  findMissing: () => missingForDisk(MODEL),
+  async run(site) {
+    const { isQuick } = site.options;
+    const disks = [];
+    for (let i = 0; i < 3; i++) disks.push(await mountDisk(site, MODEL));
+    const cluster = await site.startCluster([], { dataParents: disks.map(({ path }) => path) });
+    const load = new MixedLoad(site, cluster, isQuick ? 600 : 30_000);
+    await load.fill(isQuick ? 1000 : 40_000);
+    for (const [i, disk] of disks.entries()) {
+      await disk.pin(storeFile(site, cluster.members[i]!));
+      disk.limit();
+    }
+    const [first] = cluster.members;
+    let durationMs = 0;
+    const { writes } = await load.during(async () => {
+      const startMs = performance.now();
+      await invoke(first!, "KV/Compact", { revision: await revisionOf(first!) });
+      for (const member of cluster.members)
+        await untilMetric(member, /^etcd_debugging_mvcc_db_compaction_last [1-9]/m);
+      durationMs = performance.now() - startMs;
+      // The last commits and the index checkpoint may follow.
+      await sleep(isQuick ? 100 : 1500);
+    }, RATE);
+    return [
+      { name: "compaction", value: durationMs, unit: "ms", better: "less" },
+      ...writes.figures("compaction, writes", ["p50", "p99", "longest"]),
+    ];
+  },
+};
+
 const coldCompaction = scenario(
   "cold compaction",
   "cold",
@@ -169,11 +213,7 @@ const backup = scenario("backup", "warm", async ({ site, member, timed, writing 
     ["verification", "verified"],
   ] as const) {
     const pattern = new RegExp(`^kvorum_backup_last_${metric}_timestamp_seconds [1-9]`, "m");
-    const isDone = async (): Promise<boolean> => {
-      await sleep(200);
-      return pattern.test(await (await fetch(`${member.clientUrl}/metrics`)).text());
-    };
-    await writing(name, () => timed(name, () => until(isDone, { limitMs: LIMIT_MS, what: name })));
+    await writing(name, () => timed(name, () => untilMetric(member, pattern)));
   }
 });
 
@@ -221,6 +261,7 @@ const coldCache = scenario("reboot", "cold", async ({ member, probing, reboot, t
 
 export const backgroundDiskScenarios: readonly Scenario[] = [
   compaction,
+  clusterCompaction,
   coldCache,
   { ...coldCompaction, runsOnce: true },
   { ...transfers, runsOnce: true },
