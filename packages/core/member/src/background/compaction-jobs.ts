@@ -1,7 +1,7 @@
 /**
  * Deletes compacted revisions in the background, in batches with a delay between them, so that a
- * large compaction does not block requests. A batch spans several event-loop iterations, and is
- * shorter on a slow disk (compaction-pace.ts). docs/spec/api.md 3.8.
+ * large compaction does not block requests. A batch spans several event-loop iterations.
+ * docs/spec/api.md 3.8.
  */
 
 import { BUDGET_MS, type Clock } from "@kvorum/base";
@@ -11,7 +11,6 @@ import type { Logger } from "@kvorum/telemetry";
 import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
-import { DeletionWindow } from "./deletion-window.ts";
 import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /**
@@ -22,17 +21,12 @@ const BATCHES_PER_COMMIT = 2;
 const COMMIT_CHECK_MS = 2;
 /** A large store checks the time after this many revisions, because each may need a disk read. */
 const STEP_REVISIONS = 25;
-/** Pacing could make a physical compaction exceed a shorter timeout. etcdctl's default is 5 s. */
-const SHORT_TIMEOUT_MS = 60_000;
 
 export interface CompactionJobsOptions extends PacedTaskOptions {
   readonly store: Store;
-  readonly backend: Pick<Backend, "commitsCount" | "flush" | "lastCommitMs" | "pendingBytes">;
+  readonly backend: Pick<Backend, "commitsCount" | "pendingBytes">;
   readonly clock: Clock;
-  readonly settings: Pick<
-    MemberSettings,
-    "compactionSleepIntervalMs" | "compactionBatchLimit" | "pacesCompactions"
-  >;
+  readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
   readonly logger: Logger;
   readonly metrics: Pick<
     MemberMetrics,
@@ -40,7 +34,6 @@ export interface CompactionJobsOptions extends PacedTaskOptions {
   >;
   /** Commits the backend's batch. */
   readonly commit: () => void;
-  readonly isNearQuota: () => boolean;
 }
 
 export class CompactionJobs {
@@ -54,11 +47,7 @@ export class CompactionJobs {
   #lastCommit = { count: -1, revision: 0, batches: 0 };
   /** The store's revision at the time of the last slice. */
   #sliceRevision = Number.POSITIVE_INFINITY;
-  /** Null while no compaction is being paced. */
-  #window: DeletionWindow | null = null;
-  /** The store's count of deleted revisions when the batch started, and at which it has to stop. */
-  #batchDeletions = { start: 0, end: 0 };
-  #waiting: { revision: number; done: () => void; timeoutMs: number }[] = [];
+  #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
     this.#options = options;
@@ -85,9 +74,9 @@ export class CompactionJobs {
    * Calls `done` once the compacted revisions up to `revision` have been deleted. If they are
    * already deleted, `done` is called synchronously.
    */
-  whenDone(revision: number, done: () => void, timeoutMs: number | null = null): void {
+  whenDone(revision: number, done: () => void): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
-    else this.#waiting.push({ revision, done, timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY });
+    else this.#waiting.push({ revision, done });
   }
 
   stop(): void {
@@ -98,37 +87,13 @@ export class CompactionJobs {
   #scheduleBatch(delayMs: number): void {
     const { store, clock, settings } = this.#options;
     this.#task.schedule((deadlineMs) => {
-      const deletions = this.#admitDeletions();
-      if (deletions === 0 || (store.isLarge && !this.#admitBatch())) {
+      if (store.isLarge && !this.#admitBatch()) {
         this.#scheduleBatch(COMMIT_CHECK_MS);
         return;
       }
-      const start = store.counters.compactedRevisionsTotal;
-      this.#batchDeletions = { start, end: start + deletions };
       this.#batchStartedMs = clock.monotonicMs();
       this.#slice(settings.compactionBatchLimit, deadlineMs);
     }, delayMs);
-  }
-
-  /** Returns the number of revisions that the next batch may delete, or 0 if it has to wait. */
-  #admitDeletions(): number {
-    const { backend, isNearQuota, settings, store } = this.#options;
-    const isAwaited =
-      this.isUrgent || this.#waiting.some(({ timeoutMs }) => timeoutMs < SHORT_TIMEOUT_MS);
-    if (settings.pacesCompactions !== true || isAwaited || isNearQuota()) {
-      this.#window = null;
-      return Number.POSITIVE_INFINITY;
-    }
-    this.#window ??= new DeletionWindow({
-      backend,
-      batchLimit: settings.compactionBatchLimit,
-      writesCount: () => store.counters.putsTotal + store.counters.deletesTotal,
-    });
-    return this.#window.admit();
-  }
-
-  get #deletionsLeft(): number {
-    return this.#batchDeletions.end - this.#options.store.counters.compactedRevisionsTotal;
   }
 
   /** Counts a new batch, or returns false if it has to wait for a commit to finish. */
@@ -159,8 +124,7 @@ export class CompactionJobs {
     do {
       const step = Math.min(stepRevisions, maxRevisions - count);
       count += step;
-      const isDue = store.runCompactionSlice(step, this.#deletionsLeft);
-      if (!isDue || store.finishedCompactRevision !== before || this.#deletionsLeft <= 0) break;
+      if (!store.runCompactionSlice(step) || store.finishedCompactRevision !== before) break;
     } while (
       count < maxRevisions &&
       clock.monotonicMs() < (count < minRevisions ? startMs + BUDGET_MS : deadlineMs)
@@ -177,13 +141,11 @@ export class CompactionJobs {
       revisions - this.#visit(Math.min(revisions, COMPACTION_TURN_REVISIONS), deadlineMs);
     const isDue = store.isCompactionDue;
     const finished = store.finishedCompactRevision;
-    if (isDue && finished === before && left > 0 && this.#deletionsLeft > 0) {
+    if (isDue && finished === before && left > 0) {
       this.#task.schedule((nextDeadlineMs) => this.#slice(left, nextDeadlineMs));
       return;
     }
     commit();
-    this.#window?.deleted(store.counters.compactedRevisionsTotal - this.#batchDeletions.start);
-    if (!isDue) this.#window = null;
     if (finished > before) {
       const tookMs = clock.monotonicMs() - this.#startedMs;
       metrics.dbCompactionDuration.observe(tookMs);

@@ -23,7 +23,7 @@ const RESPONSE = { revision: 9, body: new Uint8Array(0) };
 
 function make() {
   const told: string[] = [];
-  const waiting: { revision: number; done: () => void; timeoutMs: number | null }[] = [];
+  const waiting: { readonly revision: number; readonly done: () => void }[] = [];
   const waiter = new CallWaiter(
     {
       headers: new ResponseHeaders({ clusterId: 1n, memberId: 1n }),
@@ -31,11 +31,9 @@ function make() {
       appliedTerm: 1,
       nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,
-      whenCompacted: (revision, done, timeoutMs) =>
-        void waiting.push({ revision, done, timeoutMs }),
+      whenCompacted: (revision, done) => void waiting.push({ revision, done }),
     },
     {
-      deadlineMs: 5000,
       respondJoined: () => void told.push("responded"),
       fail: (_status: number, message: string) => void told.push(message),
     } as unknown as UnaryCall,
@@ -52,7 +50,7 @@ test("settled() responds to a physical compaction after the deletions finish, ev
   ] as const) {
     const { waiter, told, waiting } = make();
     waiter.settled({ ...APPLIED, ...outcome, compaction: { revision: 5, isPhysical: true } });
-    assert.deepEqual([told, waiting[0]?.revision, waiting[0]?.timeoutMs], [[], 5, 5000]);
+    assert.deepEqual([told, waiting[0]?.revision], [[], 5]);
     waiting[0]!.done();
     assert.deepEqual(told, [expected]);
   }

@@ -19,9 +19,8 @@ export interface RespondingMember {
   /**
    * Calls `done` once the compaction at `revision` has deleted the old revisions and committed
    * those deletions to the backend.
-   * @param timeoutMs - the timeout of the waiting call, or null if it has none.
    */
-  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void;
+  whenCompacted(revision: number, done: () => void): void;
 }
 
 export class CallWaiter implements Waiter {
@@ -50,8 +49,7 @@ export class CallWaiter implements Waiter {
     // As in etcd, a physical compaction request waits even if its revision was already compacted.
     // It then waits until the earlier compaction has committed its deletions to the backend.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
-      const respond = (): void => this.#respond(outcome);
-      this.#member.whenCompacted(compaction.revision, respond, this.#call.deadlineMs);
+      this.#member.whenCompacted(compaction.revision, () => this.#respond(outcome));
     } else this.#respond(outcome);
   }
 

@@ -27,7 +27,7 @@ export interface Filled {
   readonly gaps: readonly RevisionGap[];
 }
 
-/** @param guessedGaps - the gaps that a run without guesses has left. If set, this run guesses. */
+/** @param guessedGaps - the gaps that remain after a run without guesses. If set, this run guesses. */
 export function* fillGaps(
   task: SalvageTask,
   window: Window,
@@ -45,7 +45,8 @@ export function* fillGaps(
   const mayBeRejected = (index: number) => isGuarded || index <= lastAccess;
   const maxRevision = isAppliedExact && reachesStore ? maxRevisionOf(keys) : Infinity;
   const end = maxRevision === keys.lastRevision ? maxRevision : undefined;
-  // If the store ends at revision 9, and three of the writes cannot fail, they start at or below 7.
+  // If the store ends at revision 9 and three of the writes cannot fail, the window has created at
+  // least revisions 7 to 9, so the floor is 6.
   const certainWrites = [...writes].filter(
     ([at, write]) => write.alwaysWrites && !mayBeRejected(at),
   );
@@ -53,7 +54,7 @@ export function* fillGaps(
   const positions = findPositions({ first, last, writes, changes, end, floor, mayBeRejected });
   const usable = positions.filter((at) => at.revision >= compacted && at.index >= lastAccess);
 
-  // The stored leases and permissions can be rewound only along a log that leads to the store.
+  // Earlier leases and permissions are known only if the window reaches the store's applied index.
   const isInStep = first <= applied.index + 1 && reachesStore;
   const reproductions: Reproduction[] = [];
   const isWhole = isAppliedExact && keys.loss.lostCount === 0 && keys.gaps.length === 0;
@@ -86,7 +87,10 @@ function maxRevisionOf({ gaps, lastRevision, loss }: KeySurvey): number {
   return lastRevision + (isEndLost ? (loss.lostCount ?? Infinity) : 0);
 }
 
-/** The state before a compaction, or before a change of permissions or alarms, cannot be reconstructed. */
+/**
+ * Returns the last compacted revision, and the index of the last change to permissions or alarms. A
+ * replay cannot start before either, because the earlier state is no longer stored.
+ */
 function barriersOf(
   { compacted, isAppliedExact, keys }: SalvageTask,
   { effects, lastStored }: Window,
@@ -103,7 +107,10 @@ function barriersOf(
   return barriers;
 }
 
-/** Returns the last position before the first gap that extends past `revision`, or else the first. */
+/**
+ * Returns the start of the next replay: the last position before the next gap after `revision`. If
+ * no position precedes that gap, it returns the first position.
+ */
 function nextStart(keys: KeySurvey, positions: readonly Position[], revision: number) {
   const limit = keys.gaps.find(({ before }) => before > revision)?.after ?? keys.lastRevision;
   return positions.findLast((position) => position.revision < limit) ?? positions[0];
@@ -151,6 +158,7 @@ function* readChanges(records: StoreRecords, fromRevision: number) {
 }
 
 /**
+ * Returns what is known about the store's state at `revision`.
  * @param revision - later gaps are ignored.
  * @param added - reproduced records. After a gap, their versions and create revisions can be wrong.
  */

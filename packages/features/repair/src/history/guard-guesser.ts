@@ -12,7 +12,7 @@ import { changeOf, type RevisionGap, type StoredRecord } from "./revisions.ts";
 
 /** A key that the replay has changed. */
 interface Written {
-  /** The revision in the replay, which each wrong guess before it has shifted by one. */
+  /** The revision in the replay. Each earlier wrong guess makes it differ from the original by one. */
   readonly revision: number;
   readonly isDeleted: boolean;
   /** The highest revision that is known to precede the change. */
@@ -29,7 +29,7 @@ export class GuardGuesser {
   readonly #startRevision: number;
   readonly #written = new Map<string, Written>();
   #guessesCount = 0;
-  /** A guard that names the replay's own revision confirms the guesses before that revision. */
+  /** The guesses that are confirmed: a later guard has expected exactly the replay's revision. */
   #confirmedCount = 0;
 
   constructor(replay: MemoryReplay, gaps: readonly RevisionGap[]) {
@@ -61,7 +61,7 @@ export class GuardGuesser {
     return { records, comparisons };
   }
 
-  /** Whether the key probably had this mod revision, although it has another one in the replay. */
+  /** Whether the key probably had this mod revision, although it has a different one in the replay. */
   #isMissingWrite(key: string, revision: number): boolean {
     const written = this.#written.get(key);
     if (written === undefined) {

@@ -46,7 +46,7 @@ export function findPositions(evidence: {
     if (fits && isCertain) revision--;
     // It is unknown whether this entry has created the revision, or the evidence is contradictory.
     else if (fits || isCertain) revision = undefined;
-    // Otherwise the entry cannot have created this revision, so it has created none.
+    // Otherwise the revision's records do not fit the entry, so the entry has changed nothing.
   }
   return positions.reverse();
 }

@@ -1,11 +1,14 @@
 /**
  * Compares the revisions of a bbolt database with the log. bbolt has no checksums, so this is the only
- * way to notice a stale page that fits into its tree. It also shows whether a snapshot file has the
- * member's history.
+ * way to detect an outdated page that is still well formed. It also shows whether a snapshot file has
+ * the same history as the member.
  *
- * A put of the log *matches* a record if both have the same key and value. Every finding must be
- * impossible in a healthy database, whose free pages can hold later revisions, after SIGKILL during a
- * commit, or those of another history, after a restore.
+ * - A put in the log *matches* a record if both have the same key and value.
+ * - An *anchor* is a matched put that has most likely succeeded: it is unconditional, or a guarded
+ *   update of an existing key. It links a log index to a revision.
+ *
+ * A healthy database must never produce a finding. Its free pages can hold later revisions (after
+ * SIGKILL during a commit), or revisions of another history (after a restore).
  */
 
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
@@ -23,7 +26,7 @@ import { loadBucket } from "./store-facts.ts";
 const MAX_ENTRIES = 5000;
 /** Bounds the memory for either side, because one transaction can name many keys. */
 const MAX_OPERATIONS = 10_000;
-/** With fewer anchors, their median can be a failed retry of an update from before the excerpt. */
+/** With fewer anchors, the median one is too likely to be a failed retry of an older update. */
 const MIN_ANCHORS = 10;
 const AUTH_ENABLED = utf8ToBytes("authEnabled");
 
@@ -39,26 +42,29 @@ export interface Comparison {
   readonly isCovered: boolean;
   /** Whether the newest put of the records matches an applied entry. */
   readonly isShared: boolean;
-  /** The applied entries whose changes the records must have, but lack, in order. */
+  /** The indexes of the applied entries whose changes are missing from the records, ascending. */
   readonly lacking: readonly number[];
-  /** Whether the last of those follows every entry that has a record. */
+  /** Whether the last entry in `lacking` comes after every entry that has a record. */
   readonly isEndLost: boolean;
-  /** Set if later entries than the first of those have records: the last record before that entry. */
+  /**
+   * Set if changes are missing from the middle of the history. If entries 7 and 9 have records but
+   * entry 8 does not, `after` is the key of entry 7's record.
+   */
   readonly divergence: { readonly after: Uint8Array | null } | null;
   /** Whether the records include entries after the applied index. */
   readonly isAhead: "yes" | "possibly" | "no";
-  /** Null unless a record has another value than the put that wrote it. */
+  /** Tests whether a record's value differs from the put that wrote it. Null if none does. */
   readonly isAltered: ((record: Pair) => boolean) | null;
 }
 
-/** The puts with one key and value. */
+/** All puts in the excerpt that have the same key and value. */
 interface Match {
   readonly put: Put;
   /** The last applied entry with this put, or 0. */
   index: number;
-  /** Whether an entry after the applied index has it. */
+  /** Whether an entry after the applied index has this put. */
   isPending: boolean;
-  /** Whether that entry is unconditional or an update, so that it has most likely written the record. */
+  /** Whether the put of the entry `index` is an anchor. */
   isAnchor: boolean;
   /** The key of the newest matching record. */
   record: Uint8Array | null;
@@ -82,9 +88,9 @@ class Excerpt {
   /** The matches of each key that a write puts, deletes or guards. */
   readonly byKey = new Map<string, Match[]>();
   isCovered = false;
-  /** Later entries have created only revisions above the compacted one. */
+  /** The entries after this index have created only revisions that are not compacted. */
   compactionIndex = 0;
-  /** Authentication or an alarm cannot have rejected later entries. */
+  /** Neither authentication nor an alarm can have rejected an entry after this index. */
   accessIndex = 0;
   #pendingCount = 0;
 
@@ -149,13 +155,13 @@ class Excerpt {
     return { key, isDeleted, match, valueBytes: pair.value.length };
   }
 
-  /** A put that keeps the value can have written any record of its key. */
+  /** Whether the key has a put with `ignore_value`, which can have written any of its records. */
   keepsValue(key: string): boolean {
     return this.matches.has(nameOf(key, null));
   }
 }
 
-/** Returns the index from which the entries up to `last` reach `MAX_OPERATIONS`, or else `first`. */
+/** Returns the index of the first entry to compare, so that about `MAX_OPERATIONS` are compared. */
 function* firstCompared(log: LogSurvey, first: number, last: number): Generator<number, number> {
   const sizes: { index: number; count: number }[] = [];
   for (const entry of first <= last ? log.entries(first, last) : []) {
@@ -185,7 +191,7 @@ function decodedEffect(entry: Parameters<typeof effectOf>[0]) {
 
 /**
  * @param records - the revisions to compare: those of the tree, or all readable ones.
- * @param log - null only reads the records.
+ * @param log - if null, only `lastRevision` is determined.
  */
 export function* compareWithLog(task: {
   readonly database: BboltRecords;
@@ -200,7 +206,7 @@ export function* compareWithLog(task: {
   if (log !== null) yield* excerpt.read(log, applied, compacted);
 
   const latest = new Map<string, Latest>();
-  /** The highest revision of a record that matches no put, by the length of its value and its key. */
+  /** The highest revision among the records that match no put, for each key and value length. */
   const unmatched = new Map<string, number>();
   let lastPut = { revision: 0, index: 0 };
   let [lastRevision, doneBytes] = [0, 0];
@@ -247,8 +253,8 @@ export function* compareWithLog(task: {
       lacking.add(index);
   }
 
-  // Every record after `anchored` was written by an entry of the excerpt. It is the median, because a
-  // failed update can repeat the value of a record from before the excerpt.
+  // Every record above the revision `anchored` was written by an entry of the excerpt. Use the median
+  // anchor instead of the lowest one, because a failed retry can match a much older record.
   const anchors = stored
     .flatMap(({ isAnchor, index, record }) =>
       isAnchor && index > accessIndex ? revisionOf(record) : [],
@@ -304,8 +310,10 @@ function mayReject(database: BboltRecords): boolean {
 }
 
 /**
- * Yields the entries after `start` that must have succeeded, but whose changes have no record. If no
- * entry from a write on can have changed a key, the key's newest record is its state before that write.
+ * Yields the entries after `start` that must have succeeded, but whose changes have no record.
+ *
+ * Suppose that entry 20 is `if mod("a") = 7, put "a"`, and that the newest record of "a" has revision 7.
+ * The guard must then have held, so a newer record is missing.
  */
 function* lackingWrites(
   excerpt: Excerpt,
