@@ -28,10 +28,15 @@ export interface Maintenance {
    */
   defragment(): Promise<void>;
   /**
+   * Gives a pending compaction a short time to finish. Call it before `defragment`, which would
+   * otherwise copy records that are about to be deleted.
+   */
+  drainCompaction(): Promise<void>;
+  /**
    * Calls `done` once the compaction at `revision` has deleted its obsolete records and the backend
    * has committed those deletions.
    */
-  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void;
+  whenCompacted(revision: number, done: () => void): void;
   /** Call when a watcher may have history to read, or a blocked watcher can accept events again. */
   wakeCatchUp(): void;
 }
@@ -86,8 +91,12 @@ export class StateMaintenance implements Maintenance {
       .finally(background.pacing.suspend());
   }
 
-  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void {
-    this.#options.background.compactions.whenDone(revision, done, timeoutMs);
+  drainCompaction(): Promise<void> {
+    return this.#options.background.compactions.drain();
+  }
+
+  whenCompacted(revision: number, done: () => void): void {
+    this.#options.background.compactions.whenDone(revision, done);
   }
 
   wakeCatchUp(): void {

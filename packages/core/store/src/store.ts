@@ -428,14 +428,11 @@ export class Store {
 
   /**
    * Visits at most `maxRevisions` revisions for the pending compaction and deletes the obsolete
-   * ones, up to `maxDeletions`. The server calls this method between other work, and decides when
+   * ones. The server calls this method between other work, and decides when
    * to wait and when to commit. Returns whether more work remains. Must not be called during apply.
    */
-  runCompactionSlice(
-    maxRevisions: number = COMPACTION_SLICE_REVISIONS,
-    maxDeletions: number = maxRevisions,
-  ): boolean {
-    return this.#compactor.runSlice(maxRevisions, maxDeletions);
+  runCompactionSlice(maxRevisions: number = COMPACTION_SLICE_REVISIONS): boolean {
+    return this.#compactor.runSlice(maxRevisions);
   }
 
   /** Revision of the last complete index checkpoint; 0 if there is none. */

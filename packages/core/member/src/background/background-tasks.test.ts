@@ -17,17 +17,11 @@ function fixture({ quotaMib = 100, sizeMib = 1, appliedIndex = 1, isCheckpointPe
     durableAppliedIndex: 0,
     commitsCount: 0,
     commit: () => void backend.commitsCount++,
-    flush() {},
   };
-  const deletionLimits: number[] = [];
   const store = {
     quotaBytes: quotaMib * MIB,
     appliedIndex,
     revision: 1,
-    counters: { compactedRevisionsTotal: 0, putsTotal: 0, deletesTotal: 0 },
-    isCompactionDue: true,
-    finishedCompactRevision: 0,
-    runCompactionSlice: (_revisions: number, deletions: number) => deletionLimits.push(deletions),
   };
   const tasks = new BackgroundTasks({
     disk: {
@@ -45,7 +39,6 @@ function fixture({ quotaMib = 100, sizeMib = 1, appliedIndex = 1, isCheckpointPe
       defersSmallCommits: true,
       compactionBatchLimit: 1000,
       compactionSleepIntervalMs: 10,
-      pacesCompactions: true,
     },
     checkpoints: { isPending: isCheckpointPending, check() {} },
     metrics: { backendCommitDuration: histogram, dbCompactionPause: histogram },
@@ -61,15 +54,10 @@ function fixture({ quotaMib = 100, sizeMib = 1, appliedIndex = 1, isCheckpointPe
       while (backend.commitsCount === 0) time.advance(10);
       return time.monotonicMs();
     },
-    firstDeletionLimit(): number | undefined {
-      tasks.compactions.wake();
-      time.advance(15);
-      return deletionLimits[0];
-    },
   };
 }
 
-test("within a tenth of the quota or 4 MiB, commits are not deferred and compactions not paced", () => {
+test("within a tenth of the quota or 4 MiB, commits are not deferred", () => {
   for (const [quotaMib, sizeMib, isNear] of [
     [100, 89, false],
     [100, 91, true],
@@ -77,12 +65,8 @@ test("within a tenth of the quota or 4 MiB, commits are not deferred and compact
     [10, 7, true],
     [Infinity, 10_000, false],
   ] as const) {
-    const sizes = { quotaMib, sizeMib };
-    assert.deepEqual(
-      [fixture(sizes).commitDelayMs(), fixture(sizes).firstDeletionLimit()],
-      isNear ? [100, Infinity] : [1000, 16],
-      `${sizeMib} of ${quotaMib} MiB`,
-    );
+    const delayMs = fixture({ quotaMib, sizeMib }).commitDelayMs();
+    assert.equal(delayMs, isNear ? 100 : 1000, `${sizeMib} of ${quotaMib} MiB`);
   }
 });
 

@@ -76,7 +76,7 @@ export class BackgroundTasks {
     const isNearQuota = (): boolean =>
       store.quotaBytes - backend.sizeBytes < NEAR_QUOTA_BYTES ||
       backend.sizeBytes > store.quotaBytes * (1 - NEAR_QUOTA_SHARE);
-    const shared = { ...options, backend, store, commit, isNearQuota };
+    const shared = { ...options, backend, store, commit };
     this.#confIndex = disk.snapshot.index;
     this.snapshots = stops.tasks.use(
       new Snapshots({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Scheduler } from "@kvorum/base";
-import { FakeTime } from "@kvorum/base/testing";
+import { FakeTime, settled } from "@kvorum/base/testing";
 import type { Store } from "@kvorum/store";
 import { Gauge, Histogram } from "@kvorum/telemetry";
 import { recordLog } from "../testing/fakes.ts";
@@ -13,11 +13,12 @@ function compaction(compactionBatchLimit = 1, budgetMs?: number) {
   const time = new FakeTime();
   const scheduler = new Scheduler({ clock: time, timers: time }, budgetMs);
   const state = { slicesLeft: 2, finishedCompactRevision: 0 };
-  const backend = { commitsCount: 0, pendingBytes: 1, lastCommitMs: 0, flush() {} };
+  const flushes: ((error: null) => void)[] = [];
+  const backend = { commitsCount: 0, pendingBytes: 1, flush: flushes.push.bind(flushes) };
   const store = {
     isLarge: false,
     revision: 10,
-    counters: { compactedRevisionsTotal: 0 },
+    isCompactionHeld: false,
     get isCompactionDue() {
       return state.slicesLeft > 0;
     },
@@ -45,12 +46,11 @@ function compaction(compactionBatchLimit = 1, budgetMs?: number) {
     settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },
     guarded: (action) => action(),
     commit: () => steps.push("commit"),
-    isNearQuota: () => false,
   });
   const told: number[] = [];
   for (const revision of [10, 11]) jobs.whenDone(revision, () => told.push(revision));
   jobs.wake();
-  return { jobs, state, steps, time, told, store, backend, scheduler };
+  return { jobs, state, steps, time, told, store, backend, scheduler, flushes };
 }
 
 test("compaction waiters are notified when the deletions are done", () => {
@@ -113,90 +113,40 @@ test("a compaction yields when the scheduler's budget is spent, unless writes wo
   assert.deepEqual(stepsPerIteration, [1, 1, 4, 1]);
 });
 
-/** A compaction that never runs out of obsolete revisions, on a disk that the test controls. */
-function pacedCompaction({ pacesCompactions = true, isNearQuota = false } = {}) {
-  const time = new FakeTime();
-  const counters = { compactedRevisionsTotal: 0, putsTotal: 0, deletesTotal: 0 };
-  const flushes: ((error: null) => void)[] = [];
-  const backend = {
-    commitsCount: 0,
-    pendingBytes: 1,
-    lastCommitMs: 0,
-    flush: flushes.push.bind(flushes),
-  };
-  const store = {
-    counters,
-    revision: 10,
-    isCompactionDue: true,
-    finishedCompactRevision: 0,
-    runCompactionSlice(revisions: number, deletions: number) {
-      counters.compactedRevisionsTotal += Math.min(revisions, deletions);
-      return true;
-    },
-  };
-  const jobs = new CompactionJobs({
-    store: store as unknown as Store,
-    backend,
-    clock: time,
-    metrics: {
-      dbCompactionPause: new Histogram([]),
-      dbCompactionDuration: new Histogram([]),
-      dbCompactionLast: new Gauge(),
-    },
-    scheduler: new Scheduler({ clock: time, timers: time }),
-    timers: time,
-    logger: recordLog().log,
-    settings: { compactionSleepIntervalMs: 10, compactionBatchLimit: 1000, pacesCompactions },
-    guarded: (action) => action(),
-    commit: () => {},
-    isNearQuota: () => isNearQuota,
-  });
-  jobs.wake();
-  const deletionsIn100Ms = (): number => {
-    const before = counters.compactedRevisionsTotal;
-    time.advance(100);
-    return counters.compactedRevisionsTotal - before;
-  };
-  const afterCommit = (durationMs: number): number => {
-    backend.lastCommitMs = durationMs;
-    for (const done of flushes.splice(0)) done(null);
-    return deletionsIn100Ms();
-  };
-  return { afterCommit, counters, deletionsIn100Ms, jobs };
+function startDrain(jobs: CompactionJobs): () => Promise<boolean> {
+  let isDone = false;
+  void jobs.drain().then(() => (isDone = true));
+  return () => settled().then(() => isDone);
 }
 
-test("a paced compaction waits for each step's commit, whose duration sizes the next step", () => {
-  const { afterCommit, deletionsIn100Ms } = pacedCompaction();
-  assert.deepEqual([deletionsIn100Ms(), deletionsIn100Ms()], [16, 0]);
-  assert.deepEqual([20, 20, 55, 200].map(afterCommit), [64, 256, 256, 128]);
+test("drain() runs the batches without delays, and waits for their commit", async () => {
+  const { flushes, jobs, state, time } = compaction();
+  state.slicesLeft = 50;
+  const isDone = startDrain(jobs);
+  time.advance(5);
+  assert.deepEqual([state.slicesLeft, await isDone()], [0, false]);
+  flushes[0]!(null);
+  assert.equal(await isDone(), true);
 });
 
-test("a paced compaction deletes two more revisions for each write", () => {
-  const { afterCommit, counters, deletionsIn100Ms } = pacedCompaction();
-  deletionsIn100Ms();
-  counters.putsTotal += 10;
-  assert.deepEqual([deletionsIn100Ms(), afterCommit(20)], [0, 64 + 20]);
-  counters.putsTotal += 1500;
-  assert.equal(deletionsIn100Ms(), 3000);
+test("drain() does not wait for a compaction that a reader holds", async () => {
+  const { flushes, jobs, store } = compaction();
+  store.isCompactionHeld = true;
+  const isDone = startDrain(jobs);
+  flushes[0]!(null);
+  assert.equal(await isDone(), true);
 });
 
-test("a compaction is not paced with explicit flags, near the quota, or while it is urgent", () => {
-  const urgent = pacedCompaction();
-  // Urgent batches have no delay, so fake time would never advance.
-  Object.defineProperty(urgent.jobs, "isUrgent", {
-    get: () => urgent.counters.compactedRevisionsTotal < 5000,
-  });
-  assert.equal(urgent.deletionsIn100Ms(), 5000 + 16);
-  for (const options of [{ pacesCompactions: false }, { isNearQuota: true }]) {
-    assert.equal(pacedCompaction(options).deletionsIn100Ms(), 10_000);
-  }
-});
-
-test("a physical compaction is paced unless its client has a short timeout", () => {
-  const pacedCount = pacedCompaction().deletionsIn100Ms();
-  for (const timeoutMs of [5000, 60_000, null]) {
-    const { deletionsIn100Ms, jobs } = pacedCompaction();
-    jobs.whenDone(5, () => {}, timeoutMs);
-    assert.equal(deletionsIn100Ms(), timeoutMs === 5000 ? 10_000 : pacedCount);
-  }
+test("drain() waits for a slow disk only until its timeout, or until the member stops", async () => {
+  const { jobs, state, store, time } = compaction(20);
+  store.isLarge = true;
+  state.slicesLeft = 100;
+  const isDone = startDrain(jobs);
+  time.advance(1999);
+  assert.equal(await isDone(), false);
+  time.advance(1);
+  assert.deepEqual([state.slicesLeft, await isDone()], [98, true]);
+  const isSecondDone = startDrain(jobs);
+  jobs.stop();
+  assert.equal(await isSecondDone(), true);
 });

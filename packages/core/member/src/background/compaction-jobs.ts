@@ -14,17 +14,24 @@ import type { MemberSettings } from "../common/member-options.ts";
 import { PacedTask, type PacedTaskOptions } from "./paced-task.ts";
 
 /**
- * The batches that a large store may add to one commit, in addition to two deletions per concurrent
- * write. LMDB's cost grows with the square of the scattered pages that a commit changes.
+ * The batches that a large store may add to one commit. The time that LMDB needs for a commit grows
+ * with the square of the scattered pages that it changes.
  */
 const BATCHES_PER_COMMIT = 2;
+/**
+ * Each write lets a compaction exceed its limits by this many revisions. Otherwise, heavy writes could
+ * create obsolete revisions faster than the compaction deletes them.
+ */
+const REVISIONS_PER_WRITE = 2;
+/** The longest wait in `drain`. It leaves a defragmentation most of etcdctl's default timeout of 5 s. */
+const DRAIN_TIMEOUT_MS = 2000;
 const COMMIT_CHECK_MS = 2;
 /** A large store checks the time after this many revisions, because each may need a disk read. */
 const STEP_REVISIONS = 25;
 
 export interface CompactionJobsOptions extends PacedTaskOptions {
   readonly store: Store;
-  readonly backend: Pick<Backend, "commitsCount" | "pendingBytes">;
+  readonly backend: Pick<Backend, "commitsCount" | "flush" | "pendingBytes">;
   readonly clock: Clock;
   readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
   readonly logger: Logger;
@@ -47,6 +54,8 @@ export class CompactionJobs {
   #lastCommit = { count: -1, revision: 0, batches: 0 };
   /** The store's revision at the time of the last slice. */
   #sliceRevision = Number.POSITIVE_INFINITY;
+  /** Each function resolves a pending call of `drain`. */
+  readonly #drains = new Set<() => void>();
   #waiting: { readonly revision: number; readonly done: () => void }[] = [];
 
   constructor(options: CompactionJobsOptions) {
@@ -65,9 +74,8 @@ export class CompactionJobs {
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     // A large store would otherwise spend half of its compaction sleeping.
     const elapsedMs = store.isLarge ? clock.monotonicMs() - this.#batchStartedMs : 0;
-    this.#scheduleBatch(
-      this.isUrgent ? 0 : Math.max(0, settings.compactionSleepIntervalMs - elapsedMs),
-    );
+    const isUrgent = this.isUrgent || (this.#drains.size > 0 && !store.isCompactionHeld);
+    this.#scheduleBatch(isUrgent ? 0 : Math.max(0, settings.compactionSleepIntervalMs - elapsedMs));
   }
 
   /**
@@ -79,8 +87,34 @@ export class CompactionJobs {
     else this.#waiting.push({ revision, done });
   }
 
+  /**
+   * Runs a pending compaction without delays until it has finished or a reader holds it, and resolves
+   * when its deletions are durable. Also resolves after `DRAIN_TIMEOUT_MS`, or if the member stops.
+   */
+  drain(): Promise<void> {
+    const { backend, guarded, store, timers } = this.#options;
+    return new Promise((resolve) => {
+      const finish = (): void => {
+        this.#drains.delete(finish);
+        timeout.cancel();
+        resolve();
+      };
+      const poll = (): void => {
+        if (!this.#drains.has(finish)) return;
+        if (store.isCompactionDue && !store.isCompactionHeld) timers.after(COMMIT_CHECK_MS, poll);
+        // `finish` ignores the error, because a failed commit stops the member.
+        else guarded(() => backend.flush(finish));
+      };
+      const timeout = timers.after(DRAIN_TIMEOUT_MS, finish);
+      this.#drains.add(finish);
+      if (store.isCompactionDue) this.#scheduleBatch(0);
+      poll();
+    });
+  }
+
   stop(): void {
     this.#task.stop();
+    for (const finish of this.#drains) finish();
     this.#waiting = [];
   }
 
@@ -103,22 +137,23 @@ export class CompactionJobs {
       this.#lastCommit = { count: backend.commitsCount, revision: store.revision, batches: 0 };
     }
     const writes = store.revision - this.#lastCommit.revision;
-    const limit = BATCHES_PER_COMMIT + Math.floor((2 * writes) / settings.compactionBatchLimit);
-    if (this.#lastCommit.batches >= limit) return false;
+    const extraBatches = Math.floor((REVISIONS_PER_WRITE * writes) / settings.compactionBatchLimit);
+    if (this.#lastCommit.batches >= BATCHES_PER_COMMIT + extraBatches) return false;
     this.#lastCommit.batches++;
     return true;
   }
 
   /**
-   * Visits up to `maxRevisions`, and returns their number. To keep ahead of the writes, it may pass
-   * the deadline until it has visited two revisions for each write since the last slice.
+   * Visits up to `maxRevisions` revisions, and returns their number. It stops at the deadline, unless
+   * the writes are ahead: after 50 writes since the last slice, it continues until it has visited 100
+   * revisions or has run for `BUDGET_MS`.
    */
   #visit(maxRevisions: number, deadlineMs: number): number {
     const { store, clock, metrics } = this.#options;
     const before = store.finishedCompactRevision;
     const stepRevisions = store.isLarge ? STEP_REVISIONS : maxRevisions;
     const startMs = clock.monotonicMs();
-    const minRevisions = 2 * (store.revision - this.#sliceRevision);
+    const minRevisions = REVISIONS_PER_WRITE * (store.revision - this.#sliceRevision);
     this.#sliceRevision = store.revision;
     let count = 0;
     do {

@@ -58,8 +58,6 @@ export interface MemberSettings {
   readonly defersSmallCommits?: boolean;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
-  /** Whether a compaction takes smaller steps on a slow disk. */
-  readonly pacesCompactions?: boolean;
   /** Null disables automatic compaction. */
   readonly autoCompaction: AutoCompactionPolicy | null;
   /**

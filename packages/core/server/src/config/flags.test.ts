@@ -242,15 +242,10 @@ test("toServerConfig() replaces zero values with their defaults", () => {
   assert.equal(odd.extensiveMetrics, true);
 });
 
-test("explicit flags disable deferred commits and paced compactions", () => {
-  const adapts = (...flags: string[]): boolean[] => {
-    const config = toServerConfig(parsed(...flags).settings);
-    return [config.defersSmallCommits, config.pacesCompactions];
-  };
-  assert.deepEqual(adapts(), [true, true]);
-  assert.deepEqual(adapts("--backend-batch-interval=100ms"), [false, true]);
-  assert.deepEqual(adapts("--compaction-batch-limit=1000"), [true, false]);
-  assert.deepEqual(adapts("--compaction-sleep-interval=10ms"), [true, false]);
+test("an explicit batch interval disables deferred commits", () => {
+  const defers = (...flags: string[]) =>
+    toServerConfig(parsed(...flags).settings).defersSmallCommits;
+  assert.deepEqual([defers(), defers("--backend-batch-interval=100ms")], [true, false]);
 });
 
 test("unsupported features are rejected by flag name, and only when enabled", () => {

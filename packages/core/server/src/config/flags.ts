@@ -197,7 +197,7 @@ const table = {
 
   "corrupt-check-time": of("Features and tuning", "duration", 0, "Interval between cluster corruption checks; 0 disables them."),
   "compact-hash-check-time": of("Features and tuning", "duration", MINUTE_MS, "Interval between compaction hash checks."),
-  "compaction-batch-limit": of("Features and tuning", "int", 0, "Maximum number of revisions in a compaction batch; 0 means 1000, or fewer on a slow disk."),
+  "compaction-batch-limit": of("Features and tuning", "int", 0, "Maximum number of revisions in a compaction batch; 0 means 1000."),
   "compaction-sleep-interval": of("Features and tuning", "duration", 0, "Delay between compaction batches; 0 means 10ms."),
   "watch-progress-notify-interval": of("Features and tuning", "duration", 0, "Interval between watch progress notifications; 0 means 10m."),
   "downgrade-check-time": of("Features and tuning", "duration", 5 * SECOND_MS, "Interval between downgrade status checks."),

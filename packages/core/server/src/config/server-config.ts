@@ -179,8 +179,6 @@ export interface ServerConfig {
   readonly compactHashCheckTimeMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
-  /** True unless --compaction-batch-limit or --compaction-sleep-interval is set. */
-  readonly pacesCompactions: boolean;
   readonly watchProgressNotifyIntervalMs: number;
   readonly downgradeCheckTimeMs: number;
   readonly bootstrapDefragThresholdMegabytes: number;
@@ -341,8 +339,6 @@ export function toServerConfig(
     compactHashCheckTimeMs: settings["compact-hash-check-time"],
     compactionBatchLimit: orDefault(settings["compaction-batch-limit"], 1000),
     compactionSleepIntervalMs: orDefault(settings["compaction-sleep-interval"], 10),
-    pacesCompactions:
-      settings["compaction-batch-limit"] === 0 && settings["compaction-sleep-interval"] === 0,
     watchProgressNotifyIntervalMs:
       progress === 0 ? 600_000 : Math.max(progress, MIN_PROGRESS_INTERVAL_MS),
     downgradeCheckTimeMs: settings["downgrade-check-time"],

@@ -241,8 +241,11 @@ export class GrpcMember implements ServedMember {
   defragment(): Promise<void> {
     return this.replica.maintenance.defragment();
   }
-  whenCompacted(revision: number, done: () => void, timeoutMs: number | null): void {
-    this.replica.maintenance.whenCompacted(revision, done, timeoutMs);
+  drainCompaction(): Promise<void> {
+    return this.replica.maintenance.drainCompaction();
+  }
+  whenCompacted(revision: number, done: () => void): void {
+    this.replica.maintenance.whenCompacted(revision, done);
   }
   wakeCatchUp(): void {
     this.replica.maintenance.wakeCatchUp();

@@ -43,7 +43,6 @@ export function toMemberSettings(
     backendBatchIntervalMs: config.backendBatchIntervalMs,
     backendBatchLimit: config.backendBatchLimit,
     defersSmallCommits: config.defersSmallCommits,
-    pacesCompactions: config.pacesCompactions,
     compactionBatchLimit: config.compactionBatchLimit,
     compactionSleepIntervalMs: config.compactionSleepIntervalMs,
     autoCompaction: toAutoCompaction(config),

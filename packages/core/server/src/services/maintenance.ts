@@ -159,7 +159,9 @@ export function registerMaintenance(
       member.callers.admin(call);
       member.logger.info("starting defragment");
       const work = (): Promise<void> => member.defragment();
-      (health === null ? work() : health.interruptedBy(work))
+      member
+        .drainCompaction()
+        .then(() => (health === null ? work() : health.interruptedBy(work)))
         .then(() => {
           member.logger.info("finished defragment");
           call.respond(new Uint8Array(0));

@@ -153,4 +153,9 @@ export interface ServedMember {
    * RequestError and keeps the old file.
    */
   defragment(): Promise<void>;
+  /**
+   * Gives a pending compaction a short time to finish. Call it before `defragment`, which would
+   * otherwise copy records that are about to be deleted.
+   */
+  drainCompaction(): Promise<void>;
 }

@@ -276,6 +276,10 @@ export class ServedMemberAlone implements ServedMember {
     };
   }
 
+  drainCompaction(): Promise<void> {
+    return Promise.resolve();
+  }
+
   defragment(): Promise<void> {
     this.effects++;
     return Promise.resolve();

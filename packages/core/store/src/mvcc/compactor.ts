@@ -136,13 +136,11 @@ export class Compactor {
    * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while there is a hold on the
    * revisions to be deleted. Must not be called during apply. Returns `isDue`.
    */
-  runSlice(maxRevisions: number, maxDeletions: number = maxRevisions): boolean {
+  runSlice(maxRevisions: number): boolean {
     const job = this.#job;
     if (job === null) return false;
     if (this.isHeld || !this.#isPrepared(job)) return true;
-    const isDone =
-      job.deletion?.next(Math.min(maxRevisions, maxDeletions)).done ??
-      this.#scanSlice(job, maxRevisions, maxDeletions);
+    const isDone = job.deletion?.next(maxRevisions).done ?? this.#scanSlice(job, maxRevisions);
     if (isDone) this.#finish(job);
     return this.#job !== null;
   }
@@ -169,7 +167,7 @@ export class Compactor {
   }
 
   /** Returns whether the scan has finished. */
-  #scanSlice(job: Job, maxRevisions: number, maxDeletions: number): boolean {
+  #scanSlice(job: Job, maxRevisions: number): boolean {
     const { backend } = this.#mvcc;
     const doomed: Uint8Array[] = [];
     let visited = 0;
@@ -183,8 +181,7 @@ export class Compactor {
         end: encodeRevisionKey(job.revision + 1, 0),
       },
       (key, value) => {
-        const isFull = visited >= maxRevisions || doomed.length >= maxDeletions;
-        if (isFull || bytes >= COMPACTION_SLICE_BYTES || timer.count()) {
+        if (visited >= maxRevisions || bytes >= COMPACTION_SLICE_BYTES || timer.count()) {
           job.nextMain = mainOf(key);
           job.nextSub = subOf(key);
           isWhole = false;

@@ -85,15 +85,3 @@ test("loadKeyIndex() reads the records in slices, and detects a missing one", ()
   assert.equal(finishSteps(load(3)).index.liveCount, 3);
   assert.throws(() => finishSteps(load(4)), /bucket key has 3 records, expected 4/);
 });
-
-test("a compaction slice stops at its deletion limit, in a store of any size", () => {
-  for (const h of [largeStore(), new StoreHarness()]) {
-    for (let i = 0; i < 50; i++) h.put("k", "v");
-    h.compact(h.store.revision, { isFinished: false });
-    const { counters } = h.store;
-    while (counters.compactedRevisionsTotal === 0) h.store.runCompactionSlice(1000, 16);
-    assert.equal(counters.compactedRevisionsTotal, 16);
-    while (h.store.runCompactionSlice(1000, 16));
-    assert.equal(records(h).length, 1);
-  }
-});

@@ -121,7 +121,6 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     backendBatchIntervalMs: random.pick([5, 20, 100, 500]),
     backendBatchLimit: random.pick([1, 10, 1000]),
     defersSmallCommits: seed % 3 === 0,
-    pacesCompactions: seed % 2 === 0,
     compactionBatchLimit: random.pick([5, 50, 1000]),
     compactionSleepIntervalMs: random.pick([1, 10]),
     autoCompaction: random.chance(1, 6) ? { mode: "revision", keepRevisions: 50 } : null,
