@@ -25,7 +25,7 @@ import { type OpenedWal, Wal } from "./wal.ts";
 
 const SEEDS = IS_DRILL ? [101, 102, 103] : [101];
 const RANDOM_SUBSETS = 4;
-const MIN_STATES = 5_000;
+const MIN_STATES = 1_700 * SEEDS.length;
 
 const snapDirectory = "/data/snap";
 const directory = "/data/wal";
@@ -322,7 +322,7 @@ test("a member recovers all acknowledged data from every state that a power loss
       }
     }
   }
-  assert.ok(states >= (MIN_STATES * SEEDS.length) / 3, `only ${states} states were built`);
-  assert.ok(secondCrashes > 333 * SEEDS.length, `only ${secondCrashes} second crashes`);
+  assert.ok(states >= MIN_STATES, `only ${states} states were built`);
+  assert.ok(secondCrashes > 340 * SEEDS.length, `only ${secondCrashes} second crashes`);
   console.log(`${states} states, ${secondCrashes} second crashes`);
 });
