@@ -88,7 +88,7 @@ for (const hasPlainApi of [true, false]) {
     assert.equal((await history(url, "missing")).stderr, "No changes.\n");
     assert.match(
       (await history(url, "alice", "--since=2 days ago")).stderr,
-      /^No changes since 1969-12-30T00:00:00.000Z.\nAdd --prefix to select the 1 key below/,
+      /^No changes since 1969-12-30T00:00:00.000Z.\nAdd --prefix to include 1 other key with/,
     );
     const limited = await history(url, "--prefix", "", "--limit=2");
     assert.match(

@@ -7,7 +7,8 @@ export async function prefixHint(client: Client, key: Uint8Array, revision = 0) 
   try {
     const range = toRequest({ start: keyAfter(key), end: ofPrefix(key).end });
     const found = (await client.unary(kv.range, { ...range, revision, countOnly: true })).count;
-    return found > 0 ? `Add --prefix to select the ${count(found, "key")} below this name.` : null;
+    if (found === 0) return null;
+    return `Add --prefix to include ${count(found, "other key")} with this prefix.`;
   } catch (error) {
     if (error instanceof ClientError && error.code === "PermissionDenied") return null;
     throw error;

@@ -98,9 +98,11 @@ test("a change after the plan is a conflict, and nothing is written", async (t) 
   for (const value of ["good", "bad"]) for (const key of ["a", "b"]) await put(key, value);
   const plan = await revert("", "--prefix", "--revision=3");
   await put("b", "later");
-  const { exit, stdout } = await follow(plan);
+  const { exit, stdout, stderr } = await follow(plan);
   assert.equal(exit, 1);
   assert.match(stdout, /Conflict: .* b\nWrote 0 keys.\n$/);
+  const newPlan = await follow({ stdout: stderr });
+  assert.match(newPlan.stdout, /revert b\n {2}-later\n {2}\+good\n/);
   assert.deepEqual(await state(), { a: "bad", b: "later" });
 });
 

@@ -163,7 +163,7 @@ function compactedError({ session, connection }: Revert, source: Source): Comman
 
 function revertCommand({ session, connection }: Revert, flags: readonly string[]): string {
   const prefix = session.flags.bool("prefix") ? ["--prefix"] : [];
-  return commandLine("revert", session.args[0]!, [...prefix, ...flags, "--apply", ...connection]);
+  return commandLine("revert", session.args[0]!, [...prefix, ...flags, ...connection]);
 }
 
 /** Prints the differences while it compares, and returns the steps of each action. */
@@ -217,9 +217,9 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
     if (hint !== null) session.note(hint);
     return ExitCode.Success;
   }
+  const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];
   if (!flags.bool("apply")) {
-    const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];
-    const applyCommand = revertCommand(revert, [...comparison.flags, ...deletion]);
+    const applyCommand = revertCommand(revert, [...comparison.flags, ...deletion, "--apply"]);
     session.print({ ...plan, written: 0, conflicts: [], applyCommand }, [
       "Nothing was written. To apply this plan, run:",
       `  ${applyCommand}`,
@@ -243,14 +243,25 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
   } finally {
     printOutcome(revert, plan, outcome);
   }
-  return outcome.conflicts.length === 0 ? ExitCode.Success : ExitCode.Error;
+  if (outcome.conflicts.length === 0) return ExitCode.Success;
+  // A revert to the revision before an undone write would also cover other clients' writes.
+  if (!flags.isChanged("undo")) {
+    const command = revertCommand(revert, [
+      "--revision",
+      `${comparison.sourceRevision}`,
+      ...deletion,
+    ]);
+    session.note("For a new plan that shows the conflicting changes, run:");
+    session.note(`  ${command}`);
+  }
+  return ExitCode.Error;
 }
 
 function printOutcome(revert: Revert, plan: object, outcome: Outcome): void {
   const { written, alreadyReverted, revisions, hasCreatedKeys } = outcome;
   const conflicts = outcome.conflicts.map(bytesToText);
   const undo = ["--undo", formatRuns(revisions), ...(hasCreatedKeys ? ["--delete-new"] : [])];
-  const undoCommand = written === 0 ? undefined : revertCommand(revert, undo);
+  const undoCommand = written === 0 ? undefined : revertCommand(revert, [...undo, "--apply"]);
   revert.session.print({ ...plan, written, alreadyReverted, conflicts, undoCommand }, [
     ...conflicts.map((key) => `Conflict: another client has since changed ${key}`),
     ...(alreadyReverted > 0 ? [`Already reverted: ${count(alreadyReverted, "key")}.`] : []),
