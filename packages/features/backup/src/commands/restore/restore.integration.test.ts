@@ -76,7 +76,10 @@ test("a restore takes the voters of the newest state, and keeps the old data", a
 
   assert.match(await failure(...a.restore, from), /holds data; add --replace/);
   fs.writeFileSync(path("bad.db"), fs.readFileSync(path("new.db")).subarray(4096));
-  assert.match(await failure(...a.restore, `--from=${path("bad.db")}`, "--replace"), /corrupt/);
+  assert.match(
+    await failure(...a.restore, `--from=${path("bad.db")}`, "--replace"),
+    /corrupt.*unpack it/,
+  );
   await backupJson(...a.restore, from, "--replace", "--dry-run");
   assert.deepEqual(
     fs.readdirSync(path("a")).filter((name) => /^(member|replaced)/.test(name)),

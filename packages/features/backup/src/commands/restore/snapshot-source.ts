@@ -43,7 +43,7 @@ export async function withSnapshotSource(
     verifySnapshotChecksum({ fileSystem, path, onProgress: (done) => progress.at(done) });
   } catch (error) {
     if (!(error instanceof RestoreError)) throw error;
-    const message = `${path} has no valid checksum; it is corrupt, or not from 'etcdctl snapshot save'`;
+    const message = `${path} has no valid checksum; it is corrupt, or not from 'etcdctl snapshot save'. If it is a packed archive, unpack it and pass the directory`;
     throw new CommandError(ExitCode.Error, message, error);
   }
   const file = openDatabaseFile(path, { fileSystem, timers: systemTimers });
