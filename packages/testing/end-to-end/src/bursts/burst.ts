@@ -58,15 +58,17 @@ export function burstOf(seed: number): Burst {
   const totalBytes = random.pick([20e6, 30e6, 50e6]);
   // HTTP/1 needs a connection for each call.
   const maxCount = client === "gateway" ? 300 : random.pick([1_500, 5_000]);
+  const route = random.pick(client === "gateway" ? routes.slice(0, -1) : routes);
   return {
     client,
-    route: random.pick(client === "gateway" ? routes.slice(0, -1) : routes),
+    route,
     member: random.pick(["single", "follower"]),
     pauseMs: random.pick([0, 1_000]),
     operation: random.pick(["put", "put", "get"]),
     count: Math.min(maxCount, totalBytes / bytes),
     bytes,
     cancelEvery: client === "jetcd" ? 0 : random.pick([0, 0, 1, 3]),
-    watches: random.pick([0, 0, 10]),
+    // An unread stream blocks all other responses in HAProxy's HTTP/2 mode, also with Go etcd.
+    watches: route === "haproxy" && client !== "gateway" ? 0 : random.pick([0, 0, 10]),
   };
 }
