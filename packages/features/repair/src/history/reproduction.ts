@@ -87,7 +87,10 @@ export function* reproduce(task: {
     const made = created.map(changeOf);
     const isSame = ({ sub, key, value }: Change) =>
       made[sub]?.key === key && made[sub].value === value;
-    if (made.length > 0 && !readable.every(isSame)) {
+    // The revisions before the first gap are complete, so a guess must not add a record to one.
+    const isComplete = replay.revision < (task.guessedGaps?.[0]?.after ?? 0);
+    const isSurplus = isComplete && made.length > readable.length;
+    if (made.length > 0 && (isSurplus || !readable.every(isSame))) {
       // The records since the last readable one may have the wrong revisions.
       end = confirmed.end;
       added.length = confirmed.count;

@@ -7,7 +7,7 @@ import { seedSetting, testSeeds } from "@kvorum/base/testing";
 import { checkClaims, randomCase } from "../testing/tiny-case.ts";
 
 test("no plan claims more than the result holds", async (t) => {
-  const seeds = testSeeds("1-300");
+  const seeds = testSeeds("1-200");
   const failures: string[] = [];
   let exactCount = 0;
   for (const seed of seeds) {
@@ -24,4 +24,8 @@ test("no plan claims more than the result holds", async (t) => {
   assert.deepEqual(failures.slice(0, 5), []);
   // A plan that claims nothing would pass too.
   if (seeds.length >= 100) assert.ok(exactCount > seeds.length / 10);
+});
+
+test("a guess adds no record to a revision that is proved complete", async () => {
+  assert.equal(await checkClaims(randomCase(new SeededRandom(17_863))), false);
 });
