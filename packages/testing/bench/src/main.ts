@@ -21,7 +21,7 @@ import {
   selectCases,
 } from "./case-selection.ts";
 import { completeCases, describeFailure, Recorder } from "./recorder.ts";
-import { generateFiles, publish, readResults, resultsOf } from "./report/page.ts";
+import { generateFiles, publish, readResults, resultsOf, withCases } from "./report/page.ts";
 import { describeRegressions, regressions } from "./report/regressions.ts";
 import { toRows } from "./report/rows.ts";
 import { checkSameSetup, describeSetup, type Setup } from "./report/setup.ts";
@@ -67,7 +67,7 @@ Compares Kvorum with the etcd on PATH, and optionally with a previous release.
                         or those of --case; the commit must be unchanged
   --json                print all measurements as JSON, and progress on standard error
   --save                replace all figures in docs/reference/benchmarks.md and the README with this run's;
-                        with --case ${DISKS}, only the figures of the simulated disks
+                        with --case, only those of these default cases, or of ${DISKS}
   --render              regenerate those pages and the charts from the stored results, and exit
   --help
 
@@ -168,10 +168,9 @@ async function main(args: string[]): Promise<void> {
 /** Fails before the first measurement if `--save` could not publish a full run. */
 function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup: Setup): void {
   const isDisks = flags.case.join() === DISKS;
-  if (flags.quick || (flags.case.length > 0 && !isDisks)) {
-    throw new Error(
-      `--save needs a run without --quick, of the default cases or of --case ${DISKS}`,
-    );
+  const cases = isDisks ? DISK_CASES : flags.case.length > 0 ? flags.case : DEFAULT_CASES;
+  if (flags.quick || (!isDisks && cases.some((name) => !DEFAULT_CASES.includes(name)))) {
+    throw new Error(`--save needs a run without --quick, of default cases or of --case ${DISKS}`);
   }
   if (linkOf(flags, "peer") || linkOf(flags, "client")) {
     throw new Error("--save needs a run without a delay or bandwidth option");
@@ -182,7 +181,6 @@ function checkPublishable(flags: Flags, servers: readonly ServerCommand[], setup
   if (/^3\.[0-6]\./.test(setup.etcd ?? "")) {
     throw new Error(`--save requires etcd 3.7 or later first on PATH, but found ${setup.etcd}`);
   }
-  const cases = isDisks ? DISK_CASES : DEFAULT_CASES;
   for (const scenario of allScenarios.filter(({ name }) => cases.includes(name))) {
     const missing = missingFor(scenario);
     if (missing !== null) throw new Error(`--save requires ${missing}`);
@@ -210,10 +208,11 @@ function report(
     : `\n${renderTable(rows, labels)}\n`;
   process.stdout.write(`${output}\n`);
   if (given.save) {
-    const isDisks = parseFlags([...run.args]).case.join() === DISKS;
-    const paths = isDisks
-      ? publish(readResults(), resultsOf(run, DISK_CASES))
-      : publish(resultsOf(run));
+    const selected = parseFlags([...run.args]).case;
+    const paths =
+      selected.join() === DISKS
+        ? publish(readResults(), resultsOf(run, DISK_CASES))
+        : publish(selected.length > 0 ? withCases(readResults(), resultsOf(run)) : resultsOf(run));
     print(`wrote ${paths.join(", ")}`);
   }
   for (const failure of failures)

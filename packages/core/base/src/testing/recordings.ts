@@ -1,4 +1,4 @@
-/** Reads the recorded output of etcd 3.7.1. The README beside the files explains their fields. */
+/** Reads the recorded output of etcd 3.7.1. The README next to the files explains their fields. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -37,6 +37,13 @@ export function resultsOf(
   return { ...setup, rows: toRows(samples) };
 }
 
+/** Returns `published` with the cases that `later` has measured added or replaced. */
+export function withCases(published: Results, later: Results): Results {
+  const kept = published.rows.filter((row) => !later.rows.some((one) => one.case === row.case));
+  const added = later.rows.map((row) => ({ ...row, commit: later.commit }));
+  return { ...published, rows: [...kept, ...added] };
+}
+
 export function readResults(): Results {
   return JSON.parse(read(RESULTS)) as Results;
 }
@@ -81,7 +88,7 @@ export function generateFiles(
     [
       "README.md",
       fillRegions("README.md", read("README.md"), {
-        benchmarks: `${summary(readmeHighlights, rows)}\n\n${versions}`,
+        benchmarks: `${summary(readmeHighlights, rows)}\n\n${[versions, ...separateCases(rows)].join("\n")}`,
       }),
     ],
     ["docs/reference/benchmark-results.md", allResults(results)],
@@ -110,8 +117,16 @@ function describeRun(
   return [
     `All figures come from one run of \`${command}\` on ${date}: commit ${commit} on Node.js ${node}, and Go etcd ${etcd}.`,
     `Host: ${host}. Figures are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses.`,
+    ...separateCases(rows),
     ...(missing.length === 0 ? [] : [`Not measured: ${missing.join("; ")}.`]),
   ].join("\n");
+}
+
+function separateCases(rows: readonly Row[]): string[] {
+  const lines = rows
+    .filter((row) => row.commit !== undefined)
+    .map((row) => `The case \`${row.case}\` was measured separately, at commit ${row.commit}.`);
+  return [...new Set(lines)];
 }
 
 function allResults(results: Results): string {
@@ -145,13 +160,11 @@ function diskTables(disks: Results): string {
       `${figure}, ${rows.find((row) => row.figure === figure)!.unit}`,
       ...everyday.map((name) => cell(name, figure)),
     ]);
+  const others = rows.filter((row) => !everyday.includes(row.case));
   return [
     describeRun(disks, DISK_CASES),
     table(["Kvorum / Go etcd", ...everyday], lines, 1),
-    renderTable(
-      rows.filter((row) => !everyday.includes(row.case)),
-      SERVERS,
-    ),
+    ...(others.length === 0 ? [] : [renderTable(others, SERVERS)]),
   ].join("\n\n");
 }
 

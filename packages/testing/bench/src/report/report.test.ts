@@ -7,7 +7,7 @@ import { DEFAULT_CASES } from "../case-selection.ts";
 import type { Sample } from "../recorder.ts";
 import { renderChart } from "./chart.ts";
 import { highlights, readmeHighlights } from "./highlights.ts";
-import { fillRegions, generateFiles, readResults, resultsOf } from "./page.ts";
+import { fillRegions, generateFiles, readResults, resultsOf, withCases } from "./page.ts";
 import { describeRegressions } from "./regressions.ts";
 import { toRows, verdict } from "./rows.ts";
 import { checkSameSetup, commandLine } from "./setup.ts";
@@ -146,6 +146,20 @@ test("verdict() reports no factor if the ranges overlap", () => {
   assert.equal(verdictOf([30, 40, 50]), "within noise");
   assert.equal(verdictOf([31, 40, 50]), "2.0× faster");
   assert.equal(verdictOf([4, 5, 9]), "4.0× slower");
+});
+
+test("a case that is saved separately replaces its rows, and the README names its commit", () => {
+  const rowsOf = (name: string, kvorum: number) =>
+    toRows(samples(name, "next acknowledged write", { kvorum: [kvorum], etcd: [900] }));
+  const published = { ...setup, rows: [...rowsOf("failover", 111), ...rowsOf("idle", 1)] };
+  const later = { ...setup, commit: "4567cdef", rows: rowsOf("failover", 222) };
+  const results = withCases(published, later);
+  assert.equal(results.rows.length, 2);
+  const readme = generateFiles(results).get("README.md")!;
+  assert.match(
+    readme,
+    /222 ms.*at commit 0123abcd.*`failover` was measured separately, at commit 4567cdef/s,
+  );
 });
 
 test("the README has at most eight rows, all from the default run", () => {

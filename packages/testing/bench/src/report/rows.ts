@@ -15,6 +15,8 @@ export interface Spread {
 export interface Row extends Pick<Figure, "unit" | "better"> {
   readonly case: string;
   readonly figure: string;
+  /** Set if the case was measured separately from the published run. */
+  readonly commit?: string;
   /** By server label. */
   readonly values: Readonly<Record<string, Spread>>;
 }
