@@ -114,6 +114,22 @@ test("canceling admitted requests admits the next ones", () => {
   assert.equal(client.harness.memory.usedBytes, 0);
 });
 
+test("requests get a handler in the order in which they complete, unless they are canceled", () => {
+  const routes = echoRoutes();
+  const started: { call: UnaryCall; bytes: number }[] = [];
+  routes.unary(HANG, (request, call) => void started.push({ call, bytes: request.length }));
+  const client = new InterleavingClient({ routes, limits: { maxRunningHandlers: 1 } });
+  const calls = [1, 20_000, 2, 3, 4].flatMap((bytes) => client.start(1, bytes, HANG));
+  client.roundTrip();
+  client.cancel(calls[3]!);
+  for (const { call } of started) call.respond(new Uint8Array(0));
+  assert.deepEqual(
+    started.map(({ bytes }) => bytes),
+    [1, 2, 4, 20_000],
+  );
+  assert.equal(client.harness.memory.usedBytes, 0);
+});
+
 test("queued responses delay new requests instead of rejecting them", () => {
   const { client, running } = hanging(100);
   const { harness } = client;

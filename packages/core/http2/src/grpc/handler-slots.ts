@@ -8,7 +8,7 @@
  * calls.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, SequenceMap } from "@kvorum/base";
 import type { Http2Stream } from "../core/stream.ts";
 import type { StreamHost } from "../core/stream-host.ts";
 
@@ -16,6 +16,8 @@ import type { StreamHost } from "../core/stream-host.ts";
 export interface HandledCall extends Http2Stream {
   /** Whether the call's handler counts as running. */
   holdsSlot: boolean;
+  /** The call's key in the queue of waiting requests, or 0 if it was never queued. */
+  queueKey: number;
   /** When the call was canceled. */
   readonly canceledMs: number;
   /** Calls the handler. */
@@ -23,11 +25,17 @@ export interface HandledCall extends Http2Stream {
   releaseSlot(): void;
 }
 
+interface WaitingCall {
+  readonly call: HandledCall;
+  readonly request: Uint8Array;
+}
+
 export class HandlerSlots {
   readonly #http: StreamHost;
   #running = 0;
-  /** Open calls and their requests, oldest first. */
-  readonly #waiting = new Map<HandledCall, Uint8Array>();
+  /** Oldest first. A `Map` would scan its deleted entries to find the first one. */
+  readonly #waiting = new SequenceMap<WaitingCall>();
+  #lastQueueKey = 0;
   #isRunningWaiting = false;
   /** Canceled calls whose handlers have not finished, oldest first. */
   readonly #held: HandledCall[] = [];
@@ -50,7 +58,8 @@ export class HandlerSlots {
       return;
     }
     const kept = isOwned ? request : request.slice();
-    this.#waiting.set(call, kept);
+    call.queueKey = ++this.#lastQueueKey;
+    this.#waiting.set(call.queueKey, { call, request: kept });
     http.chargeInbound(call, kept.length);
     this.reclaim(http.limits.canceledHandlerHoldMs);
   }
@@ -68,10 +77,8 @@ export class HandlerSlots {
 
   /** Removes the call's request from the queue, if it is there. */
   dequeue(call: HandledCall): void {
-    const request = this.#waiting.get(call);
-    if (request === undefined) return;
-    this.#waiting.delete(call);
-    this.#http.chargeInbound(call, -request.length);
+    const waiting = this.#waiting.take(call.queueKey);
+    if (waiting !== undefined) this.#http.chargeInbound(call, -waiting.request.length);
   }
 
   /** Releases the slot of a finished handler. */
@@ -83,10 +90,10 @@ export class HandlerSlots {
 
   /** Runs queued requests while slots are free and the output is not full. */
   runWaiting(): void {
-    if (this.#waiting.size === 0 || this.#isRunningWaiting || !this.#hasFreeSlot) return;
+    if (this.#waiting.size === 0 || this.#isRunningWaiting) return;
     this.#isRunningWaiting = true;
-    for (const [call, request] of this.#waiting) {
-      if (!this.#hasFreeSlot || this.#http.isEnded) break;
+    while (this.#waiting.size > 0 && this.#hasFreeSlot && !this.#http.isEnded) {
+      const { call, request } = this.#waiting.first!;
       this.dequeue(call);
       this.#run(call, request);
     }

@@ -69,6 +69,7 @@ export class ServerCall
   readonly route: Route;
   isOpen = true;
   holdsSlot = false;
+  queueKey = 0;
   canceledMs = 0;
   #startedMs = 0;
   #headersSent = false;
