@@ -8,14 +8,14 @@ import { packagesFolder, root, sourcesOf, workspaceOf, workspaces } from "./work
 
 const USAGE = `usage: npm test [-- [PACKAGE | DIRECTORY | FILE]... [OPTION]...]
 
-Without arguments, checks the types, and runs the unit tests and the smoke tests.
+Without arguments, runs the unit tests and the smoke tests.
 
   PACKAGE         the tests of a package, such as store or features/kit, without its drills
   DIRECTORY       the same for a directory, such as packages/core/store/src/mvcc
   FILE            one test file of any tier, such as packages/core/base/src/scheduler.test.ts.
                   Its suffix is optional
   --unit          only the unit tests
-  --integration   also the integration tests. If CI is set, an unexpected skip is a failure
+  --integration   also the type check and the integration tests. With CI set, a skip is a failure
   --all           also the drills, and the long form of every other test
   --changed       only the packages that unpushed or uncommitted changes affect
   --skip-checks   skip npm run check, which otherwise runs first with the last three options

@@ -20,9 +20,9 @@ const FILES_PER_GROUP = 24;
 const { files, tier, namePattern, runsChecks } = readArguments();
 const { unit, alone, concurrent } = lanesOf(files);
 
-// Unit tests need neither the bundles nor the type declarations.
+// Unit tests need no bundles, and only integration tests and drills need type declarations.
 const bundles = runsChecks || files.length > unit.length;
-await installAndBuild({ bundles, types: bundles ? "check" : "skip" });
+await installAndBuild({ bundles, types: bundles && tier !== "smoke" ? "check" : "skip" });
 unsetExtraCaCertificates();
 if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
 
@@ -96,9 +96,9 @@ function runTests(entries, concurrency) {
   skips.push(...counts.skips);
 }
 
-runTests(grouped(unit), 2);
+// Tests often wait for timers and disks, so a third process keeps two cores busy.
+runTests(grouped(unit), 3);
 runTests(alone.map(single), 1);
-// These tests often wait for timers and disks, so a third process keeps two cores busy.
 runTests(concurrent.map(single), 3);
 
 const times = [...readFileSync(timesFile, "utf8").matchAll(/(.+)\t(.+)/g)];
