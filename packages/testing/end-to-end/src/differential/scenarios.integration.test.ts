@@ -114,7 +114,7 @@ test(
       // etcd's earlier headers claim revisions that it has not sent yet, and Kvorum's do not.
       const lastHeader = batches.at(-1)?.header?.revision;
       const spans = batches.map(({ events }) => [events.length, events[0]?.kv?.modRevision]);
-      return { spans, lastHeader };
+      return [...spans, lastHeader];
     }),
 );
 
