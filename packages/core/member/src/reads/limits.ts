@@ -32,9 +32,9 @@ export const THREAD_MIN_RECORDS = 16;
 export const CONCURRENT_READS = 8;
 
 /**
- * Maximum number of concurrent large reads, including those that are sending, while callers are
- * leaving. Reads that share an overloaded CPU would all finish too late. A read counts for at most
- * OVERLOAD_READ_MS, so that slow clients and very large reads cannot block the queue.
+ * Replaces CONCURRENT_READS while callers are leaving, because reads that share an overloaded CPU
+ * would all finish too late. A read counts until its first byte is sent and for at most
+ * OVERLOAD_READ_MS, so that slow links and very large reads cannot block the queue.
  */
 export const OVERLOAD_READS = 2;
 export const OVERLOAD_READ_MS = 1000;

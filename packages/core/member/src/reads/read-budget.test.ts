@@ -109,20 +109,33 @@ test("misuse of a ticket fails an assertion and leaves the accounting unchanged"
   assert.equal(budget.usedBytes, 50);
 });
 
+/** Returns an empty budget from whose queue a caller has just left. */
+function budgetAfterCancellation(time: FakeTime): ReadBudget {
+  const budget = new ReadBudget({ clock: time, limitBytes: 100, maxWaiting: 100 });
+  const running = budget.enter({}, 100, () => {})!;
+  budget.enter({}, 1, () => {})!.leave(true);
+  running.leave();
+  return budget;
+}
+
 test("while callers are leaving, two reads run at a time, and a slow one counts for a second", () => {
   const time = new FakeTime();
-  const budget = new ReadBudget({ clock: time, limitBytes: 100, maxWaiting: 100, maxReading: 1 });
+  const budget = budgetAfterCancellation(time);
   let started = 0;
-  const enter = () => budget.enter({}, 1, () => started++)!;
-  const [first, canceled] = [enter(), enter()];
-  canceled.leave(true);
-  first.hasRead();
-  enter().hasRead();
-  enter();
+  for (let i = 0; i < 3; i++) budget.enter({}, 1, () => started++);
   assert.equal(started, 2);
   time.advance(OVERLOAD_READ_MS);
   budget.admit();
   assert.equal(started, 3);
+});
+
+test("while callers are leaving, responses on slow links do not delay other reads", () => {
+  const budget = budgetAfterCancellation(new FakeTime());
+  for (let i = 0; i < 10; i++) {
+    const ticket = budget.enter({}, 1, () => {})!;
+    assert.equal(budget.waitingCount, 0);
+    ticket.hasRead();
+  }
 });
 
 for (const seed of testSeeds("3")) {

@@ -84,6 +84,7 @@ export class ReadBudget {
     const stopReading = (): void => {
       if (isReading) this.#readingCount--;
       isReading = false;
+      this.#recent.delete(waiter);
     };
     const take = (more: number): void => {
       assert(!this.#waiting.has(waiter), "a read took memory before it was admitted");
@@ -116,7 +117,6 @@ export class ReadBudget {
         if (!this.#waiting.abandon(waiter)) {
           if (isCanceled) this.#waiting.abandonStarted();
           stopReading();
-          this.#recent.delete(waiter);
           const running = this.#running.get(client)! - 1;
           if (running === 0) this.#running.delete(client);
           else this.#running.set(client, running);
