@@ -1,7 +1,7 @@
 /** Restores from a file that `etcdctl snapshot save` or `kvorum backup export` wrote. */
 
 import { createHash } from "node:crypto";
-import { statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { hasArchive, parseLocation, setting } from "@kvorum/archive";
 import { formatSize } from "@kvorum/base";
 import { systemTimers } from "@kvorum/base/system";
@@ -25,7 +25,8 @@ export function snapshotPath(session: Session): string | null {
   // A plain path is not parsed as a URL, because the name of a snapshot may contain a time.
   const location = /^file:/i.test(from) ? parseLocation(from) : null;
   const path = location?.kind === "directory" ? location.path : from;
-  return statSync(path, { throwIfNoEntry: false })?.isFile() ? path : null;
+  // `statSync` alone would throw for an S3 URL if the working directory is not accessible.
+  return existsSync(path) && statSync(path).isFile() ? path : null;
 }
 
 export async function withSnapshotSource(
