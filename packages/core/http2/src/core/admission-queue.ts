@@ -15,18 +15,23 @@ export class AdmissionQueue {
   readonly admitted = new Map<Http2Stream, number>();
   borrowedBytes = 0;
   readonly #budget: MemoryBudget;
+  readonly #eagerBytes: number;
   #admittedBytes = 0;
   #isBorrowing = false;
 
-  constructor(budget: MemoryBudget) {
+  /** @param eagerBytes - up to this total size, the queue borrows without waiting for a stall */
+  constructor(budget: MemoryBudget, eagerBytes: number) {
+    this.#eagerBytes = eagerBytes;
     this.#budget = budget;
   }
 
   /** Admits and returns the oldest waiting stream, or returns null if its message does not fit. */
   next(limitBytes: number): Http2Stream | null {
     for (const [stream, bytes] of this.waiting) {
-      if (this.admitted.size > 0 && this.#admittedBytes + bytes > limitBytes + this.borrowedBytes) {
-        if (!this.#isBorrowing || !this.#budget.reserve(bytes)) break;
+      const totalBytes = this.#admittedBytes + bytes;
+      if (this.admitted.size > 0 && totalBytes > limitBytes + this.borrowedBytes) {
+        const mayBorrow = this.#isBorrowing || totalBytes <= this.#eagerBytes;
+        if (!mayBorrow || !this.#budget.reserve(bytes)) break;
         this.borrowedBytes += bytes;
       }
       this.waiting.delete(stream);

@@ -51,17 +51,18 @@ function flood(
   harness: ServerHarness,
   maxRounds: number,
   round: (number: number) => Uint8Array,
+  borrowedBytes = 0,
 ): number {
   for (let i = 0; i < maxRounds; i++) {
     if (harness.connection.isEnded) return i;
     harness.send(round(i));
-    assertBounded(harness);
+    assertBounded(harness, borrowedBytes);
   }
   return maxRounds;
 }
 
-function assertBounded({ connection }: ServerHarness): void {
-  const limitBytes = 17 * MIB + connection.streams.size * 1024;
+function assertBounded({ connection }: ServerHarness, borrowedBytes = 0): void {
+  const limitBytes = 17 * MIB + borrowedBytes + connection.streams.size * 1024;
   assert.ok(connection.memoryBytes < limitBytes, "memory stays bounded");
 }
 
@@ -592,9 +593,10 @@ test("slow read: a streaming call gets backpressure, and onDrain fires later", (
 test("partial messages on 10,000 streams use bounded memory and all time out", () => {
   const harness = peer();
   const part = message(new Uint8Array(20_000)).subarray(0, 4_000);
-  const rounds = flood(harness, 10_000, (i) =>
-    concatBytes([headers(2 * i + 1, grpcFields(UNARY)), frame(DATA, 0, 2 * i + 1, part)]),
-  );
+  const round = (i: number) =>
+    concatBytes([headers(2 * i + 1, grpcFields(UNARY)), frame(DATA, 0, 2 * i + 1, part)]);
+  // The queue of short messages admits 8 MiB, and borrows all but 1 MiB of that.
+  const rounds = flood(harness, 10_000, round, 7 * MIB);
   assert.ok(rounds > 1_000, `${rounds} rounds: ${harness.connection.endReason}`);
   assert.ok(harness.limitsReached.includes("connection_memory"));
   // A message can time out only after it has been admitted.

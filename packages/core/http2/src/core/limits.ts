@@ -158,7 +158,7 @@ export interface Http2Limits {
    * requests wait. A correct peer therefore never sends twice this amount plus 1 KiB per stream. At
    * that point the newest incomplete requests fail with ResourceExhausted and new streams are
    * rejected. Defaults to 8 MiB or four maximum-size messages, whichever is larger. A connection
-   * may also use the memory that it has reserved for larger windows or for a stalled queue.
+   * may also use the memory that it has reserved for larger windows or for admitted messages.
    */
   readonly maxConnectionMemoryBytes: number;
   /**

@@ -45,6 +45,15 @@ test("small requests overtake waiting uploads, and those up to 1 KiB need no adm
   assert.ok(uploads.filter(({ rest }) => rest.length > 0).length > 150);
 });
 
+test("a minimal initial window does not lower the throughput of short messages", () => {
+  const client = new InterleavingClient({ roundTripMs: 70 });
+  const [count, bytes] = [1_000, 60_000];
+  const trips = client.complete(client.start(count, bytes));
+  // Without admission, half of the connection window is replenished in each round trip.
+  const expected = (count * bytes) / (DEFAULT_LIMITS.connectionWindowBytes / 2);
+  assert.ok(trips <= expected + 4, `${trips} round trips`);
+});
+
 test("keep-alives keep their window while uploads wait", () => {
   const client = new InterleavingClient();
   const keepAlives = client.start(1, 10, "/test.Echo/Bidi")[0]!;
@@ -103,6 +112,15 @@ test("uploads through a proxy with head-of-line blocking borrow memory, and then
     else harness.connection.lost("closed");
     assert.ok(isFree());
   }
+});
+
+test("short messages that fit a connection's memory do not stall a proxy", () => {
+  const client = new InterleavingClient();
+  client.blocksHeadOfLine = true;
+  // The clock does not advance, so a stall would be permanent.
+  for (let i = 0; i < 3; i++) client.complete(client.start(130, 60_000));
+  const { memory } = client.harness;
+  assert.ok(memory.reserve(memory.limitBytes / 2), "borrowed memory was repaid");
 });
 
 test("canceling admitted requests admits the next ones", () => {

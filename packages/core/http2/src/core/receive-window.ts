@@ -60,8 +60,9 @@ export class ReceiveWindow implements GrowthSink {
 
   constructor(limits: Http2Limits, sink: WindowUpdateSink, budget: MemoryBudget) {
     this.#growth = new WindowGrowth(limits, budget, this, sink.nowMs);
-    this.#short = new AdmissionQueue(budget);
-    this.#long = new AdmissionQueue(budget);
+    // Short messages never grow the windows, so their queue's limit would cap each round trip.
+    this.#short = new AdmissionQueue(budget, limits.maxConnectionMemoryBytes);
+    this.#long = new AdmissionQueue(budget, 0);
     this.#limits = limits;
     this.#sink = sink;
     this.#halfConnection = limits.connectionWindowBytes >>> 1;
