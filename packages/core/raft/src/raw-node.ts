@@ -148,6 +148,11 @@ export class RawNode {
     return this.core.log.unstable.offset - 1;
   }
 
+  /** Whether a voter has granted or rejected this member's current campaign. */
+  hasVoteResponse(id: bigint): boolean {
+    return this.core.tracker.recordedVote(id) !== null;
+  }
+
   /** Returns a copy of the full state, for diagnostics and metrics. */
   status(): Status {
     return memberStatus(this.core);

@@ -39,10 +39,8 @@ export interface FastFailoverOptions {
 
 export class FastFailover {
   readonly #options: FastFailoverOptions;
-  /**
-   * The last term in which this member cleared its known leader, and the time at which it did so.
-   */
-  #lost: { readonly term: number; readonly atMs: number } | null = null;
+  /** The last term that is known to have no leader, and when this member cleared its known leader. */
+  #lost: { term: number; readonly atMs: number } | null = null;
   #timer: TimerHandle | null = null;
 
   constructor(options: FastFailoverOptions) {
@@ -90,32 +88,30 @@ export class FastFailover {
   }
 
   #campaignAfter(delayMs: number, retries = 0): void {
-    const { node, loop, settings, timers } = this.#options;
+    const { node, loop, links, settings, timers } = this.#options;
     this.#timer?.cancel();
     this.#timer = timers.after(delayMs, () => {
-      if (!this.#shouldCampaign()) return;
-      loop.run(() => node.campaign());
-      // Schedule a retry, because followers that have not yet noticed the leader's exit ignore the
-      // pre-vote.
+      const lost = this.#lost!;
+      if (node.isLearner || node.lead !== 0n) return;
+      if (!this.isRecent || !links.hasQuorumSince(lost.atMs)) return;
+      if (this.#isVoteSplit()) lost.term = node.term;
+      // In a later term, an election is in progress, and a campaign would interrupt it.
+      if (node.term === lost.term) loop.run(() => node.campaign());
+      // Schedule a retry, because the vote may split, and followers that have not yet noticed the
+      // leader's exit ignore the pre-vote.
       const retryDelayMs = backoff(retries, settings.heartbeatIntervalMs * RETRY_DELAY);
       this.#campaignAfter(retryDelayMs, retries + 1);
     });
   }
 
   /**
-   * False once a leader is known, an election has started, or a peer link needed for the quorum has
-   * been broken.
+   * Whether every connected voter has responded without electing this candidate. Raft would wait
+   * for the former leader's vote until the election timeout.
    */
-  #shouldCampaign(): boolean {
+  #isVoteSplit(): boolean {
     const { node, links } = this.#options;
-    const lost = this.#lost;
-    return (
-      lost !== null &&
-      !node.isLearner &&
-      node.lead === 0n &&
-      node.term === lost.term &&
-      this.isRecent &&
-      links.hasQuorumSince(lost.atMs)
-    );
+    if (node.role !== "candidate") return false;
+    const { voters } = node.status().configuration;
+    return voters.every((voter) => node.hasVoteResponse(voter) || !links.isActive(voter));
   }
 }

@@ -50,6 +50,38 @@ test("the follower with the longest log wins, whichever campaigns first", async 
   }
 });
 
+test("a split vote is retried without waiting for the election timeout", async () => {
+  const { cluster, network, leader, followers, run, term } = await start();
+  const termBefore = term();
+  const [low, high] = followers.sort((a, b) => (a.id < b.id ? -1 : 1));
+  // `low` yields its first pre-vote, and then counts the delayed grant toward its second one.
+  network.clog(high!.name, low!.name, 40);
+  network.clog(low!.name, high!.name, 45);
+  cluster.crash(leader, "exit");
+  await run(44);
+  network.clog(high!.name, low!.name, 50);
+  await run(ELECTION_TIMEOUT_MS / 2);
+  assert.notEqual(cluster.leader(), null);
+  assert.equal(term(), termBefore + 2, "one split vote");
+});
+
+test("a retry does not interrupt an election that waits for slow disks", async () => {
+  const { cluster, leader, followers, run, term, put } = await start();
+  for (const { disk } of followers) {
+    disk.settings = { ...disk.settings, slowSyncEvery: 1, slowSyncMs: 150 };
+  }
+  // A few slow syncs move the later ones off the main thread, so that timers run during a sync.
+  for (let i = 0; i < 10; i++) {
+    put(leader);
+    await run(500);
+  }
+  const termBefore = term();
+  cluster.crash(leader, "exit");
+  await run(ELECTION_TIMEOUT_MS / 2);
+  assert.notEqual(cluster.leader(), null);
+  assert.equal(term(), termBefore + 1);
+});
+
 test("a write that was lost with the leader fails once the next leader is established", async () => {
   const { cluster, network, leader, followers, run, put } = await start();
   network.clog(followers[0]!.name, leader.name, 5000);
