@@ -96,6 +96,16 @@ export class Access {
     } else this.#identify(exchange, (user) => decided(user === null ? NEEDS_V2_USER : null));
   }
 
+  /**
+   * Verifies the request's v2 password, if it has one. Call this before reading a body, which would
+   * otherwise stay in memory while the password waits for its hash.
+   */
+  checkPassword(exchange: HttpExchange, decided: (isAllowed: boolean) => void): void {
+    if (this.#options.accounts.isEnabled && this.#credentialsOf(exchange).kind === "password") {
+      this.#identify(exchange, (user) => decided(user !== null));
+    } else decided(true);
+  }
+
   checkKey(exchange: HttpExchange, wish: KeyWish, decided: (isAllowed: boolean) => void): void {
     const { accounts } = this.#options;
     if (!accounts.isEnabled) {

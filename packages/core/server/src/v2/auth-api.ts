@@ -182,7 +182,7 @@ export class AuthApi {
   }
 
   #withBody(exchange: HttpExchange, run: (body: JsonRecord) => Promise<void>): void {
-    this.#options.bodies.read(exchange, (bytes) =>
+    const onBody = (bytes: Buffer | null): void =>
       this.#asRoot(exchange, async () => {
         try {
           await run(recordOf(JSON.parse(bytes?.toString("utf8") ?? ""), "the body"));
@@ -190,8 +190,9 @@ export class AuthApi {
           const isMalformed = error instanceof SyntaxError || error instanceof JsonTypeError;
           throw isMalformed ? new BadRequest("Invalid JSON in request body.") : error;
         }
-      }),
-    );
+      });
+    // The role is checked twice, because it may be revoked while the body arrives.
+    this.#asRoot(exchange, async () => this.#options.bodies.read(exchange, onBody));
   }
 
   /** Calls `run` if the sender has the root role. Errors from `run` are sent as responses. */

@@ -61,7 +61,7 @@ export class KeysApi {
   /** @param key - the path below `/v2/keys`, unescaped. */
   handle(exchange: HttpExchange, key: ByteText, query: ByteText): void {
     if (!allowsMethod(exchange, METHODS)) return;
-    const { member, bodies } = this.#options;
+    const { member, access, bodies } = this.#options;
     exchange.setHeader("X-Etcd-Cluster-Id", memberIdText(member.clusterId));
     const hasForm =
       (exchange.method === "PUT" || exchange.method === "POST") &&
@@ -70,10 +70,15 @@ export class KeysApi {
       this.#handle(exchange, key, query, null);
       return;
     }
-    bodies.read(exchange, (body) => {
+    const onBody = (body: Buffer | null): void => {
       if (body === null) {
         respondKeyError(exchange, new KeyRequestError("invalidForm", "http: POST too large"));
       } else this.#handle(exchange, key, query, bytesToLatin1(body));
+    };
+    access.checkPassword(exchange, (isAllowed) => {
+      if (isAllowed) bodies.read(exchange, onBody);
+      else
+        respondKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
     });
   }
 
