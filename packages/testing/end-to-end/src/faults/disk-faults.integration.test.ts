@@ -106,6 +106,8 @@ for (const calls of ["fdatasync", "pwrite64"]) {
       skip,
     }, async () => {
       await using member = await MemberProcess.start({ command: command! });
+      // Connect first, because the member's own write of its commit index can also get the fault.
+      using client = await RawClient.connect({ port: member.clientPort });
       const ended = endOf(member);
       await using tracer = await SystemCallFaults.attach(member.pid!, {
         calls,
@@ -113,11 +115,12 @@ for (const calls of ["fdatasync", "pwrite64"]) {
         paths: [join(member.dataDirectory, log)],
       });
       // Every write follows the injection, so the first batch fails, and no later one may succeed.
-      const [ledger, random] = [new Ledger(), new SeededRandom(SEED)];
-      const load = await RecordedLoad.start({ port: member.clientPort, ledger, random, writers });
-      await load.acknowledged(1);
-      await load.stop();
-      assert.deepEqual(load.acknowledgements, []);
+      const write = async () => {
+        while (client.connection.isOpen) {
+          await assert.rejects(client.invoke("KV/Put", { key: Buffer.from("a") }), /status/);
+        }
+      };
+      await Promise.all(Array.from({ length: writers }, write));
       assert.deepEqual((await ended).exit, { code: 1, signal: null });
       assert.ok(tracer.faults().length > 0, "no fault was injected");
     });

@@ -14,6 +14,8 @@ import { HANG_LIMIT_MS } from "@kvorum/base/testing";
 import type { ServerCommand } from "./server-command.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 
+const DETACH_TIMEOUT_MS = 5000;
+
 export interface InjectedFault {
   /** Wall-clock time at which the call was entered, in milliseconds. */
   readonly atMs: number;
@@ -94,7 +96,7 @@ export class SystemCallFaults {
         clearTimeout(timer);
         resolve();
       });
-      tracer.once("exit", () => fail("ended at once"));
+      tracer.once("close", () => fail("ended at once"));
       tracer.once("error", (error) => fail(error.message));
     });
     return faults;
@@ -108,7 +110,10 @@ export class SystemCallFaults {
   /** Detaches from the process, if it is still running, and deletes the trace log. */
   async detach(): Promise<void> {
     this.#tracer.kill("SIGINT");
+    // strace can deadlock if the process exits while it detaches, and the process then stays a zombie.
+    const timer = setTimeout(() => this.#tracer.kill("SIGKILL"), DETACH_TIMEOUT_MS);
     await this.#ended;
+    clearTimeout(timer);
     this.#directory.remove();
   }
 
