@@ -74,7 +74,8 @@ for (const [label, program] of [
         if (attempt === 10 || !ids.some((id) => id === "disk" || id === "writers")) return ids;
       }
     });
-    assert.deepEqual(unchecked, ["callers", "backups"]);
+    // Go etcd exports no queue metrics.
+    assert.deepEqual(unchecked, [...(label === "Kvorum" ? [] : ["queues"]), "callers", "backups"]);
     etcd.close();
     await watching;
   });

@@ -52,6 +52,8 @@ for (const [label, command] of [
         calls: "fdatasync",
         effect: "delay_exit=70000",
       });
+      // If its window has too few syncs, doctor uses all syncs since startup, and needs 30 of them.
+      for (let i = 0; i < 30; i++) await etcd.put("a", "");
       const { evidence } = await during(
         () => etcd.put("a", ""),
         () => expectFinding("disk", /disk of m1 is slow/, url, "--tolerance=5"),
