@@ -105,8 +105,9 @@ for (const calls of ["fdatasync", "pwrite64"]) {
     test(`none of ${writers} writes is acknowledged after a failed ${calls} of the WAL`, {
       skip,
     }, async () => {
-      await using member = await MemberProcess.start({ command: command! });
-      // Connect first, because the member's own write of its commit index can also get the fault.
+      // A store commit writes the commit index to the WAL, and would get the fault before a client.
+      const flags = ["--backend-batch-interval=1h"];
+      await using member = await MemberProcess.start({ command: command!, flags });
       using client = await RawClient.connect({ port: member.clientPort });
       const ended = endOf(member);
       await using tracer = await SystemCallFaults.attach(member.pid!, {
