@@ -1,6 +1,4 @@
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { request } from "node:http";
 import { type TestContext, test } from "node:test";
 import { MemoryServer } from "../testing/memory-server.ts";
 
@@ -71,20 +69,4 @@ test("an explicit --enable-v2=true leaves v2 keys open, but not the membership",
   assert.equal((await server.send("PUT", "/v2/keys/k")).status, 200);
   assert.equal((await server.send("GET", "/v2/members")).status, 200);
   assert.equal((await server.send("DELETE", "/v2/members/1")).status, 401);
-});
-
-test("a wrong password is rejected before the request's body is read", async (t) => {
-  const server = await new MemoryServer(t).start({ flags: ["--enable-v2=true"] });
-  await server.send("PUT", "/v2/auth/users/root", { body: { user: "root", password: "secret" } });
-  assert.equal((await server.send("PUT", "/v2/auth/enable")).status, 200);
-  const headers = { "Content-Type": "application/x-www-form-urlencoded", "Content-Length": 1000 };
-  for (const path of ["/v2/keys/k", "/v2/auth/users/ann", "/config/local/log"]) {
-    const put = request(server.url + path, { method: "PUT", auth: "root:wrong", headers });
-    put.flushHeaders();
-    const [response] = await once(put, "response");
-    put.destroy();
-    assert.equal(response.statusCode, 401, path);
-  }
-  const written = await server.send("PUT", "/v2/keys/k", { user: ROOT, body: "value=v" });
-  assert.match(written.text, /"value":"v"/);
 });

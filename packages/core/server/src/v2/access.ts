@@ -98,7 +98,8 @@ export class Access {
 
   /**
    * Verifies the request's v2 password, if it has one. Call this before reading a body, which would
-   * otherwise stay in memory while the password waits for its hash.
+   * otherwise stay in memory while the password waits for its hash. Read the body before a denial
+   * too, because curl reports an earlier response over HTTP/2 as a stream error.
    */
   checkPassword(exchange: HttpExchange, decided: (isAllowed: boolean) => void): void {
     if (this.#options.accounts.isEnabled && this.#credentialsOf(exchange).kind === "password") {

@@ -182,6 +182,7 @@ export class AuthApi {
   }
 
   #withBody(exchange: HttpExchange, run: (body: JsonRecord) => Promise<void>): void {
+    const { access, bodies } = this.#options;
     const onBody = (bytes: Buffer | null): void =>
       this.#asRoot(exchange, async () => {
         try {
@@ -191,8 +192,9 @@ export class AuthApi {
           throw isMalformed ? new BadRequest("Invalid JSON in request body.") : error;
         }
       });
+    const deny = (): void => responseMessage(exchange, 401, "Insufficient credentials");
     // The role is checked twice, because it may be revoked while the body arrives.
-    this.#asRoot(exchange, async () => this.#options.bodies.read(exchange, onBody));
+    access.checkRoot(exchange, (isRoot) => bodies.read(exchange, isRoot ? onBody : deny));
   }
 
   /** Calls `run` if the sender has the root role. Errors from `run` are sent as responses. */

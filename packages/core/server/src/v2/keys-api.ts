@@ -75,11 +75,9 @@ export class KeysApi {
         respondKeyError(exchange, new KeyRequestError("invalidForm", "http: POST too large"));
       } else this.#handle(exchange, key, query, bytesToLatin1(body));
     };
-    access.checkPassword(exchange, (isAllowed) => {
-      if (isAllowed) bodies.read(exchange, onBody);
-      else
-        respondKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
-    });
+    const deny = (): void =>
+      respondKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
+    access.checkPassword(exchange, (isAllowed) => bodies.read(exchange, isAllowed ? onBody : deny));
   }
 
   /** Closes all open watches, so that clients retry on another member. */

@@ -28,12 +28,12 @@ export interface LogLevelOptions {
 /** Handles a PUT request. */
 export function respondLogLevel(exchange: HttpExchange, options: LogLevelOptions): void {
   const { access, bodies, logger } = options;
-  access.checkRoot(exchange, (isRoot) => {
-    if (!isRoot) {
-      responseMessage(exchange, 401, "Insufficient credentials");
-      return;
-    }
+  access.checkRoot(exchange, (isRoot) =>
     bodies.read(exchange, (body) => {
+      if (!isRoot) {
+        responseMessage(exchange, 401, "Insufficient credentials");
+        return;
+      }
       let name: string;
       try {
         const settings: unknown = JSON.parse(body?.toString("utf8") ?? "");
@@ -49,6 +49,6 @@ export function respondLogLevel(exchange: HttpExchange, options: LogLevelOptions
       }
       logger.level = level;
       exchange.respond(204, "");
-    });
-  });
+    }),
+  );
 }
