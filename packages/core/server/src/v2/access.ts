@@ -65,6 +65,8 @@ export interface AccessOptions {
 export class Access {
   readonly #options: AccessOptions;
   readonly #verified = new WeakMap<HttpExchange, string>();
+  /** The requests that failed `checkPassword`. They do not wait for a second hash. */
+  readonly #rejected = new WeakSet<HttpExchange>();
 
   constructor(options: AccessOptions) {
     this.#options = options;
@@ -98,13 +100,16 @@ export class Access {
 
   /**
    * Verifies the request's v2 password, if it has one. Call this before reading a body, which would
-   * otherwise stay in memory while the password waits for its hash. Read the body before a denial
-   * too, because curl reports an earlier response over HTTP/2 as a stream error.
+   * otherwise stay in memory while the password waits for its hash. `checkKey` reports the result,
+   * because etcd rejects a malformed form before a wrong password.
    */
-  checkPassword(exchange: HttpExchange, decided: (isAllowed: boolean) => void): void {
+  checkPassword(exchange: HttpExchange, done: () => void): void {
     if (this.#options.accounts.isEnabled && this.#credentialsOf(exchange).kind === "password") {
-      this.#identify(exchange, (user) => decided(user !== null));
-    } else decided(true);
+      this.#identify(exchange, (user) => {
+        if (user === null) this.#rejected.add(exchange);
+        done();
+      });
+    } else done();
   }
 
   checkKey(exchange: HttpExchange, wish: KeyWish, decided: (isAllowed: boolean) => void): void {
@@ -161,6 +166,10 @@ export class Access {
     const sent = this.#credentialsOf(exchange);
     if (sent.kind !== "password") {
       done(sent.kind === "certificate" ? accounts.user(sent.user) : null);
+      return;
+    }
+    if (this.#rejected.has(exchange)) {
+      done(null);
       return;
     }
     const user = accounts.user(sent.user);

@@ -193,7 +193,8 @@ export class AuthApi {
         }
       });
     const deny = (): void => responseMessage(exchange, 401, "Insufficient credentials");
-    // The role is checked twice, because it may be revoked while the body arrives.
+    // The role is checked twice, because it may be revoked while the body arrives. A denial waits
+    // for the body, because curl reports an earlier response over HTTP/2 as a stream error.
     access.checkRoot(exchange, (isRoot) => bodies.read(exchange, isRoot ? onBody : deny));
   }
 

@@ -75,9 +75,7 @@ export class KeysApi {
         respondKeyError(exchange, new KeyRequestError("invalidForm", "http: POST too large"));
       } else this.#handle(exchange, key, query, bytesToLatin1(body));
     };
-    const deny = (): void =>
-      respondKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
-    access.checkPassword(exchange, (isAllowed) => bodies.read(exchange, isAllowed ? onBody : deny));
+    access.checkPassword(exchange, () => bodies.read(exchange, onBody));
   }
 
   /** Closes all open watches, so that clients retry on another member. */

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { settled } from "@kvorum/base/testing";
+import { Access } from "./access.ts";
 import { AuthApi } from "./auth-api.ts";
 import { KeysApi } from "./keys-api.ts";
 import { respondLogLevel } from "./log-level.ts";
@@ -12,11 +14,11 @@ const keys: Route = (exchange, options) => new KeysApi(options).handle(exchange,
 const users: Route = (exchange, options) => new AuthApi(options).handle(exchange, "/users/ann");
 
 /** Sends a request with a wrong password, and returns the steps that the route takes. */
-function stepsOf(route: Route) {
+async function stepsOf(route: Route) {
   const steps: unknown[] = [];
-  const check = (_exchange: unknown, decided: (isAllowed: boolean) => void) => {
+  const verifyBasic = async () => {
     steps.push("check");
-    decided(false);
+    return false;
   };
   const read = (_exchange: unknown, done: (body: Buffer) => void) => {
     steps.push("read");
@@ -24,18 +26,24 @@ function stepsOf(route: Route) {
   };
   const exchange = {
     method: "PUT",
-    header: () => "application/x-www-form-urlencoded",
+    onGone: () => {},
+    header: (name: string) =>
+      name === "authorization"
+        ? `Basic ${btoa("root:wrong")}`
+        : "application/x-www-form-urlencoded",
     setHeader: () => {},
     respond: (status: number) => steps.push(status),
   };
-  const access = { checkRoot: check, checkPassword: check, checkKey: check };
+  const accounts = { isEnabled: true, user: () => null };
+  const access = new Access({ accounts, passwords: { verifyBasic } } as never);
   const member = { clusterId: 1n, wallMs: 0 };
   route(exchange as never, { access, member, bodies: { read } } as never);
+  await settled();
   return steps;
 }
 
 for (const [name, route] of Object.entries({ keys, users, logLevel: respondLogLevel })) {
-  test(`${name}: the body is read after the password check and before the denial`, () => {
-    assert.deepEqual(stepsOf(route), ["check", "read", 401]);
+  test(`${name}: the body is read after the password check and before the denial`, async () => {
+    assert.deepEqual(await stepsOf(route), ["check", "read", 401]);
   });
 }
