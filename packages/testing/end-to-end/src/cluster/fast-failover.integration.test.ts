@@ -26,10 +26,14 @@ for (const leaderKind of ["kvorum", "go"] as const) {
       await cluster.moveLeader(leader!);
       await cluster.agreement();
       await leader!.kill();
+      // A write fails if it is forwarded before the follower notices the leader's exit.
+      await until(async () => followers.every(({ output }) => output.includes(FAILOVER)), {
+        limitMs: HANG_LIMIT_MS,
+        what: "both followers starting a fast failover",
+      });
       for (const follower of followers) {
         const client = await follower.control();
         await client.invoke("KV/Put", { key: Buffer.from("k") }, { timeoutMs: HANG_LIMIT_MS });
-        assert.ok(follower.output.includes(FAILOVER), follower.label);
       }
     });
   });
