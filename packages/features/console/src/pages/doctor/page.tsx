@@ -4,7 +4,6 @@ import { Copy, RefreshCw, Stethoscope } from "lucide";
 import { useState } from "preact/hooks";
 import { useResource } from "../../api/hooks.ts";
 import { me } from "../../api/session.ts";
-import { formatCount } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { FileKeys } from "../../ui/file-keys.tsx";
@@ -14,6 +13,7 @@ import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { copyText } from "../../ui/transfer.ts";
 import { type Check, type Finding, runDoctor, TONES, WINDOW_SECONDS } from "./diagnosis.ts";
+import { summarizeChecks } from "./summary.ts";
 import "./doctor.css";
 
 const columns: readonly Column<Check>[] = [
@@ -69,8 +69,7 @@ function Examination() {
           <>
             {findings.length === 0 && (
               <Notice tone="success" title="No problems found">
-                {formatCount(checks.filter(({ status }) => status === "ok").length, "check")}{" "}
-                passed.
+                {summarizeChecks(checks)}
               </Notice>
             )}
             {findings.map((finding) => (

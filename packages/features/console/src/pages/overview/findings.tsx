@@ -9,14 +9,14 @@ import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState } from "../../ui/states.tsx";
 import { type Diagnosis, runDoctor, TONES } from "../doctor/diagnosis.ts";
+import { summarizeChecks } from "../doctor/summary.ts";
 
 /** A run watches all keys for a few seconds, so it is repeated rarely. */
 const REFRESH_MS = 60_000;
 
 function summarize({ findings, checks }: Diagnosis): string {
-  const passed = checks.filter(({ status }) => status === "ok").length;
   const problems = findings.length === 0 ? "No findings" : formatCount(findings.length, "finding");
-  return `${problems}. ${passed} of ${formatCount(checks.length, "check")} passed.`;
+  return `${problems}. ${summarizeChecks(checks)}`;
 }
 
 /** @param state - doctor runs again when this description of the cluster changes. */
