@@ -3,6 +3,7 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "@kvorum/base/testing";
+import { HttpClient } from "@kvorum/net";
 import { TemporaryDirectory, until } from "@kvorum/testkit";
 import { basic, clusterFlags, enableAuth, runKvorum, startWithApi } from "@kvorum/testkit/features";
 
@@ -72,4 +73,27 @@ test("--authors uses the endpoint if the advertised URL does not lead to the mem
   await api.put("a", "x");
   await until(() => readFileSync(join(directory.path, "tunneled"), "utf8").includes("Put"));
   assert.match((await history(url, "a")).stdout, /\(anonymous\) from \S+ via tunneled\n$/);
+});
+
+test("--authors searches once for each revision, and says what it omits", async (t) => {
+  const directory = TemporaryDirectory.create({ name: "authors" });
+  const log = join(directory.path, "log");
+  const [port] = await freePorts(1);
+  const urls = ["listen", "advertise"].map(
+    (use) => `--${use}-client-urls=http://127.0.0.1:${port}`,
+  );
+  const { url, etcd } = await startWithApi(t, { flags: [`--audit-log-path=${log}`, ...urls] });
+  t.after(() => directory.remove());
+  for (const key of ["k1", "k2", "k3"]) await etcd.put(key, "x");
+  await etcd.deleteAll({ prefix: "k" });
+  await until(() => readFileSync(log, "utf8").includes("DeleteRange"));
+  const { mock } = t.mock.method(HttpClient.prototype, "send");
+  const whole = await history(url, "k", "--prefix", "--limit=3");
+  assert.equal(whole.stdout.match(/\(anonymous\)/g)?.length, 3);
+  assert.equal(mock.calls.filter((call) => call.arguments[1]?.path?.includes("/audit?")).length, 1);
+  assert.doesNotMatch(whole.stderr, /more keys/);
+  const part = await history(url, "k", "--prefix", "--limit=2");
+  assert.match(part.stderr, /Revision 5 changed more keys than the 2 shown/);
+  await etcd.maintenance.compact(5);
+  assert.match((await history(url, "k1")).stderr, /compacted.\n.*audit log/);
 });

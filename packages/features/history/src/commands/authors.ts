@@ -5,7 +5,7 @@ import type { Session } from "@kvorum/feature-kit/command";
 import type { Change } from "./changes.ts";
 import { connect, endpointUrls, escapeBytes, StatusError } from "./plain-api.ts";
 
-/** The most pages that one member is asked to search for one change. */
+/** The most pages that one member is asked to search for one revision. */
 const MAX_PAGES = 4;
 
 export interface Author {
@@ -31,11 +31,12 @@ interface Page {
 /** Returns the author, or the reason why a member does not know it. */
 type Search = (change: Change) => Promise<Author | string>;
 
+/** Returns the author of each revision. One request makes all changes of a revision. */
 export async function findAuthors(
   session: Session,
   client: Client,
   changes: readonly Change[],
-): Promise<Map<Change, Authorship>> {
+): Promise<Map<number, Authorship>> {
   const { members } = await client.unary(cluster.memberList, {});
   const endpoints = await endpointUrls(session);
   // Credentials that the caller sends over TLS must not be sent without it.
@@ -46,14 +47,15 @@ export async function findAuthors(
       search: searchOf(session, name, clientURLs.filter(isUsable), endpoints),
     }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const found = new Map<Change, Authorship>();
-  session.progress.begin("searching the audit logs", changes.length);
-  for (const change of changes) {
+  const found = new Map<number, Authorship>();
+  const samples = new Map(changes.map((change) => [change.revision, change]));
+  session.progress.begin("searching the audit logs", samples.size);
+  for (const [revision, change] of samples) {
     const results = await Promise.all(logs.map(({ search }) => search(change)));
     const authors = results.filter((result) => typeof result !== "string");
     const author = authors.find(({ member }) => member !== null) ?? authors[0];
     const noAuthor = logs.map(({ name }, i) => `${name} ${results[i]}`);
-    found.set(change, author === undefined ? { author: null, noAuthor } : { author });
+    found.set(revision, author === undefined ? { author: null, noAuthor } : { author });
     session.progress.at(found.size);
   }
   return found;
@@ -127,9 +129,9 @@ export function authorText({ author }: Authorship): string {
 }
 
 /** Returns the lines that explain the missing authors. Changes with the same reasons share them. */
-export function explainMissing(found: ReadonlyMap<Change, Authorship>): string[] {
+export function explainMissing(found: ReadonlyMap<number, Authorship>): string[] {
   const groups = new Map<string, { reasons: readonly string[]; revisions: Set<number> }>();
-  for (const [{ revision }, { noAuthor: reasons }] of found) {
+  for (const [revision, { noAuthor: reasons }] of found) {
     if (reasons === undefined) continue;
     const group = groups.get(reasons.join()) ?? { reasons, revisions: new Set() };
     groups.set(reasons.join(), group);

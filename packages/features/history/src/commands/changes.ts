@@ -24,6 +24,8 @@ export interface History {
   readonly changes: readonly Change[];
   /** Whether the limit omitted older changes. */
   readonly hasMore: boolean;
+  /** The revision of the newest change that the limit omitted. */
+  readonly nextRevision: number | undefined;
   /** The compaction revision if it may have removed some of the selected changes, otherwise 0. */
   readonly compactedAt: number;
   /** Why the changes have no times, or null if they do. */

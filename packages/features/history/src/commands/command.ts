@@ -33,7 +33,7 @@ export const revertCommand: Command = {
     bool("delete-new", "also delete the keys that were created since"),
     int(
       "plan-revision",
-      "treat changes after this revision as conflicts; by default the current one",
+      "treat changes after this revision as conflicts; --undo skips the keys that were written again up to it",
     ),
     bool("apply", "carry out the plan"),
   ],

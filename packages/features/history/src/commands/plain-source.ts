@@ -49,7 +49,7 @@ async function readPages(get: Get, { key, isPrefix, since, limit }: Selection): 
   const filter = since === undefined ? "" : `&since=${encodeURIComponent(since)}`;
   const changes: Change[] = [];
   for (let position = ""; ; ) {
-    const count = Math.min(PAGE_CHANGES, limit - changes.length);
+    const count = Math.min(PAGE_CHANGES, limit + 1 - changes.length);
     const { json, headers } = await get<Page>(
       `${path}${filter}${position}&values=false&limit=${count}`,
     );
@@ -63,10 +63,17 @@ async function readPages(get: Get, { key, isPrefix, since, limit }: Selection): 
       });
     }
     const next = json.cursor ?? json.before ?? null;
-    if (next === null || changes.length === limit) {
+    if (next === null || changes.length > limit) {
       const after = Number.parseInt(String(headers["kvorum-possible-revisions"] ?? 0), 10);
       const compactedAt = json.compactedAt > after ? json.compactedAt : 0;
-      return { changes, hasMore: next !== null, compactedAt, withoutTimes: null };
+      const nextRevision = changes.splice(limit)[0]?.revision;
+      return {
+        changes,
+        hasMore: nextRevision !== undefined,
+        nextRevision,
+        compactedAt,
+        withoutTimes: null,
+      };
     }
     position = `&${isPrefix ? "cursor" : "before"}=${encodeURIComponent(next)}`;
   }

@@ -71,7 +71,7 @@ function readSelection({ args, flags, terminal }: Session): Selection & { sinceM
 
 interface Report {
   readonly history: History;
-  readonly authors: ReadonlyMap<Change, Authorship> | null;
+  readonly authors: ReadonlyMap<number, Authorship> | null;
 }
 
 type DiffOf = (change: Change) => Promise<string[]>;
@@ -108,7 +108,7 @@ function printTable(session: Session, { history, authors }: Report): void {
       type,
       size === null ? "" : formatSize(size),
       key,
-      ...(authors === null ? [] : [authorText(authors.get(change)!)]),
+      ...(authors === null ? [] : [authorText(authors.get(change.revision)!)]),
     ];
   });
   const header = ["revision", ...timed("time (UTC)"), "change", "size", "key"];
@@ -124,7 +124,7 @@ async function printDiffs(
   for (const change of history.changes) {
     const { revision, time, type, key } = change;
     const when = time === null ? "" : `, ${timeText(time)} UTC`;
-    const by = authors === null ? "" : `, by ${authorText(authors.get(change)!)}`;
+    const by = authors === null ? "" : `, by ${authorText(authors.get(change.revision)!)}`;
     const title = `Revision ${revision}${when}${by}: ${type} ${printable(key)}`;
     session.print(null, [title, ...(await diffOf(change)).map((line) => `  ${line}`), ""]);
   }
@@ -143,18 +143,27 @@ async function printJson(
     for (const line of diff ?? []) chars += line.length + 1;
     if (chars > MAX_JSON_DIFF_CHARS)
       throw badArguments("the differences exceed 64 MiB; lower --limit, or omit -w json");
-    changes.push({ ...bytesField("key", key), ...fields, ...authors?.get(change), diff });
+    changes.push({ ...bytesField("key", key), ...fields, ...authors?.get(change.revision), diff });
   }
-  session.print({ ...history, changes }, []);
+  session.print({ ...history, changes, nextRevision: undefined }, []);
 }
 
 function printNotes(session: Session, { since, limit }: Selection, history: History): void {
-  const { hasMore, compactedAt, withoutTimes } = history;
+  const { changes, hasMore, nextRevision, compactedAt, withoutTimes } = history;
   if (withoutTimes !== null)
     session.note(
       `No times${since === undefined ? "" : ", so --since is ignored"}: ${withoutTimes}.`,
     );
-  if (hasMore) session.note(`Only the newest ${limit} changes are shown; see --limit.`);
-  else if (compactedAt > 0)
+  if (hasMore) {
+    const shown = changes.filter(({ revision }) => revision === nextRevision).length;
+    if (shown > 0)
+      session.note(`Revision ${nextRevision} changed more keys than the ${shown} shown.`);
+    session.note(`Only the newest ${limit} changes are shown; see --limit.`);
+  } else if (compactedAt > 0) {
     session.note(`History up to revision ${compactedAt} has been compacted.`);
+    if (session.flags.bool("authors"))
+      session.note(
+        "For earlier authors, search each member's audit log: its --audit-log-path file, or the console's Audit log page.",
+      );
+  }
 }

@@ -67,7 +67,12 @@ async function replay(session: Session, client: Client, selection: Selection, af
     if (retained && retained.modRevision > after) add(changeOf(retained, false));
   }
   newest.sort((a, b) => b.revision - a.revision || Buffer.compare(b.key, a.key));
-  return { changes: newest.slice(0, limit), hasMore: newest.length > limit, compactedAt };
+  return {
+    changes: newest.slice(0, limit),
+    hasMore: newest.length > limit,
+    nextRevision: newest[limit]?.revision,
+    compactedAt,
+  };
 }
 
 /** Returns null once all changes up to `end` were added, or else the compaction revision. */

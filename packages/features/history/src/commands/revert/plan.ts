@@ -13,10 +13,12 @@ export interface Pair {
   readonly past: Entry;
   readonly current: Entry;
   readonly sourceRevision: number;
+  /** Whether another write followed the one that is undone. */
+  readonly isSuperseded?: boolean;
 }
 
 export const WRITING_ACTIONS = ["revert", "create", "delete"] as const;
-export const SKIPPING_ACTIONS = ["new", "leased", "consul"] as const;
+export const SKIPPING_ACTIONS = ["new", "leased", "consul", "changed"] as const;
 export type Action = (typeof WRITING_ACTIONS | typeof SKIPPING_ACTIONS)[number];
 
 export interface Step {
@@ -35,12 +37,14 @@ const CONSUL_LOCK =
 const CONSUL_HEADER_BYTES = 256;
 
 /** Returns null if the key is unchanged. */
-export function stepOf({ past, current, sourceRevision }: Pair, deletesNew: boolean): Step | null {
+export function stepOf(pair: Pair, deletesNew: boolean): Step | null {
+  const { past, current, sourceRevision } = pair;
   if (haveSameValue(past, current)) return null;
   // Copy the key, so that it does not retain the response.
   const key = Buffer.from((past ?? current)!.key);
   let action: Action = current === undefined ? "create" : "revert";
   if (past === undefined) action = deletesNew ? "delete" : "new";
+  if (pair.isSuperseded) action = "changed";
   if (hasLease(past) || hasLease(current)) action = "leased";
   if (belongsToConsulSession(past) || belongsToConsulSession(current)) action = "consul";
   const bytes = writeBytes(key, past?.value ?? null);

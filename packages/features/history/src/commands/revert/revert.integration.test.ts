@@ -190,6 +190,45 @@ test("printed commands survive any key, and a compaction points to the backup", 
   assert.deepEqual([exit, words], [1, [...undelete, key]]);
 });
 
+test("the command that finishes an interrupted revert precedes the first write", async (t) => {
+  const { url, etcd, follow, put, state } = await start(t);
+  for (const key of ["a", "b"]) await put(key, "good");
+  await etcd.delete("a");
+  const terminal = new ScriptedTerminal({ env });
+  const writeError = terminal.writeError.bind(terminal);
+  terminal.writeError = (text) => {
+    writeError(text);
+    terminal.interrupt();
+  };
+  const words = ["revert", "", "--prefix", "--revision=3", "--apply", `--endpoints=${url}`];
+  const { exit, stderr } = await runKvorum(words, { terminal });
+  assert.deepEqual([exit, await state()], [5, { b: "good" }]);
+  await put("b", "later");
+  assert.equal((await follow({ stdout: stderr })).exit, 0);
+  assert.deepEqual(await state(), { a: "good", b: "later" });
+});
+
+test("the plan of an undo skips the keys that were written again", async (t) => {
+  const { etcd, revert, follow, put, state } = await start(t);
+  for (const key of ["k1", "k2", "k3"]) await put(key, "old");
+  await etcd.deleteAll({ prefix: "k" });
+  await put("k1", "newer");
+  const unplanned = await revert("k", "--prefix", "--undo=5", "--apply");
+  assert.deepEqual([unplanned.exit, await state()], [1, { k1: "newer" }]);
+  const plan = await follow({ stdout: unplanned.stderr });
+  assert.match(plan.stdout, /skip \(written again since\) k1\n.*2 to create.*--plan-revision 6/s);
+  await put("k2", "after the plan");
+  const stale = await follow(plan);
+  assert.match(stale.stdout, /Conflict: .* k2\nWrote 0 keys/);
+  assert.equal((await follow(await follow({ stdout: stale.stderr }))).exit, 0);
+  assert.deepEqual(await state(), { k1: "newer", k2: "after the plan", k3: "old" });
+  assert.match((await revert("k", "--undo=5", "--plan-revision=4")).stderr, /must not precede/);
+
+  await etcd.maintenance.compact(7);
+  const words = printedCommand((await revert("k", "--prefix", "--undo=5")).stderr);
+  assert.equal(words.slice(0, -1).join(" "), "backup undelete KEY --revision 4 --from ARCHIVE");
+});
+
 test("invalid arguments are rejected", async (t) => {
   const { revert } = await start(t);
   for (const [words, message] of [

@@ -37,6 +37,7 @@ const LABELS: Record<Action, string> = {
   new: "skip (created since; see --delete-new)",
   leased: "skip (has or had a lease)",
   consul: "skip (belongs to a Consul session)",
+  changed: "skip (written again since)",
 };
 
 type Source =
@@ -56,8 +57,10 @@ interface Revert {
 interface Comparison {
   readonly title: string;
   readonly fields: object;
-  /** The flags that select the same two states again. */
+  /** The flags that select the same source state at any later time. */
   readonly flags: readonly string[];
+  /** Null for `--undo --apply` without a plan, for which every later write is a conflict. */
+  readonly planRevision: number | null;
   readonly sourceRevision: number;
   readonly pairs: AsyncIterable<Pair>;
 }
@@ -90,9 +93,10 @@ function readSource({ flags, terminal }: Session): Source {
       throw badArguments(`--${name} must be at least 1`);
   }
   if (kind === "revision") return { kind, revision: flags.counter(kind) };
-  if (flags.isChanged("plan-revision")) throw badArguments("--plan-revision needs --revision");
   const text = flags.string(kind);
   if (kind === "undo") return { kind, runs: parseRuns(text) };
+  if (flags.isChanged("plan-revision"))
+    throw badArguments("--plan-revision needs --revision or --undo");
   const invalid = (reason: string) => badArguments(`--time ${JSON.stringify(text)} ${reason}`);
   const timeMs = parsePastTime(text, terminal.wallMs(), invalid);
   return { kind: "time", time: canonicalTime(text), timeMs };
@@ -108,27 +112,32 @@ async function comparisonOf(revert: Revert, source: Source): Promise<Comparison>
     const message = `revision ${revision} is in the future; the cluster is at ${current}`;
     throw new CommandError(ExitCode.Error, message);
   };
+  const planRevision = checked(flags.counter("plan-revision") || current);
   if (source.kind === "undo") {
     const undo = flags.string("undo");
-    checked(source.runs.at(-1)![1]);
+    if (planRevision < checked(source.runs.at(-1)![1]))
+      throw badArguments("--plan-revision must not precede the revisions of --undo");
+    const skipsUpTo =
+      flags.bool("apply") && !flags.isChanged("plan-revision") ? null : planRevision;
     return {
       title: `Undoing the writes of revision ${undo}`,
-      fields: { undo },
+      fields: { undo, planRevision: skipsUpTo ?? undefined },
       flags: ["--undo", undo],
+      planRevision: skipsUpTo,
       sourceRevision: source.runs[0]![0] - 1,
-      pairs: pairsOfRuns(session, client, keys, source.runs),
+      pairs: pairsOfRuns(session, client, keys, source.runs, skipsUpTo),
     };
   }
   const revision =
     source.kind === "time"
       ? Math.min(await certainRevision(revert, source), current)
       : checked(source.revision);
-  const planRevision = checked(flags.counter("plan-revision") || current);
   if (planRevision < revision) throw badArguments("--plan-revision must not precede --revision");
   return {
     title: `Reverting from revision ${planRevision} to revision ${revision}`,
     fields: { revision, planRevision },
-    flags: ["--revision", `${revision}`, "--plan-revision", `${planRevision}`],
+    flags: ["--revision", `${revision}`],
+    planRevision,
     sourceRevision: revision,
     pairs: pairsBetween(client, keys, revision, planRevision),
   };
@@ -147,17 +156,28 @@ async function certainRevision(revert: Revert, source: Source & { kind: "time" }
 function compactedError({ session, connection }: Revert, source: Source): CommandError {
   const key = session.args[0]!;
   const isPrefix = session.flags.bool("prefix");
+  if (source.kind === "undo") {
+    // A backup restores a whole state, which would also roll back the writes of other revisions.
+    const flags = ["--revision", `${source.runs[0]![0] - 1}`, "--from", "ARCHIVE", ...connection];
+    const lines = [
+      "the cluster's history does not reach back to that revision, so the keys that it wrote are unknown.",
+      "The audit log, if enabled, names them. To recover one deleted key from a backup in ARCHIVE, run:",
+      `  ${commandLine("backup undelete", isPrefix ? "KEY" : key, flags)}`,
+      "If the key exists, add --overwrite, which also discards its later changes.",
+    ];
+    return new CommandError(ExitCode.Error, lines.join("\n"));
+  }
   const point =
     source.kind === "time"
       ? ["--time", new Date(source.timeMs).toISOString()]
-      : ["--revision", `${source.kind === "undo" ? source.runs[0]![0] - 1 : source.revision}`];
+      : ["--revision", `${source.revision}`];
   const flags = [...point, "--overwrite", "--from", "ARCHIVE", ...connection];
   const command = isPrefix
     ? commandLine("backup undelete", null, ["--prefix", key, ...flags])
     : commandLine("backup undelete", key, flags);
   return new CommandError(
     ExitCode.Error,
-    `the cluster's history does not reach back to that ${point[0]!.slice(2)}. With a backup in ARCHIVE, run:\n  ${command}`,
+    `the cluster's history does not reach back to that ${point[0]!.slice(2)}. With a backup in ARCHIVE, run:\n  ${command}\nReview its plan, which does not skip Consul's sessions and locked keys.`,
   );
 }
 
@@ -198,9 +218,7 @@ async function readPlan(session: Session, { title, pairs }: Comparison) {
   const groups = groupSteps(WRITING_ACTIONS.flatMap((action) => steps[action]));
   show([`Plan: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
   if (groups.length > 1)
-    show([
-      `The revert is not atomic: it takes ${groups.length} transactions. It is safe to repeat.`,
-    ]);
+    show([`The revert is not atomic: it takes ${groups.length} transactions.`]);
   const names = actions.map((action) => [action, steps[action].map(({ key }) => bytesToText(key))]);
   const json = { ...Object.fromEntries(names), unchanged, atomic: groups.length <= 1 };
   return { groups, compared, json };
@@ -218,13 +236,19 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
     return ExitCode.Success;
   }
   const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];
+  const { planRevision } = comparison;
+  const pin = planRevision === null ? [] : ["--plan-revision", `${planRevision}`];
+  const applyCommand = revertCommand(revert, [...comparison.flags, ...pin, ...deletion, "--apply"]);
   if (!flags.bool("apply")) {
-    const applyCommand = revertCommand(revert, [...comparison.flags, ...deletion, "--apply"]);
     session.print({ ...plan, written: 0, conflicts: [], applyCommand }, [
       "Nothing was written. To apply this plan, run:",
       `  ${applyCommand}`,
     ]);
     return ExitCode.Success;
+  }
+  if (planRevision !== null && !flags.isChanged("plan-revision")) {
+    session.note("If this revert is interrupted, finish it with:");
+    session.note(`  ${applyCommand}`);
   }
   const outcome = new Outcome();
   progress.begin("writing keys", groups.flat().length);
@@ -238,22 +262,15 @@ async function planAndApply(revert: Revert, comparison: Comparison): Promise<num
   } catch (error) {
     if (!session.signal.aborted)
       session.note("The revert failed, and its last transaction may or may not have been applied.");
-    session.note("It is safe to repeat.");
+    session.note("To finish the revert, run:");
+    session.note(`  ${applyCommand}`);
     throw error;
   } finally {
     printOutcome(revert, plan, outcome);
   }
   if (outcome.conflicts.length === 0) return ExitCode.Success;
-  // A revert to the revision before an undone write would also cover other clients' writes.
-  if (!flags.isChanged("undo")) {
-    const command = revertCommand(revert, [
-      "--revision",
-      `${comparison.sourceRevision}`,
-      ...deletion,
-    ]);
-    session.note("For a new plan that shows the conflicting changes, run:");
-    session.note(`  ${command}`);
-  }
+  session.note("For a new plan that shows the conflicting changes, run:");
+  session.note(`  ${revertCommand(revert, [...comparison.flags, ...deletion])}`);
   return ExitCode.Error;
 }
 

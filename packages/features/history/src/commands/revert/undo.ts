@@ -6,7 +6,7 @@ import { badArguments } from "@kvorum/command-kit";
 import { type Interval, toRequest } from "@kvorum/feature-kit";
 import { readKeys, type Session, transactionsOf } from "@kvorum/feature-kit/command";
 import { watchUntil } from "../watch-source.ts";
-import type { Pair } from "./plan.ts";
+import { haveSameValue, type Pair } from "./plan.ts";
 
 /** Runs of consecutive revisions, in ascending order. */
 export type Runs = readonly (readonly [first: number, last: number])[];
@@ -37,12 +37,15 @@ export function formatRuns(revisions: readonly number[]): string {
 /**
  * Yields the state of each key before and after the revisions wrote it. If another revision wrote
  * the key in between, only the later writes are undone.
+ * @param planRevision - keys that were written again up to this revision are marked as superseded.
+ * If it is null, they become conflicts when the plan is applied.
  */
 export async function* pairsOfRuns(
   session: Session,
   client: Client,
   keys: Interval,
   runs: Runs,
+  planRevision: number | null,
 ): AsyncGenerator<Pair> {
   const written = new Map<string, { key: Uint8Array; before: number; after: number }>();
   const overwritten = new Set<string>();
@@ -61,13 +64,25 @@ export async function* pairsOfRuns(
   // If a compaction has canceled the watch, this read fails too.
   await readKeys(client, [{ key: keys.start, revision: span.start - 1 }]);
   for (const group of transactionsOf(written.values(), 1 << 20, ({ key }) => key.length)) {
-    const read = (side: "before" | "after") =>
-      readKeys(
-        client,
-        group.map((one) => ({ key: one.key, revision: one[side] })),
-      );
-    const [pasts, currents] = [await read("before"), await read("after")];
-    for (const [i, { before }] of group.entries())
-      yield { past: pasts.entries[i], current: currents.entries[i], sourceRevision: before };
+    const read = async (at: "before" | "after" | number) => {
+      const reads = group.map((one) => ({
+        key: one.key,
+        revision: typeof at === "number" ? at : one[at],
+      }));
+      return (await readKeys(client, reads)).entries;
+    };
+    const [pasts, results] = [await read("before"), await read("after")];
+    const planned = planRevision === null ? results : await read(planRevision);
+    for (const [i, { before }] of group.entries()) {
+      const [past, result] = [pasts[i], results[i]];
+      const isSuperseded =
+        planned[i]?.modRevision !== result?.modRevision && !haveSameValue(past, result);
+      yield {
+        past,
+        current: isSuperseded ? planned[i] : result,
+        sourceRevision: before,
+        isSuperseded,
+      };
+    }
   }
 }
