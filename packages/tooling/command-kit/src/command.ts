@@ -26,6 +26,8 @@ export interface Command {
   readonly choices?: readonly string[];
   /** A one-line description of the command, without a final period. */
   readonly summary: string;
+  /** The heading under which the help lists the command. Sections keep the order of the table. */
+  readonly section?: string;
   /** Extra lines for the help text. */
   readonly notes?: string;
   readonly flags?: readonly FlagSpec[];

@@ -54,15 +54,24 @@ function usageLines(path: readonly Command[]): string {
 function commandsBlock(path: readonly Command[]): string {
   const lines = (path[path.length - 1]!.subcommands ?? [])
     .filter((command) => command.isHidden !== true)
-    .flatMap((command): [string, string][] =>
-      path.length > 1 || command.subcommands === undefined
-        ? [[command.name, command.summary]]
-        : command.subcommands.map((sub) => [`${command.name} ${sub.name}`, sub.summary]),
+    .flatMap(({ name, summary, section, subcommands }) =>
+      path.length > 1 || subcommands === undefined
+        ? [{ name, summary, section }]
+        : subcommands.map((sub) => ({
+            name: `${name} ${sub.name}`,
+            summary: sub.summary,
+            section,
+          })),
     );
   if (lines.length === 0) return "";
-  lines.sort((a, b) => (a[0] < b[0] ? -1 : 1));
-  const width = Math.max(...lines.map(([name]) => name.length));
-  return `\nCOMMANDS:\n${lines.map(([name, summary]) => `\t${name.padEnd(width)}  ${summary}\n`).join("")}`;
+  const width = Math.max(...lines.map(({ name }) => name.length));
+  const blocks = [...new Set(lines.map(({ section }) => section))].map((heading) => {
+    const listed = lines.filter(({ section }) => section === heading);
+    if (heading === undefined) listed.sort((a, b) => (a.name < b.name ? -1 : 1));
+    const rows = listed.map(({ name, summary }) => `\t${name.padEnd(width)}  ${summary}\n`);
+    return (heading === undefined ? "" : `  ${heading}:\n`) + rows.join("");
+  });
+  return `\nCOMMANDS:\n${blocks.join("\n")}`;
 }
 
 function flagsBlock(path: readonly Command[]): string {

@@ -113,13 +113,16 @@ export class ProcessTerminal implements Terminal {
     }
   }
 
-  readInput(): Uint8Array {
+  readInput(maxBytes = Infinity): Uint8Array {
     const parts: Uint8Array[] = [];
-    for (;;) {
+    for (let bytes = 0; bytes <= maxBytes; ) {
       const chunk = readChunk(1 << 16);
-      if (chunk.length === 0) return Buffer.concat(parts);
-      parts.push(chunk);
+      if (chunk.length === 0) break;
+      // Copy the chunk, so that a short read does not retain the whole buffer.
+      parts.push(chunk.slice());
+      bytes += chunk.length;
     }
+    return Buffer.concat(parts);
   }
 
   readLine(): string | null {
@@ -146,8 +149,9 @@ export class ProcessTerminal implements Terminal {
     for (let line = lines.next(); line !== null; line = lines.next()) yield bytesToText(line);
   }
 
-  async readSecret(prompt: string): Promise<string | null> {
-    const showPrompt = () => this.writeOut(prompt);
+  async readSecret(prompt: string, promptsOnStderr = false): Promise<string | null> {
+    const write = (text: string) => (promptsOnStderr ? this.writeError(text) : this.writeOut(text));
+    const showPrompt = () => write(prompt);
     let line: string | null;
     if (process.stdin.isTTY) {
       this.#hiddenInput ??= new HiddenInput(process.stdin);
@@ -156,7 +160,7 @@ export class ProcessTerminal implements Terminal {
       showPrompt();
       line = this.readLine()?.replace(/\r$/, "") ?? null;
     }
-    this.writeOut("\n");
+    write("\n");
     return line;
   }
 

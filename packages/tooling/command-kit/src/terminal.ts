@@ -23,14 +23,14 @@ export interface Terminal {
   readonly isInteractive?: boolean;
   /** Whether stdout is a terminal whose screen can be cleared. */
   readonly isOutputInteractive?: boolean;
-  /** Reads the rest of stdin, up to EOF. */
-  readInput(): Uint8Array;
+  /** Reads the rest of stdin, up to EOF or until it has more than `maxBytes`. */
+  readInput(maxBytes?: number): Uint8Array;
   /** Reads one line from stdin and strips the trailing newline, if any. Returns null at EOF. */
   readLine(): string | null;
   /** Iterates over the lines of stdin without blocking the event loop. */
   inputLines(): AsyncIterable<string>;
   /** Prompts for a line of stdin without echoing it. Resolves to null at EOF. */
-  readSecret(prompt: string): Promise<string | null>;
+  readSecret(prompt: string, promptsOnStderr?: boolean): Promise<string | null>;
   sleep(milliseconds: number): Promise<void>;
   /** Nanoseconds since an arbitrary start. */
   monotonicNs(): bigint;

@@ -30,6 +30,8 @@ export interface ConnectionOptions {
   readonly knownVariables?: readonly string[];
   /** Skips discovery, for commands that iterate over `--endpoints` themselves. */
   readonly usesRawEndpoints?: boolean;
+  /** Prompts for a password on stderr. etcdctl uses stdout. */
+  readonly promptsOnStderr?: boolean | undefined;
 }
 
 /** The endpoints, TLS settings and credentials that the flags and environment variables select. */
@@ -55,6 +57,7 @@ export async function readConnection(
     password: flags.string("password"),
     token: flags.string("auth-jwt-token"),
     prompt: "Password: ",
+    promptsOnStderr: options.promptsOnStderr === true,
   });
   return { endpoints: discovered?.endpoints ?? flags.list("endpoints"), tls, credentials };
 }
@@ -158,9 +161,15 @@ export function readTlsSettings(options: {
 /** Returns the token or the name and password from `options`. Prompts for a missing password. */
 export async function readCredentials(
   terminal: Terminal,
-  options: { user: string; password: string; token: string; prompt: string },
+  options: {
+    user: string;
+    password: string;
+    token: string;
+    prompt: string;
+    promptsOnStderr?: boolean;
+  },
 ): Promise<Credentials | null> {
-  const { user, password, token, prompt } = options;
+  const { user, password, token, prompt, promptsOnStderr } = options;
   if (token !== "") return { kind: "token", token };
   if (user === "") return null;
   if (password !== "") return { kind: "password", name: user, password };
@@ -169,7 +178,7 @@ export async function readCredentials(
     const name = user.slice(0, colon);
     return passwordCredentials(name, user.slice(colon + 1));
   }
-  return passwordCredentials(user, (await terminal.readSecret(prompt)) ?? "");
+  return passwordCredentials(user, (await terminal.readSecret(prompt, promptsOnStderr)) ?? "");
 }
 
 function passwordCredentials(name: string, password: string): Credentials | null {

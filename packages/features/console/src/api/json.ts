@@ -3,7 +3,7 @@
  * suffix `Base64`.
  */
 
-import { fromBase64, isUtf8, toBase64 } from "../text/bytes.ts";
+import { fromBase64 } from "@kvorum/key-formats/bytes";
 
 const BASE64_FIELD = /^(key|keys|value|from|to|prefix|prefixes|name)Base64$/;
 
@@ -27,9 +27,4 @@ function foldBase64(_name: string, value: unknown): unknown {
     delete object[field];
   }
   return object;
-}
-
-/** Returns `{ [name]: text }`, or `{ [name + "Base64"]: ... }` if the bytes are not UTF-8. */
-export function bytesField(name: string, text: string): { [name: string]: string } {
-  return isUtf8(text) ? { [name]: text } : { [`${name}Base64`]: toBase64(text) };
 }

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { toBase64 } from "@kvorum/key-formats/bytes";
 import { Cluster, type ClusterMember, kvorumServer } from "@kvorum/testkit";
 import type { Browser, Page } from "playwright-core";
-import { toBase64 } from "../text/bytes.ts";
 import { launchBrowser, openTab, type TabOptions } from "./browser.ts";
 
 export const ROOT = { name: "root", password: "root-password" };

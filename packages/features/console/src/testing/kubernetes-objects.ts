@@ -1,6 +1,6 @@
 /** Encodes objects as a Kubernetes API server stores them. */
 
-import { fromBytes, toBytes } from "../text/bytes.ts";
+import { fromBytes, toBytes } from "@kvorum/key-formats/bytes";
 
 type Pairs = { readonly [name: string]: string };
 

@@ -1,16 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fromBase64, fromBytes, toBase64, toBytes } from "@kvorum/key-formats/bytes";
 import fc from "fast-check";
-import {
-  compareKeys,
-  fromBase64,
-  fromBytes,
-  percentDecode,
-  percentEncode,
-  prefixEnd,
-  toBase64,
-  toBytes,
-} from "./bytes.ts";
+import { compareKeys, percentDecode, percentEncode, prefixEnd } from "./bytes.ts";
 import { formatBytes, formatDuration } from "./format.ts";
 import { visible } from "./visible.ts";
 

@@ -35,6 +35,7 @@ export const revertCommand: Command = {
       "plan-revision",
       "treat changes after this revision as conflicts; --undo skips the keys that were written again up to it",
     ),
+    bool("mask-secrets", "hide the values that look like secrets, as the console does"),
     bool("apply", "carry out the plan"),
   ],
   load: async () => (await import("./revert/run.ts")).run,

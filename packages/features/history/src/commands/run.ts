@@ -7,6 +7,7 @@ import { bytesField, type TimeJson } from "@kvorum/feature-kit";
 import {
   canonicalTime,
   defineRun,
+  diffLines,
   parsePastTime,
   printable,
   type Session,
@@ -14,7 +15,6 @@ import {
 import { MAX_REVISIONS } from "../times-call.ts";
 import { type Authorship, authorText, explainMissing, findAuthors } from "./authors.ts";
 import type { Change, History, Selection } from "./changes.ts";
-import { diffLines } from "./line-diff.ts";
 import { readFromPlainApi } from "./plain-source.ts";
 import { prefixHint } from "./prefix-hint.ts";
 import { readAt, readFromWatch } from "./watch-source.ts";

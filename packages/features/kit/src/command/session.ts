@@ -34,6 +34,8 @@ export interface SessionOptions {
    * is aborted. By default they are closed, which cancels all calls.
    */
   readonly handlesInterrupt?: boolean;
+  /** Keeps the password prompt out of output that users redirect to a file. */
+  readonly promptsOnStderr?: boolean;
 }
 
 /**
@@ -47,7 +49,7 @@ export function defineRun(
   return async (call) => {
     checkPositionals(call, options.positionals ?? [0, 0]);
     const interruption = new AbortController();
-    const session = new Session(call, interruption.signal);
+    const session = new Session(call, interruption.signal, options);
     const release = call.terminal.onInterrupt(() => {
       // A second signal terminates the process.
       release();
@@ -94,10 +96,11 @@ export class Session {
    */
   readonly progress: Progress;
   readonly #call: CommandCall;
+  readonly #options: SessionOptions;
   readonly #clients: Client[] = [];
   #connection: Promise<Connection> | undefined;
 
-  constructor(call: CommandCall, signal: AbortSignal) {
+  constructor(call: CommandCall, signal: AbortSignal, options: SessionOptions = {}) {
     this.args = call.args;
     this.flags = call.flags;
     this.terminal = call.terminal;
@@ -105,6 +108,7 @@ export class Session {
     this.signal = signal;
     this.progress = new Progress(call.terminal, this.format);
     this.#call = call;
+    this.#options = options;
   }
 
   /**
@@ -112,7 +116,10 @@ export class Session {
    * files and prompts for a password.
    */
   connection(): Promise<Connection> {
-    this.#connection ??= readConnection(this.#call, { knownVariables: ["ETCDCTL_HEX"] });
+    this.#connection ??= readConnection(this.#call, {
+      knownVariables: ["ETCDCTL_HEX"],
+      promptsOnStderr: this.#options.promptsOnStderr,
+    });
     return this.#connection;
   }
 

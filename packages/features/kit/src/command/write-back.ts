@@ -33,6 +33,16 @@ export async function* readPages(read: PastReader, { start, end }: Interval) {
   }
 }
 
+/** Yields the keys at one revision, in order. */
+export async function* entriesAt(
+  client: Client,
+  keys: Interval,
+  revision: number,
+): AsyncGenerator<mvccpb.KeyValue, undefined> {
+  const pages = readPages((range) => client.unary(kv.range, { ...range, revision }), keys);
+  for await (const page of pages) yield* page;
+}
+
 /** Reads up to 128 keys, each at its `revision` or else the current one. */
 export async function readKeys(
   client: Client,

@@ -8,5 +8,5 @@ export {
   type StreamEvent,
   startWithApi,
 } from "./plain-client.ts";
-export { runKvorum } from "./run-kvorum.ts";
+export { printedCommand, runKvorum } from "./run-kvorum.ts";
 export { clusterFlags, decide, enableAuth, startTestMember } from "./test-member.ts";

@@ -57,8 +57,9 @@ export class ScriptedTerminal implements Terminal {
     for (let line = this.readLine(); line !== null; line = this.readLine()) yield line;
   }
 
-  readSecret(prompt: string): Promise<string | null> {
-    this.writeOut(`${prompt}\n`);
+  readSecret(prompt: string, promptsOnStderr = false): Promise<string | null> {
+    if (promptsOnStderr) this.writeError(`${prompt}\n`);
+    else this.writeOut(`${prompt}\n`);
     return Promise.resolve(this.readLine());
   }
 

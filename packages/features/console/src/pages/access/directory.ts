@@ -1,9 +1,9 @@
 /** Reads all users and roles. */
 
+import { fromBase64 } from "@kvorum/key-formats/bytes";
 import { rpc } from "../../api/client.ts";
 import { isProblem } from "../../api/problem.ts";
 import type { Permission } from "../../api/types.ts";
-import { fromBase64 } from "../../text/bytes.ts";
 import { ALL_KEYS, ROOT, spanOfRange } from "./permissions.ts";
 
 /** A permission in the gateway's JSON, which omits default values. */

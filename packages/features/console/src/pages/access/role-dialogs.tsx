@@ -1,8 +1,9 @@
 /** The dialogs that change roles and their permissions. */
 
+import { toBase64 } from "@kvorum/key-formats/bytes";
 import { useState } from "preact/hooks";
 import { rpc } from "../../api/client.ts";
-import { compareKeys, prefixEnd, toBase64 } from "../../text/bytes.ts";
+import { compareKeys, prefixEnd } from "../../text/bytes.ts";
 import { confirmAction, FormDialog, openDialog } from "../../ui/dialog.tsx";
 import { SelectField, TextField } from "../../ui/fields.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";

@@ -1,6 +1,7 @@
 /** Displays audit records. docs/reference/audit.md describes their fields. */
 
-import { fromBase64, prefixEnd } from "../../text/bytes.ts";
+import { fromBase64 } from "@kvorum/key-formats/bytes";
+import { prefixEnd } from "../../text/bytes.ts";
 import { formatCount } from "../../text/format.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";

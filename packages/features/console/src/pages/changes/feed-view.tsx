@@ -1,5 +1,7 @@
 /** Lists recent changes, and follows new ones. */
 
+import { splitHeader } from "@kvorum/key-formats/consul";
+import { isSecret } from "@kvorum/key-formats/secrets";
 import { Eraser, Pause, Play, Radio } from "lucide";
 import { useMemo, useState } from "preact/hooks";
 import { useAction } from "../../api/hooks.ts";
@@ -15,12 +17,11 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { EmptyState, ErrorState, Notice } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
 import { indexAfterKey, VirtualList } from "../../ui/virtual-list.tsx";
-import { splitHeader } from "../keys/data/consul.ts";
 import { sizeOf } from "../keys/data/store.ts";
 import { ChangeBadge } from "../keys/value/change-badge.tsx";
 import { ChangeTime } from "../keys/value/change-time.tsx";
 import { isBinary } from "../keys/value/formats.ts";
-import { isSecret, MASK } from "../keys/value/masked.tsx";
+import { MASK } from "../keys/value/masked.tsx";
 import { ChangeDetail } from "./change-detail.tsx";
 import { PrefixField, ViewTabs } from "./controls.tsx";
 import { type FeedItem, useFeed } from "./use-feed.ts";

@@ -1,5 +1,6 @@
 /** Lists the sessions of the Consul API and their locks, from the keys that members keep for them. */
 
+import { splitHeader } from "@kvorum/key-formats/consul";
 import { get } from "../../api/client.ts";
 import { useResource } from "../../api/hooks.ts";
 import type { Entry, RangePage } from "../../api/types.ts";
@@ -8,7 +9,6 @@ import { Card } from "../../ui/layout.tsx";
 import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState } from "../../ui/states.tsx";
 import { Table } from "../../ui/table.tsx";
-import { splitHeader } from "../keys/data/consul.ts";
 import { readKeys } from "../keys/data/transactions.ts";
 import { REFRESH_MS, usePaging } from "./paging.tsx";
 

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { type TestContext, test } from "node:test";
-import { bytesToText } from "@kvorum/base";
 import { kv, lease as leases } from "@kvorum/client";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { Etcd } from "@kvorum/library";
 import { clusterPrograms, MemberProcess, skipWithoutPrograms, until } from "@kvorum/testkit";
-import { enableAuth, runKvorum, startWithApi } from "@kvorum/testkit/features";
+import { enableAuth, printedCommand, runKvorum, startWithApi } from "@kvorum/testkit/features";
 
 const env = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
@@ -14,13 +12,6 @@ const kvorum = (words: readonly string[]) =>
   runKvorum(words, {
     terminal: Object.assign(new ScriptedTerminal({ env }), { wallMs: Date.now }),
   });
-
-/** Splits the `kvorum` command in `output` as a shell does. */
-function printedCommand(output: string): string[] {
-  const [, line] = /^ {2}kvorum (.*)$/m.exec(output) ?? assert.fail(output);
-  const words = execFileSync("bash", ["-c", `printf '%s\\0' ${line}`]);
-  return bytesToText(words).split("\0").slice(0, -1);
-}
 
 function fixture(url: string, { client }: Etcd) {
   const latin1 = (text: string) => Buffer.from(text, "latin1");

@@ -1,44 +1,25 @@
 /** `kvorum revert` */
 
-import { bytesToText, textToBytes } from "@kvorum/base";
+import { textToBytes } from "@kvorum/base";
 import { type Client, ClientError } from "@kvorum/client";
-import { badArguments, CommandError, count, ExitCode } from "@kvorum/command-kit";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { type Interval, ofKey, ofPrefix } from "@kvorum/feature-kit";
 import {
   canonicalTime,
+  commandLine,
+  connectionWords,
   defineRun,
+  offerOrApply,
   parsePastTime,
   readKeys,
+  readPlan,
   type Session,
+  suggest,
 } from "@kvorum/feature-kit/command";
-import { diffLines } from "../line-diff.ts";
 import { prefixHint } from "../prefix-hint.ts";
-import { applyGroup, groupSteps, Outcome } from "./apply.ts";
-import { commandLine, connectionWords } from "./command-line.ts";
-import {
-  type Action,
-  type Pair,
-  pairsBetween,
-  SKIPPING_ACTIONS,
-  type Step,
-  stepOf,
-  WRITING_ACTIONS,
-} from "./plan.ts";
+import { keepingNew, type PastPair, pairsBetween } from "./pairs.ts";
 import { revisionsAt } from "./source-revision.ts";
-import { formatRuns, pairsOfRuns, parseRuns, type Runs } from "./undo.ts";
-
-/** The text output lists at most this many keys per action. The JSON output lists all keys. */
-const LISTED_KEYS = 128;
-
-const LABELS: Record<Action, string> = {
-  revert: "revert",
-  create: "create",
-  delete: "delete",
-  new: "skip (created since; see --delete-new)",
-  leased: "skip (has or had a lease)",
-  consul: "skip (belongs to a Consul session)",
-  changed: "skip (written again since)",
-};
+import { pairsOfRuns, parseRuns, type Runs } from "./undo.ts";
 
 type Source =
   | { readonly kind: "revision"; readonly revision: number }
@@ -62,7 +43,7 @@ interface Comparison {
   /** Null for `--undo --apply` without a plan, for which every later write is a conflict. */
   readonly planRevision: number | null;
   readonly sourceRevision: number;
-  readonly pairs: AsyncIterable<Pair>;
+  readonly pairs: AsyncIterable<PastPair>;
 }
 
 export const run = defineRun(
@@ -183,108 +164,42 @@ function compactedError({ session, connection }: Revert, source: Source): Comman
 
 function revertCommand({ session, connection }: Revert, flags: readonly string[]): string {
   const prefix = session.flags.bool("prefix") ? ["--prefix"] : [];
-  return commandLine("revert", session.args[0]!, [...prefix, ...flags, ...connection]);
-}
-
-/** Prints the differences while it compares, and returns the steps of each action. */
-async function readPlan(session: Session, { title, pairs }: Comparison) {
-  const actions = [...WRITING_ACTIONS, ...SKIPPING_ACTIONS];
-  const steps = Object.fromEntries(actions.map((one) => [one, [] as Step[]])) as Record<
-    Action,
-    Step[]
-  >;
-  const show = (lines: readonly string[]) =>
-    session.format !== "json" && session.print(null, lines);
-  let compared = 0;
-  let unchanged = 0;
-  for await (const pair of pairs) {
-    session.signal.throwIfAborted();
-    if (compared++ === 0) show([title]);
-    session.progress.show(`comparing keys: ${compared}`);
-    const step = stepOf(pair, session.flags.bool("delete-new"));
-    if (step === null) unchanged++;
-    if (step === null || steps[step.action].push(step) > LISTED_KEYS) continue;
-    const diff = WRITING_ACTIONS.some((action) => action === step.action)
-      ? diffLines(pair.current?.value ?? null, pair.past?.value ?? null)
-      : [];
-    show([`${LABELS[step.action]} ${bytesToText(step.key)}`, ...diff.map((line) => `  ${line}`)]);
-  }
-  for (const action of actions) {
-    const hidden = steps[action].length - LISTED_KEYS;
-    if (hidden > 0) show([`${LABELS[action]} ${count(hidden, "more key")}; -w json lists all`]);
-  }
-  const skipped = SKIPPING_ACTIONS.flatMap((action) => steps[action]).length;
-  const counts = WRITING_ACTIONS.map((action) => `${steps[action].length} to ${action}`);
-  const groups = groupSteps(WRITING_ACTIONS.flatMap((action) => steps[action]));
-  show([`Plan: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
-  if (groups.length > 1)
-    show([`The revert is not atomic: it takes ${groups.length} transactions.`]);
-  const names = actions.map((action) => [action, steps[action].map(({ key }) => bytesToText(key))]);
-  const json = { ...Object.fromEntries(names), unchanged, atomic: groups.length <= 1 };
-  return { groups, compared, json };
+  const mask = session.flags.bool("mask-secrets") ? ["--mask-secrets"] : [];
+  return commandLine("revert", session.args[0]!, [...prefix, ...mask, ...flags, ...connection]);
 }
 
 async function planAndApply(revert: Revert, comparison: Comparison): Promise<number> {
   const { session, client } = revert;
-  const { flags, progress } = session;
-  const { groups, compared, json } = await readPlan(session, comparison);
-  const plan = { ...comparison.fields, ...json };
-  if (groups.length === 0) {
-    session.print({ ...plan, written: 0, conflicts: [] }, ["There is nothing to write."]);
-    const hint = flags.bool("prefix") ? null : await hintFor(revert, comparison, compared);
-    if (hint !== null) session.note(hint);
-    return ExitCode.Success;
-  }
+  const { flags } = session;
+  const { title, fields, pairs, planRevision } = comparison;
+  const plan = await readPlan(session, flags.bool("delete-new") ? pairs : keepingNew(pairs), {
+    command: "revert",
+    title,
+    fields,
+    update: "revert",
+    skips: { new: "created since; see --delete-new", changed: "written again since" },
+    masksSecrets: flags.bool("mask-secrets"),
+  });
+  const isEmpty = plan.groups.length === 0;
   const deletion = flags.bool("delete-new") ? ["--delete-new"] : [];
-  const { planRevision } = comparison;
   const pin = planRevision === null ? [] : ["--plan-revision", `${planRevision}`];
   const applyCommand = revertCommand(revert, [...comparison.flags, ...pin, ...deletion, "--apply"]);
-  if (!flags.bool("apply")) {
-    session.print({ ...plan, written: 0, conflicts: [], applyCommand }, [
-      "Nothing was written. To apply this plan, run:",
-      `  ${applyCommand}`,
-    ]);
-    return ExitCode.Success;
-  }
-  if (planRevision !== null && !flags.isChanged("plan-revision")) {
-    session.note("If this revert is interrupted, finish it with:");
-    session.note(`  ${applyCommand}`);
-  }
-  const outcome = new Outcome();
-  progress.begin("writing keys", groups.flat().length);
-  try {
-    for (const group of groups) {
-      // An interruption waits for the pending transaction, so that the undo command includes it.
-      session.signal.throwIfAborted();
-      await applyGroup(client, group, groups.length === 1, outcome);
-      progress.at(outcome.written);
-    }
-  } catch (error) {
-    if (!session.signal.aborted)
-      session.note("The revert failed, and its last transaction may or may not have been applied.");
-    session.note("To finish the revert, run:");
-    session.note(`  ${applyCommand}`);
-    throw error;
-  } finally {
-    printOutcome(revert, plan, outcome);
-  }
-  if (outcome.conflicts.length === 0) return ExitCode.Success;
-  session.note("For a new plan that shows the conflicting changes, run:");
-  session.note(`  ${revertCommand(revert, [...comparison.flags, ...deletion])}`);
-  return ExitCode.Error;
-}
-
-function printOutcome(revert: Revert, plan: object, outcome: Outcome): void {
-  const { written, alreadyReverted, revisions, hasCreatedKeys } = outcome;
-  const conflicts = outcome.conflicts.map(bytesToText);
-  const undo = ["--undo", formatRuns(revisions), ...(hasCreatedKeys ? ["--delete-new"] : [])];
-  const undoCommand = written === 0 ? undefined : revertCommand(revert, [...undo, "--apply"]);
-  revert.session.print({ ...plan, written, alreadyReverted, conflicts, undoCommand }, [
-    ...conflicts.map((key) => `Conflict: another client has since changed ${key}`),
-    ...(alreadyReverted > 0 ? [`Already reverted: ${count(alreadyReverted, "key")}.`] : []),
-    `Wrote ${count(written, "key")}.`,
-    ...(undoCommand === undefined ? [] : ["To undo these writes, run:", `  ${undoCommand}`]),
-  ]);
+  if (flags.bool("apply") && !isEmpty && planRevision !== null && !flags.isChanged("plan-revision"))
+    suggest(session, "If this revert is interrupted, finish it with:", applyCommand);
+  const exitCode = await offerOrApply(session, client, plan, {
+    async valuesOf(steps) {
+      const reads = steps.map(({ key, source }) => ({ key, revision: source }));
+      return (await readKeys(client, reads)).entries.map((entry) => entry?.value ?? null);
+    },
+    applyCommand,
+    planCommand: revertCommand(revert, [...comparison.flags, ...deletion]),
+    revertCommand: (undo) => revertCommand(revert, undo),
+    done: { label: "Already reverted", field: "alreadyReverted" },
+  });
+  const hint =
+    isEmpty && !flags.bool("prefix") ? await hintFor(revert, comparison, plan.compared) : null;
+  if (hint !== null) session.note(hint);
+  return exitCode;
 }
 
 /** Explains an empty plan for a single key, if one of two common mistakes has caused it. */

@@ -4,9 +4,9 @@ import { bytesToLatin1 } from "@kvorum/base";
 import type { Client } from "@kvorum/client";
 import { badArguments } from "@kvorum/command-kit";
 import { type Interval, toRequest } from "@kvorum/feature-kit";
-import { readKeys, type Session, transactionsOf } from "@kvorum/feature-kit/command";
+import { hasValue, readKeys, type Session, transactionsOf } from "@kvorum/feature-kit/command";
 import { watchUntil } from "../watch-source.ts";
-import { haveSameValue, type Pair } from "./plan.ts";
+import { type PastPair, pairOf } from "./pairs.ts";
 
 /** Runs of consecutive revisions, in ascending order. */
 export type Runs = readonly (readonly [first: number, last: number])[];
@@ -23,21 +23,10 @@ export function parseRuns(text: string): Runs {
   });
 }
 
-/** @param revisions - in ascending order. */
-export function formatRuns(revisions: readonly number[]): string {
-  return revisions
-    .map((revision, i) => {
-      if (revisions[i - 1] !== revision - 1) return `,${revision}`;
-      return revisions[i + 1] === revision + 1 ? "" : `-${revision}`;
-    })
-    .join("")
-    .slice(1);
-}
-
 /**
  * Yields the state of each key before and after the revisions wrote it. If another revision wrote
  * the key in between, only the later writes are undone.
- * @param planRevision - keys that were written again up to this revision are marked as superseded.
+ * @param planRevision - keys that were written again up to this revision are skipped.
  * If it is null, they become conflicts when the plan is applied.
  */
 export async function* pairsOfRuns(
@@ -46,7 +35,7 @@ export async function* pairsOfRuns(
   keys: Interval,
   runs: Runs,
   planRevision: number | null,
-): AsyncGenerator<Pair> {
+): AsyncGenerator<PastPair> {
   const written = new Map<string, { key: Uint8Array; before: number; after: number }>();
   const overwritten = new Set<string>();
   const span = { start: runs[0]![0], end: runs.at(-1)![1] };
@@ -73,16 +62,11 @@ export async function* pairsOfRuns(
     };
     const [pasts, results] = [await read("before"), await read("after")];
     const planned = planRevision === null ? results : await read(planRevision);
-    for (const [i, { before }] of group.entries()) {
-      const [past, result] = [pasts[i], results[i]];
+    for (const [i, { key, before }] of group.entries()) {
+      const pair = pairOf(key, pasts[i], results[i], before);
       const isSuperseded =
-        planned[i]?.modRevision !== result?.modRevision && !haveSameValue(past, result);
-      yield {
-        past,
-        current: isSuperseded ? planned[i] : result,
-        sourceRevision: before,
-        isSuperseded,
-      };
+        planned[i]?.modRevision !== results[i]?.modRevision && !hasValue(results[i], pair.wanted);
+      yield isSuperseded ? { ...pair, current: planned[i], skip: "changed" } : pair;
     }
   }
 }

@@ -21,9 +21,6 @@ export const SEARCH_VALUE_BYTES = 64 << 10;
  */
 export const USAGE_KEYS = 10_000;
 
-/** Size limits for imports, exports and bulk changes, which are held in the browser's memory. */
-export const BULK_KEYS = 50_000;
-export const BULK_BYTES = 64 << 20;
 /** The maximum size of one transaction. The size is halved if it exceeds the member's limits. */
 export const BATCH_ITEMS = 64;
 export const BATCH_BYTES = 512 << 10;

@@ -1,6 +1,6 @@
 /** A plan lists the changes of a bulk operation, so that the user can review them first. */
 
-import { keepingLock, splitHeader } from "./consul.ts";
+import { keepingLock, splitHeader } from "@kvorum/key-formats/consul";
 import type { FullEntry } from "./store.ts";
 
 export interface Content {

@@ -1,5 +1,7 @@
 /** Reads of keys, ranges and history. */
 
+import { byteLength } from "@kvorum/key-formats/bytes";
+import { BULK_BYTES, BULK_KEYS } from "@kvorum/key-formats/limits";
 import { signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { request } from "../../../api/client.ts";
@@ -7,9 +9,9 @@ import { type Resource, useResource } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
 import { isStale, read } from "../../../api/staleness.ts";
 import type { Change, Entry, RangePage } from "../../../api/types.ts";
-import { byteLength, type Query } from "../../../text/bytes.ts";
+import type { Query } from "../../../text/bytes.ts";
 import { formatBytes, formatNumber } from "../../../text/format.ts";
-import { BULK_BYTES, BULK_KEYS, SCAN_PAGE_KEYS } from "./limits.ts";
+import { SCAN_PAGE_KEYS } from "./limits.ts";
 
 export type FullEntry = Entry & { readonly value: string };
 

@@ -1,9 +1,8 @@
 /** Reads and writes many keys in transactions that fit the member's limits. */
 
+import { bytesField, toBase64 } from "@kvorum/key-formats/bytes";
 import { call, get } from "../../../api/client.ts";
-import { bytesField } from "../../../api/json.ts";
 import { isProblem, Problem } from "../../../api/problem.ts";
-import { toBase64 } from "../../../text/bytes.ts";
 import { formatCount } from "../../../text/format.ts";
 import { BATCH_BYTES, BATCH_ITEMS } from "./limits.ts";
 import { byKey, type Existing, invert, type Plan, type PlannedChange, type Step } from "./plans.ts";

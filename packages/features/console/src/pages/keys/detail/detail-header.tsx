@@ -1,6 +1,6 @@
+import { isUtf8 } from "@kvorum/key-formats/bytes";
 import { ArrowLeft, Copy } from "lucide";
 import type { ComponentChildren } from "preact";
-import { isUtf8 } from "../../../text/bytes.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Icon } from "../../../ui/icon.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";

@@ -1,3 +1,6 @@
+import { toBytes } from "@kvorum/key-formats/bytes";
+import { bareValue, splitHeader } from "@kvorum/key-formats/consul";
+import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import {
   CopyPlus,
   Download,
@@ -12,7 +15,6 @@ import {
 import { canWrite, canWriteAny, me } from "../../../api/session.ts";
 import { useCommands } from "../../../navigation/commands.ts";
 import { href, navigate, route, setParams } from "../../../navigation/router.ts";
-import { toBytes } from "../../../text/bytes.ts";
 import { formatBytes, formatDuration } from "../../../text/format.ts";
 import { formatTime } from "../../../text/time.ts";
 import { Badge } from "../../../ui/badge.tsx";
@@ -22,7 +24,6 @@ import { Menu } from "../../../ui/menu.tsx";
 import { EmptyState, Loaded } from "../../../ui/states.tsx";
 import { Tabs } from "../../../ui/tabs.tsx";
 import { download } from "../../../ui/transfer.ts";
-import { bareValue, splitHeader } from "../data/consul.ts";
 import { viewedRevision } from "../data/location.ts";
 import { type FullEntry, readKey, sizeOf, useLiveResource } from "../data/store.ts";
 import { copyKeys } from "../edit/copy-keys.tsx";
@@ -34,7 +35,6 @@ import { fileNameOf } from "../edit/import-export.tsx";
 import { restoreKey } from "../edit/restore.tsx";
 import { ChangeTime } from "../value/change-time.tsx";
 import { detectFormat } from "../value/formats.ts";
-import { isKubernetesValue } from "../value/kubernetes.ts";
 import { inputOf } from "../value/value-input.tsx";
 import { DetailHeader } from "./detail-header.tsx";
 import { HistoryPanel } from "./history-panel.tsx";

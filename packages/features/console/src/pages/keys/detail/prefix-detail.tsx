@@ -1,5 +1,6 @@
 /** A prefix: its actions, and the space that each of its children uses. */
 
+import { byteLength } from "@kvorum/key-formats/bytes";
 import {
   CopyPlus,
   Download,
@@ -15,7 +16,6 @@ import {
 import { canWriteAny, canWritePrefix } from "../../../api/session.ts";
 import { useCommands } from "../../../navigation/commands.ts";
 import { href, navigate } from "../../../navigation/router.ts";
-import { byteLength } from "../../../text/bytes.ts";
 import { formatBytes, formatCount, formatNumber } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Icon } from "../../../ui/icon.tsx";

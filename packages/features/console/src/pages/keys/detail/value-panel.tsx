@@ -1,7 +1,13 @@
+import { isUtf8 } from "@kvorum/key-formats/bytes";
+import {
+  encryptionProvider,
+  isKubernetesValue,
+  parseKubernetes,
+} from "@kvorum/key-formats/kubernetes";
+import { isSecret } from "@kvorum/key-formats/secrets";
 import { Copy } from "lucide";
 import { useMemo, useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
-import { isUtf8 } from "../../../text/bytes.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Loaded, Notice } from "../../../ui/states.tsx";
 import { Tabs } from "../../../ui/tabs.tsx";
@@ -9,10 +15,9 @@ import { copyText } from "../../../ui/transfer.ts";
 import type { FullEntry } from "../data/store.ts";
 import { Editor } from "../value/editor.tsx";
 import { detectFormat, displayText, type Format } from "../value/formats.ts";
-import { encryptionProvider, isKubernetesValue, parseKubernetes } from "../value/kubernetes.ts";
 import { KubernetesView } from "../value/kubernetes-view.tsx";
 import { kubernetesYaml } from "../value/kubernetes-yaml.ts";
-import { isSecret, Masked } from "../value/masked.tsx";
+import { Masked } from "../value/masked.tsx";
 import { useYaml } from "../value/use-yaml.ts";
 import { FORMAT_TABS } from "../value/value-input.tsx";
 

@@ -1,8 +1,8 @@
+import { toBytes } from "@kvorum/key-formats/bytes";
 import { useState } from "preact/hooks";
 import { call } from "../../../api/client.ts";
 import { isProblem } from "../../../api/problem.ts";
 import { navigate } from "../../../navigation/router.ts";
-import { toBytes } from "../../../text/bytes.ts";
 import { FormDialog, openDialog } from "../../../ui/dialog.tsx";
 import { TextField } from "../../../ui/fields.tsx";
 import { toast } from "../../../ui/toast.tsx";

@@ -1,3 +1,4 @@
+import { isKubernetesValue, KUBERNETES_PREFIX } from "@kvorum/key-formats/kubernetes";
 import { call } from "../../../api/client.ts";
 import { useResource } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
@@ -11,7 +12,6 @@ import { keysHref } from "../data/location.ts";
 import { deleteStep } from "../data/plans.ts";
 import { list, noteWrite } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
-import { isKubernetesValue, KUBERNETES_PREFIX } from "../value/kubernetes.ts";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 import { openPlanDialog, PREVIEW_ROWS } from "./plan-dialog.tsx";

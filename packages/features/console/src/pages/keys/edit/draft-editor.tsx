@@ -1,18 +1,18 @@
 /** Edits a key with compare-and-set, and resolves conflicts. */
 
+import { toBytes } from "@kvorum/key-formats/bytes";
+import { bareValue, keepingLock } from "@kvorum/key-formats/consul";
+import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import { useMemo, useState } from "preact/hooks";
 import { call } from "../../../api/client.ts";
 import { useAction } from "../../../api/hooks.ts";
 import { isProblem } from "../../../api/problem.ts";
-import { toBytes } from "../../../text/bytes.ts";
 import { Button } from "../../../ui/button.tsx";
 import { Dialog, FormDialog } from "../../../ui/dialog.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
 import { ErrorState, Notice } from "../../../ui/states.tsx";
 import { toast } from "../../../ui/toast.tsx";
-import { bareValue, keepingLock } from "../data/consul.ts";
 import { type FullEntry, noteWrite, readKey } from "../data/store.ts";
-import { isKubernetesValue } from "../value/kubernetes.ts";
 import { merge } from "../value/line-diff.ts";
 import { type BrokenSyntax, brokenSyntax } from "../value/syntax-check.ts";
 import { ValueDiff } from "../value/value-diff.tsx";

@@ -1,7 +1,7 @@
 /** Unsaved edits. They survive navigation within the console, and the browser warns before a reload. */
 
+import { bareValue } from "@kvorum/key-formats/consul";
 import { signal } from "@preact/signals";
-import { bareValue } from "../data/consul.ts";
 import type { FullEntry } from "../data/store.ts";
 import { type Input, valueOfInput } from "../value/value-input.tsx";
 

@@ -1,3 +1,7 @@
+import { splitHeader, storedValue } from "@kvorum/key-formats/consul";
+import { formatExport } from "@kvorum/key-formats/export-file";
+import type { ImportChoices, ImportFile } from "@kvorum/key-formats/import-file";
+import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
 import { useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
 import { formatCount } from "../../../text/format.ts";
@@ -7,10 +11,6 @@ import { Checkbox } from "../../../ui/fields.tsx";
 import { ErrorState } from "../../../ui/states.tsx";
 import { toast, toastError } from "../../../ui/toast.tsx";
 import { download } from "../../../ui/transfer.ts";
-import { keepingLock, splitHeader } from "../data/consul.ts";
-import { formatExport } from "../data/export-file.ts";
-import type { ImportChoices, ImportedEntry, ImportFile } from "../data/import-file.ts";
-import { BULK_BYTES, BULK_KEYS } from "../data/limits.ts";
 import { type Plan, writeSteps } from "../data/plans.ts";
 import { readAll, tooLarge } from "../data/store.ts";
 import { readKeys } from "../data/transactions.ts";
@@ -39,16 +39,9 @@ export function importKeys(): void {
 }
 
 async function readImport(file: File): Promise<ImportFile> {
-  // An export is larger than its data, because of base64 and escapes.
-  if (file.size > 3 * BULK_BYTES) throw tooLarge();
-  const { parseImport } = await import("../data/import-file.ts");
+  if (file.size > IMPORT_BYTES) throw tooLarge();
+  const { parseImport } = await import("@kvorum/key-formats/import-file");
   return parseImport(new Uint8Array(await file.arrayBuffer()), file.name);
-}
-
-/** An existing Consul key keeps its flags, unless the file has flags or a header for it. */
-function storedValue({ key, value, flags }: ImportedEntry, current: string | undefined): string {
-  if (flags === undefined && splitHeader(key, value).value !== value) return value;
-  return keepingLock(key, current, { value, flags });
 }
 
 async function planImport(
@@ -57,9 +50,8 @@ async function planImport(
   overwrites: boolean,
   signal: AbortSignal,
 ): Promise<Plan | null> {
-  const entries = (await import("../data/import-file.ts")).entriesOf(file, choices);
+  const entries = (await import("@kvorum/key-formats/import-file")).entriesOf(file, choices);
   if (entries === null) return null;
-  if (entries.length > BULK_KEYS) throw tooLarge();
   const existing = await readKeys(
     entries.map(({ key }) => key),
     signal,

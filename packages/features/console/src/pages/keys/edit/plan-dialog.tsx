@@ -1,5 +1,6 @@
 /** Previews a plan, applies it, and offers to undo it. */
 
+import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
@@ -17,7 +18,6 @@ import { BATCH_ITEMS } from "../data/limits.ts";
 import { kindOf, type Plan, type PlannedChange, type Step } from "../data/plans.ts";
 import { applySteps, withoutExpiredLeases } from "../data/transactions.ts";
 import { KIND_TONES } from "../value/change-badge.tsx";
-import { isKubernetesValue } from "../value/kubernetes.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";
 

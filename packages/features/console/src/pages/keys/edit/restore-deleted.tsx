@@ -1,5 +1,6 @@
 /** The dialog that undoes one deletion. */
 
+import { isKubernetesValue } from "@kvorum/key-formats/kubernetes";
 import { useRef, useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
 import { canWrite } from "../../../api/session.ts";
@@ -14,7 +15,6 @@ import { toast } from "../../../ui/toast.tsx";
 import { type DeletedKeys, listDeletions, readDeleted, undoDeletion } from "../data/deletions.ts";
 import { BATCH_ITEMS } from "../data/limits.ts";
 import type { FullEntry } from "../data/store.ts";
-import { isKubernetesValue } from "../value/kubernetes.ts";
 import { ValueDiff } from "../value/value-diff.tsx";
 import { KeyPreview } from "./key-preview.tsx";
 import { useKubernetesGuard } from "./kubernetes-guard.tsx";

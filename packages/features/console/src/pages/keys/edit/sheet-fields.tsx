@@ -1,10 +1,16 @@
 /** Lets the user choose the heading row and the columns of a spreadsheet. */
 
+import {
+  dataRows,
+  isFilled,
+  layoutOf,
+  type Rows,
+  type SheetLayout,
+} from "@kvorum/key-formats/sheet";
 import { useMemo } from "preact/hooks";
 import { formatCount } from "../../../text/format.ts";
 import { visible } from "../../../text/visible.ts";
 import { SelectField } from "../../../ui/fields.tsx";
-import { dataRows, isFilled, layoutOf, type Rows, type SheetLayout } from "../data/sheet.ts";
 
 const MAX_OPTIONS = 50;
 const UNDECIDED = { value: "", title: "Choose…" } as const;

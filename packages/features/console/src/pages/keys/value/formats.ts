@@ -1,6 +1,6 @@
 /** Converts values to the text that the editor shows, and back. */
 
-import { fromBytes, isUtf8, toBytes } from "../../../text/bytes.ts";
+import { fromBytes, isUtf8, toBytes } from "@kvorum/key-formats/bytes";
 
 export type Format = "text" | "json" | "yaml" | "hex";
 

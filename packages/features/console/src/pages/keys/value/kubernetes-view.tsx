@@ -1,7 +1,7 @@
+import type { KubernetesObject, Pairs } from "@kvorum/key-formats/kubernetes";
 import { Badge } from "../../../ui/badge.tsx";
 import { Facts } from "../../../ui/layout.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
-import type { KubernetesObject, Pairs } from "./kubernetes.ts";
 import { Masked } from "./masked.tsx";
 
 export function KubernetesView({ object }: { object: KubernetesObject }) {

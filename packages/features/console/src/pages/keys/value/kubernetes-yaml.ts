@@ -1,7 +1,7 @@
 /** Shows Kubernetes objects as YAML. The schemas are large, so they are loaded on first use. */
 
+import { toBytes } from "@kvorum/key-formats/bytes";
 import type { DecodeOptions } from "@kvorum/kubernetes-objects";
-import { toBytes } from "../../../text/bytes.ts";
 
 export async function kubernetesYaml(value: string, options: DecodeOptions) {
   const { decodeObject, toYaml } = await import("@kvorum/kubernetes-objects");

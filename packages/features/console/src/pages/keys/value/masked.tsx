@@ -5,13 +5,6 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { Button } from "../../../ui/button.tsx";
 import { EmptyState } from "../../../ui/states.tsx";
-import { parseKubernetes } from "./kubernetes.ts";
-
-const SECRET_NAME = /secret|passw(?:or)?d|credential|token(?![a-z])|(?:private|api)[-_]?key/i;
-
-export function isSecret(key: string, value = ""): boolean {
-  return SECRET_NAME.test(key) || parseKubernetes(key, value)?.kind === "Secret";
-}
 
 export const MASK = "••••••••••••";
 

@@ -1,14 +1,15 @@
+import { splitHeader } from "@kvorum/key-formats/consul";
+import { parseKubernetes } from "@kvorum/key-formats/kubernetes";
+import { isSecret } from "@kvorum/key-formats/secrets";
 import { useMemo, useState } from "preact/hooks";
 import { useResource } from "../../../api/hooks.ts";
 import { formatNumber } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";
 import { ErrorState, Loading, Notice } from "../../../ui/states.tsx";
-import { splitHeader } from "../data/consul.ts";
-import { parseKubernetes } from "./kubernetes.ts";
 import { comparableYaml } from "./kubernetes-yaml.ts";
 import { diffValues } from "./line-diff.ts";
-import { isSecret, Masked } from "./masked.tsx";
+import { Masked } from "./masked.tsx";
 
 const LINES_PER_PAGE = 500;
 const SIGNS = { same: "", gap: "", added: "+", removed: "−" };

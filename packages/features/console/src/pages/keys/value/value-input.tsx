@@ -1,9 +1,9 @@
 /** Edits a value as text, JSON, YAML or hex. */
 
+import { fromBytes, isUtf8 } from "@kvorum/key-formats/bytes";
 import { FileUp, WandSparkles } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import { fromBytes, isUtf8 } from "../../../text/bytes.ts";
 import { formatBytes } from "../../../text/format.ts";
 import { Button } from "../../../ui/button.tsx";
 import { SafeText } from "../../../ui/safe-text.tsx";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isKubernetesValue, parseKubernetes } from "@kvorum/key-formats/kubernetes";
 import fc from "fast-check";
 import { kubernetesObject } from "../../../testing/kubernetes-objects.ts";
 import { detectFormat, fromHex, indentJson, toHex } from "./formats.ts";
-import { isKubernetesValue, parseKubernetes } from "./kubernetes.ts";
 import { diffValues, merge } from "./line-diff.ts";
 import { brokenSyntax } from "./syntax-check.ts";
 import { jsonToYaml, yamlError } from "./yaml.ts";

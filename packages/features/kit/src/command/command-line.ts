@@ -1,13 +1,14 @@
-/** Builds the commands that `kvorum revert` prints for the user to paste. */
+/** Builds the commands that a plan prints for the user to paste. */
 
 import { bytesToHex, shellWord, textToBytes } from "@kvorum/base";
-import { printable, type Session } from "@kvorum/feature-kit/command";
-import { globalFlags } from "@kvorum/feature-kit/command-flags";
+import { globalFlags } from "./flags.ts";
+import { printable } from "./output.ts";
+import type { Session } from "./session.ts";
 
 const OMITTED_FLAGS = ["password", "auth-jwt-token", "write-out", "debug"];
 
 /** Quotes a word. Unprintable bytes become the `$'\xNN'` escapes of Bash, Zsh and POSIX.1-2024. */
-export function quote(word: string): string {
+function quote(word: string): string {
   if (printable(word) === word) return shellWord(word);
   const escapeBytes = (text: string) => bytesToHex(textToBytes(text)).replace(/../g, "\\x$&");
   return `$'${word.replace(/[^\w/.-]/gu, escapeBytes)}'`;
@@ -29,6 +30,12 @@ export function connectionWords({ flags }: Session): string[] {
 /** @param key - the positional argument, or null if there is none. */
 export function commandLine(name: string, key: string | null, flags: readonly string[]): string {
   let words = key === null ? flags : [key, ...flags];
-  if (key?.startsWith("-")) words = [...flags, "--", key];
+  if (key !== "-" && key?.startsWith("-")) words = [...flags, "--", key];
   return `kvorum ${name} ${words.map(quote).join(" ")}`;
+}
+
+/** Prints a command to stderr, after a line that explains it. */
+export function suggest(session: Session, explanation: string, command: string): void {
+  session.note(explanation);
+  session.note(`  ${command}`);
 }

@@ -23,7 +23,9 @@ export const isHeading = (cells: readonly string[]): boolean =>
 export function layoutOf(rows: Rows, chosen: Partial<SheetLayout>): SheetLayout {
   // A title fills one cell, so the table starts at the first row that fills more.
   const first = rows.findIndex((cells) => cells.filter(isFilled).length > 1);
-  const headingRow = chosen.headingRow ?? (isHeading(rows[first] ?? []) ? first + 1 : undefined);
+  const titles = (rows[first] ?? []).filter((cell) => ["key", "value"].includes(normalize(cell)));
+  const headingRow =
+    chosen.headingRow ?? (titles.length === 2 && isHeading(titles) ? first + 1 : undefined);
   const cells = rows[headingRow ? headingRow - 1 : first] ?? [];
   const [keyColumn = 0, valueColumn = keyColumn + 1] = isHeading(cells)
     ? [columnOf(cells, "key"), columnOf(cells, "value")]
@@ -59,7 +61,9 @@ export function sheetItems(rows: Rows, layout: SheetLayout) {
   const width = Math.max(keyColumn + 1, valueColumn + 1, rows[headingRow - 1]?.length ?? narrowest);
   const wide = all.find(({ cells }) => cells.slice(width).some(isFilled));
   if (wide)
-    throw new Error(`Row ${wide.row} must have ${width} columns, but has ${wide.cells.length}.`);
+    throw new Error(
+      `Row ${wide.row} must have ${width} columns, but has ${wide.cells.length}. Quote the cells that contain the separator.`,
+    );
   if (valueless === undefined && filled.length < all.length) return null;
   return valueless === "skip" ? filled : all;
 }

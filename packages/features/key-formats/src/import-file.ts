@@ -1,9 +1,11 @@
-/** The file formats for import. This module is loaded on first use, because it includes the YAML parser. */
+/** The file formats for import. The console loads this module on first use, because it includes the YAML parser. */
 
-import { isMap, isScalar, parseDocument } from "yaml";
-import { fromBase64 } from "../../../text/bytes.ts";
+import { isMap, isScalar, LineCounter, parseDocument, type Scalar } from "yaml";
+import { fromBase64 } from "./bytes.ts";
 import { areValidFlags, CONSUL_PREFIX } from "./consul.ts";
 import { parseCsv } from "./csv.ts";
+import { INCOMPLETE_EXPORT } from "./export-file.ts";
+import { BULK_KEYS, TOO_MANY_KEYS } from "./limits.ts";
 import { layoutOf, type Rows, type SheetLayout, sheetItems } from "./sheet.ts";
 
 export interface ImportedEntry {
@@ -20,12 +22,16 @@ export interface ImportFile {
   /** A spreadsheet has rows, and any other file has items. */
   readonly rows?: Rows;
   readonly items?: readonly (Fields | null)[];
+  /** The line number of each item, if it is known. */
+  readonly lines?: readonly number[];
   readonly origin?: "etcdctl" | "consul" | undefined;
 }
 
 export interface ImportChoices extends Partial<SheetLayout> {
   /** Imports a Consul export as ordinary keys, without the prefix and the flags. */
   readonly isPlain?: boolean;
+  /** Precedes each key. It defaults to `consul/` for a Consul export. */
+  readonly prefix?: string | undefined;
 }
 
 const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/.source;
@@ -33,15 +39,19 @@ const JSON_MEMBER = RegExp(`(${JSON_STRING})\\s*:\\s*(${JSON_STRING}|[^\\s,}]+)`
 
 /**
  * Parses a console export, the output of `etcdctl get -w json` or `consul kv export`, a flat JSON or
- * YAML mapping, or CSV. The extension of `fileName` selects YAML and CSV.
+ * YAML mapping, or CSV. The extension of `fileName` selects the format. Without a known
+ * extension, JSON and YAML are detected.
  * @throws Error if the file is invalid.
  */
 export function parseImport(bytes: Uint8Array, fileName: string): ImportFile {
   const text = decodeText(bytes);
-  if (/\.ya?ml$/i.test(fileName)) return { items: yamlItems(text) };
-  const isTable =
-    /\.[ct]sv$/i.test(fileName) || (/\.txt$/i.test(fileName) && !/^\s*[[{]/.test(text));
-  return isTable ? { rows: parseCsv(text) } : jsonItems(text);
+  const startsLikeJson = /^\s*[[{]/.test(text);
+  if (text.startsWith(INCOMPLETE_EXPORT) || text.includes(`\n${INCOMPLETE_EXPORT}`))
+    throw new Error("The file is from an export that failed or was interrupted. Export it again.");
+  if (/\.[ct]sv$/i.test(fileName) || (/\.txt$/i.test(fileName) && !startsLikeJson))
+    return { rows: parseCsv(text) };
+  const isJson = /\.json$/i.test(fileName) || (startsLikeJson && !/\.ya?ml$/i.test(fileName));
+  return isJson ? jsonItems(text) : yamlItems(text);
 }
 
 /**
@@ -49,22 +59,28 @@ export function parseImport(bytes: Uint8Array, fileName: string): ImportFile {
  * @throws Error if an entry is invalid. The message names the cause and the entry.
  */
 export function entriesOf(file: ImportFile, choices: ImportChoices): ImportedEntry[] | null {
-  const { rows, origin } = file;
+  const { rows, lines, origin } = file;
   const items = rows ? sheetItems(rows, layoutOf(rows, choices)) : file.items;
   if (!items) return null;
+  if (items.length > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+  const isForConsul = origin === "consul" && !choices.isPlain;
+  const { prefix = isForConsul ? CONSUL_PREFIX : "" } = choices;
   const seen = new Set<string>();
   return items.map((item, index) => {
     try {
       const entry = parseEntry(item ?? {}, origin);
-      if (entry.key === "") throw new Error("has an empty key");
-      if (seen.has(entry.key)) throw new Error(`repeats the key "${entry.key}"`);
+      const key = prefix + entry.key;
+      if (entry.key === "" && !choices.prefix) throw new Error("has an empty key");
+      if (seen.has(entry.key))
+        throw new Error(`repeats the key "${entry.key}"; remove one of them`);
       seen.add(entry.key);
-      if (origin !== "consul" || choices.isPlain) return entry;
+      if (!isForConsul) return { ...entry, key };
       const flags = String((item as Fields)["flags"] ?? 0);
       if (!areValidFlags(flags)) throw new Error('needs an unsigned 64-bit integer in "flags"');
-      return { ...entry, key: CONSUL_PREFIX + entry.key, flags };
+      return { ...entry, key, flags };
     } catch (cause) {
-      const position = rows ? `Row ${item!["row"]}` : `Entry ${index + 1}`;
+      let position = lines ? `Line ${lines[index]}` : `Entry ${index + 1}`;
+      if (rows) position = `Row ${item!["row"]}`;
       throw new Error(`${position} ${(cause as Error).message}.`, { cause });
     }
   });
@@ -85,8 +101,10 @@ function decodeText(bytes: Uint8Array): string {
   }
 }
 
-const notFlat = (key: string): Error =>
-  new Error(`The value of "${key}" must be a string, a number or a boolean.`);
+const notFlat = (key: string, position = ""): Error =>
+  new Error(
+    `${position}The value of "${key}" must be a string, a number or a boolean. Quote it, or use flat keys such as "${key}/name".`,
+  );
 
 function jsonItems(text: string): ImportFile {
   let document: unknown;
@@ -120,16 +138,42 @@ function jsonItems(text: string): ImportFile {
   return { items: members };
 }
 
-function yamlItems(text: string): Fields[] {
+function yamlItems(text: string): ImportFile {
+  // Parsing takes far more time and memory than counting the lines that start an entry.
+  const entryStart = /\n[^\s#:%.{}-]/g;
+  for (let count = 1; entryStart.test(text); count++)
+    if (count > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
+  const lineCounter = new LineCounter();
+  const lineAt = (offset: number) => lineCounter.linePos(offset).line;
   // The failsafe schema keeps scalars such as 1.10, 007 and no as they are written.
-  const { errors, contents } = parseDocument(text, { schema: "failsafe", uniqueKeys: false });
-  if (errors[0] !== undefined)
-    throw new Error(`The file is not valid YAML: ${errors[0].message.replace(/:?\n[\s\S]*/, "")}.`);
+  const options = { schema: "failsafe", uniqueKeys: false, prettyErrors: false, lineCounter };
+  // YAML treats a lone CR as a line break, but the parser does not.
+  const {
+    errors: [error],
+    contents,
+  } = parseDocument(text.replace(/\r\n?/g, "\n"), options);
+  if (error !== undefined) {
+    const reason = error.code === "MULTIPLE_DOCS" ? "Only one document is allowed" : error.message;
+    throw new Error(`Line ${lineAt(error.pos[0])} is not valid YAML: ${reason}.`);
+  }
+  if (contents === null) throw new Error("The file is empty.");
   if (!isMap(contents)) throw new Error("The file must be a YAML mapping of keys to values.");
-  return contents.items.map(({ key, value }) => {
-    if (!isScalar(key) || !isScalar(value)) throw notFlat(String(key));
+  const lines = contents.items.map(({ key }) => lineAt(key.range[0]));
+  const items = contents.items.map(({ key, value }, i) => {
+    if (!isScalar(key) || !isScalar(value)) throw notFlat(String(key), `Line ${lines[i]}: `);
+    if (losesText(value))
+      throw new Error(
+        `Line ${lines[i]}: The value of "${String(key)}" starts with !, & or #. Quote it.`,
+      );
     return { key: key.value, value: value.value };
   });
+  return { items, lines };
+}
+
+/** Whether YAML has read a value such as `!x`, `&x` or `#fff` as a tag, an anchor or a comment. */
+function losesText({ tag, anchor, comment, type, value }: Scalar): boolean {
+  if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool)$/.test(tag);
+  return type === "PLAIN" && value === "" && (anchor !== undefined || /^\w/.test(comment ?? ""));
 }
 
 function parseEntry(fields: Fields, origin: ImportFile["origin"]): ImportedEntry {

@@ -6,7 +6,7 @@
  */
 
 import { type Message, openEnvelope } from "@kvorum/kubernetes-objects/wire";
-import { fromBase64, fromBytes, toBytes } from "../../../text/bytes.ts";
+import { fromBase64, fromBytes, toBytes } from "./bytes.ts";
 
 export type Pairs = readonly (readonly [name: string, value: string])[];
 

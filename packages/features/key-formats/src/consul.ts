@@ -54,3 +54,15 @@ export function keepingLock(
   const kept = splitHeader(key, current);
   return joinHeader(key, { ...kept, value, flags: flags ?? kept.flags });
 }
+
+/**
+ * Returns the value that an import stores.
+ * An existing Consul key keeps its flags, unless the file has flags or a header for it.
+ */
+export function storedValue(
+  { key, value, flags }: { key: string; value: string; flags?: string },
+  current: string | undefined,
+): string {
+  if (flags === undefined && splitHeader(key, value).value !== value) return value;
+  return keepingLock(key, current, { value, flags });
+}

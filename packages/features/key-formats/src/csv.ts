@@ -1,6 +1,10 @@
 /** Reads CSV (RFC 4180) with the separators and line endings that spreadsheets write. */
 
+import { TOO_MANY_KEYS } from "./limits.ts";
 import { isHeading } from "./sheet.ts";
+
+/** A spreadsheet may save all of its rows, including the empty ones. */
+const MAX_ROWS = 2 ** 20 + 1;
 
 /** @throws Error if a quoted cell is malformed. */
 export function parseCsv(file: string): string[][] {
@@ -20,6 +24,7 @@ export function parseCsv(file: string): string[][] {
     rows.at(-1)!.push(plain ?? quoted!.replaceAll('""', '"'));
     if (terminator === "") return rows;
     if (terminator !== separator) rows.push([]);
+    if (rows.length > MAX_ROWS) throw new Error(TOO_MANY_KEYS);
   }
 }
 

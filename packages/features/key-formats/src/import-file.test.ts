@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatExport } from "./export-file.ts";
+import { entriesOf, type ImportChoices, parseImport } from "./import-file.ts";
+
+const imported = (file: string | Buffer, name = "keys.json", choices: ImportChoices = {}) =>
+  entriesOf(parseImport(Buffer.from(file), name), choices)?.map(({ key, value }) => [key, value]);
+
+test("an export is imported unchanged, also after an editor has changed its encoding", () => {
+  const pairs = [
+    ["é\n", "\ufeffa\r\n"],
+    ["\udcff", "\0\udc80"],
+    ["empty", ""],
+  ];
+  const text = formatExport(
+    pairs.map(([key, value]) => ({ key: key!, value: value! })),
+    5,
+  );
+  const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
+  for (const file of [
+    text,
+    `\ufeff${text.replaceAll("\n", "\r\n")}`,
+    utf16,
+    utf16.subarray(2),
+    Buffer.from(utf16).swap16(),
+  ]) {
+    assert.deepEqual(imported(file), pairs);
+  }
+});
+
+test("the files of etcdctl and Consul are recognized as base64", () => {
+  assert.deepEqual(imported('{"kvs":[{"key":"YQ==","value":"Yg=="},{"key":"Yw=="}]}'), [
+    ["a", "b"],
+    ["c", ""],
+  ]);
+  const consul = '[{"key":"a","flags":0,"value":"Yg=="}]';
+  assert.deepEqual(imported(consul), [["consul/a", "b"]]);
+  assert.deepEqual(imported(consul, "kv.json", { isPlain: true }), [["a", "b"]]);
+  assert.throws(() => imported(consul.replace("0", "-1")), /Entry 1 needs an unsigned/);
+});
+
+test("a file that cannot be imported exactly is rejected with the cause", () => {
+  const cases: [string | Buffer, RegExp][] = [
+    ["", /not valid JSON/],
+    [Buffer.from('[{"key":"é","value":""}]', "latin1"), /not valid UTF-8/],
+    ["null", /must have the form/],
+    ['{"a":{"b":"c"}}', /value of "a" must be a string/],
+    ['{"a":null}', /value of "a" must be a string/],
+    ['{"a":1,"a":2}', /Entry 2 repeats/],
+    ['{"entries":[],"cursor":"x"}', /only one page/],
+    ['[{"key":"a","size":3}]', /Entry 1 needs a string in "value"/],
+    ['[{"key":"a","value":1}]', /Entry 1 needs a string in "value"/],
+    ['[{"key":"","value":""}]', /empty key/],
+    ['[{"key":"a","value":"\\udcff"}]', /unpaired surrogate/],
+    ['[{"key":"a","valueBase64":"!"}]', /invalid base64/],
+    ['[{"key":"a","value":"","valueBase64":""}]', /has both/],
+    ['[{"key":"a","value":""},{"keyBase64":"YQ==","value":""}]', /Entry 2 repeats/],
+  ];
+  for (const [file, message] of cases) assert.throws(() => imported(file), message);
+});
+
+test("flat JSON and YAML keep their scalars as they are written", () => {
+  const pairs = [
+    ["id", "18446744073709551615"],
+    ["version", "1.10"],
+    ["on", "true"],
+    ["a/b", '"x": y\n'],
+    ["empty", ""],
+  ];
+  const json =
+    '{"id": 18446744073709551615, "version":1.10,"on":true, "a/b":"\\"x\\": y\\n","empty":""}';
+  const yaml =
+    '\ufeffid: 18446744073709551615\r\nversion: 1.10\r\non: true\r\na/b: |\r\n  "x": y\r\nempty:\r\n';
+  assert.deepEqual(imported(json), pairs);
+  assert.deepEqual(imported(yaml, "keys.YML"), pairs);
+  assert.throws(() => imported("a:\n  b: c", "k.yaml"), /value of "a" must be a string/);
+  assert.throws(() => imported("a: 1\n---\nb: 2", "k.yaml"), /not valid YAML/);
+});
+
+test("CSV is read as spreadsheets save it", () => {
+  const pairs = [
+    ["é", '1,5;"x"\ny'],
+    ["b", ""],
+  ];
+  const cell = '"1,5;""x""\ny"';
+  for (const file of [
+    `\ufeffKey,Value\r\né,${cell}\r\nb,\r\n,\r\n`,
+    `é;${cell};\rb;;`,
+    `sep=;\nnote;value;key\nn;${cell};é\n\n;"";b\n`,
+    Buffer.from(`\ufeffé\t${cell}\r\nb\t\r\n`, "utf16le"),
+  ]) {
+    const headingRow = /key/i.test(String(file)) ? undefined : 0;
+    assert.deepEqual(imported(file, "keys.csv", { headingRow, valueless: "import" }), pairs);
+  }
+  assert.deepEqual(imported("a;1,5\nb;2", "keys.txt", { headingRow: 0 }), [
+    ["a", "1,5"],
+    ["b", "2"],
+  ]);
+  const cases: [string | Buffer, RegExp][] = [
+    ["a\nb", /needs two columns/],
+    ["a,1\nb,1,5", /Row 2 must have 2 columns, but has 3/],
+    ['a,1\nb,"1', /Row 2 has an unclosed/],
+    [Buffer.from("é,1", "latin1"), /choose CSV UTF-8/],
+    ["PK\x03\x04", /workbook/],
+  ];
+  for (const [file, message] of cases)
+    assert.throws(() => imported(file, "keys.csv", { headingRow: 0 }), message);
+});
+
+test("a title or a heading never becomes a key without a choice", () => {
+  for (const file of ["Shop;\nKey;Value\na;1", 'Shop, east\n\n;"KEY"; Value\n;a;1\n;Key;Value'])
+    assert.deepEqual(imported(file, "k.csv"), [["a", "1"]]);
+  const ambiguous: [string, ImportChoices][] = [
+    ["Shop\nName,Setting\na,1", { headingRow: 2 }],
+    ["Exported,today\nKey,Value\na,1", { headingRow: 2 }],
+    ["Wert;Notiz;Name\n1;x;a", { headingRow: 1, keyColumn: 2, valueColumn: 0 }],
+    ["Key,Value\nDatabase, \na,1", { valueless: "skip" }],
+    ["Key,Value\nDatabase,\na,1\nEnd of report", { valueless: "skip" }],
+  ];
+  for (const [file, choices] of ambiguous) {
+    assert.equal(imported(file, "k.csv"), undefined, file);
+    assert.deepEqual(imported(file, "k.csv", choices), [["a", "1"]]);
+  }
+});
+
+test("YAML errors name the line, and no text is dropped silently", () => {
+  for (const [line, message] of [
+    ["a: 2", /Line 3 repeats/],
+    ["b: [1]", /Line 3: .*flat keys/],
+    ["b: c: d", /Line 3 is not valid YAML/],
+    ["b: #fff", /Line 3: .*Quote it/],
+    ["b: !x", /Quote it/],
+    ["b: &x", /Quote it/],
+    ["b: !!binary YQ==", /Quote it/],
+  ] as const)
+    assert.throws(() => imported(`a: 1\n\n${line}\n`, "k.yaml"), message);
+  assert.deepEqual(imported("a: # unset\rb: !!str 1\r", "k.yaml"), [
+    ["a", ""],
+    ["b", "1"],
+  ]);
+});
+
+test("repeated headings need a choice", () => {
+  assert.equal(imported("key,value,value\na,1,2", "k.csv"), undefined);
+});
+
+test("too many keys are rejected, in YAML before parsing", () => {
+  assert.throws(() => imported("a: [\n".repeat(50_002), "k.yaml"), /limited to 50000 keys/);
+  assert.throws(() => imported(`[${"{},".repeat(50_000)}{}]`), /limited to 50000 keys/);
+});

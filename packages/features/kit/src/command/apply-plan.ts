@@ -1,0 +1,141 @@
+/** Writes a plan, and prints the commands that apply, finish or undo it. */
+
+import { bytesToText } from "@kvorum/base";
+import type { Client } from "@kvorum/client";
+import { count, ExitCode } from "@kvorum/command-kit";
+import { suggest } from "./command-line.ts";
+import { hasValue, type Plan, type Step } from "./plan.ts";
+import type { Session } from "./session.ts";
+import { type GuardedWrite, readKeys, writeGuarded } from "./write-back.ts";
+
+export interface ApplyOptions<Source> {
+  /** Returns the wanted value of each step, or null to delete its key. */
+  readonly valuesOf: (steps: readonly Step<Source>[]) => Promise<(Uint8Array | null)[]>;
+  /** Applies exactly this plan at any later time. */
+  readonly applyCommand: string;
+  /** Prints a new plan for the same source. */
+  readonly planCommand: string;
+  /** Returns a `kvorum revert` command with these flags that covers the plan's keys. */
+  readonly revertCommand: (flags: readonly string[]) => string;
+  /** The label and JSON field that count the keys that an earlier attempt has written. */
+  readonly done: { readonly label: string; readonly field: string };
+  /** Conflicts that the caller has found. If there are any, nothing is written. */
+  readonly conflicts?: readonly Uint8Array[];
+}
+
+/** Filled in as the writes proceed, so that it is also valid after a failure. */
+class Outcome {
+  readonly revisions: number[] = [];
+  /** The keys that another client changed after the plan's revision. */
+  conflicts: Uint8Array[] = [];
+  written = 0;
+  /** The number of keys that already had the wanted value, as after an earlier attempt. */
+  alreadyWritten = 0;
+  hasCreatedKeys = false;
+}
+
+/** Writes the plan if `--apply` is set, and otherwise prints the command that does. Returns the exit code. */
+export async function offerOrApply<Source>(
+  session: Session,
+  client: Client,
+  { command, groups, json }: Plan<Source>,
+  options: ApplyOptions<Source>,
+): Promise<number> {
+  const { applyCommand, conflicts = [] } = options;
+  if (groups.length === 0 && conflicts.length === 0) {
+    session.print(json, ["There is nothing to write."]);
+    return ExitCode.Success;
+  }
+  if (!session.flags.bool("apply")) {
+    session.print({ ...json, applyCommand }, [
+      "Nothing was written. To apply this plan, run:",
+      `  ${applyCommand}`,
+    ]);
+    return ExitCode.Success;
+  }
+  const outcome = new Outcome();
+  outcome.conflicts = [...conflicts];
+  session.progress.begin("writing keys", groups.flat().length);
+  try {
+    for (const group of conflicts.length === 0 ? groups : []) {
+      // An interruption waits for the pending transaction, so that the undo command includes it.
+      session.signal.throwIfAborted();
+      const values = await options.valuesOf(group);
+      const writes = group.map(({ key, modRevision }, i) => ({
+        key,
+        modRevision,
+        value: values[i] ?? null,
+      }));
+      await applyGroup(client, writes, groups.length === 1, outcome);
+      session.progress.at(outcome.written + outcome.alreadyWritten);
+    }
+  } catch (error) {
+    if (!session.signal.aborted)
+      session.note(
+        `The ${command} failed, and its last transaction may or may not have been applied.`,
+      );
+    suggest(session, `To finish the ${command}, run:`, applyCommand);
+    throw error;
+  } finally {
+    printOutcome(session, json, outcome, options);
+  }
+  if (outcome.conflicts.length === 0) return ExitCode.Success;
+  suggest(session, "For a new plan that shows the conflicting changes, run:", options.planCommand);
+  return ExitCode.Error;
+}
+
+/** Writes one transaction. After a conflict it writes the other keys, unless `isAtomic` is set. */
+async function applyGroup(
+  client: Client,
+  writes: readonly GuardedWrite[],
+  isAtomic: boolean,
+  outcome: Outcome,
+): Promise<void> {
+  let due = writes;
+  while (due.length > 0) {
+    const revision = await writeGuarded(client, due);
+    if (revision !== null) {
+      outcome.revisions.push(revision);
+      outcome.written += due.length;
+      outcome.hasCreatedKeys ||= due.some(({ modRevision }) => modRevision === 0);
+      return;
+    }
+    const live = (await readKeys(client, due)).entries;
+    due = due.filter(({ key, modRevision, value }, i) => {
+      if ((live[i]?.modRevision ?? 0) === modRevision) return true;
+      if (hasValue(live[i], value)) outcome.alreadyWritten++;
+      else outcome.conflicts.push(key);
+      return false;
+    });
+    if (isAtomic && outcome.conflicts.length > 0) return;
+  }
+}
+
+function printOutcome<Source>(
+  session: Session,
+  json: object,
+  outcome: Outcome,
+  { revertCommand, done }: ApplyOptions<Source>,
+): void {
+  const { written, alreadyWritten, revisions, hasCreatedKeys } = outcome;
+  const conflicts = outcome.conflicts.map(bytesToText);
+  const undo = ["--undo", formatRuns(revisions), ...(hasCreatedKeys ? ["--delete-new"] : [])];
+  const undoCommand = written === 0 ? undefined : revertCommand([...undo, "--apply"]);
+  session.print({ ...json, written, [done.field]: alreadyWritten, conflicts, undoCommand }, [
+    ...conflicts.map((key) => `Conflict: another client has since changed ${key}`),
+    ...(alreadyWritten > 0 ? [`${done.label}: ${count(alreadyWritten, "key")}.`] : []),
+    `Wrote ${count(written, "key")}.`,
+    ...(undoCommand === undefined ? [] : ["To undo these writes, run:", `  ${undoCommand}`]),
+  ]);
+}
+
+/** @param revisions - in ascending order. */
+function formatRuns(revisions: readonly number[]): string {
+  return revisions
+    .map((revision, i) => {
+      if (revisions[i - 1] !== revision - 1) return `,${revision}`;
+      return revisions[i + 1] === revision + 1 ? "" : `-${revision}`;
+    })
+    .join("")
+    .slice(1);
+}

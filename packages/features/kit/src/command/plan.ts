@@ -1,0 +1,157 @@
+/** Collects and prints the differences between the cluster and a wanted state. */
+
+import { bytesToText, equalBytes } from "@kvorum/base";
+import { count } from "@kvorum/command-kit";
+import { splitHeader } from "@kvorum/key-formats/consul";
+import { isSecret } from "@kvorum/key-formats/secrets";
+import type { mvccpb } from "@kvorum/proto";
+import { diffLines } from "./line-diff.ts";
+import type { Session } from "./session.ts";
+import { hasLease, transactionsOf, writeBytes } from "./write-back.ts";
+
+/** The text output lists at most this many keys per action. The JSON output lists all keys. */
+const LISTED_KEYS = 128;
+/** etcd's default `--max-request-bytes`. */
+const REQUEST_BYTES = 1.5 * 2 ** 20;
+const REQUEST_HEADER_BYTES = 1024;
+const CONSUL_HEADER_BYTES = 256;
+
+/** One key in the wanted state and at the plan's revision. */
+export interface Pair<Source> {
+  readonly key: Uint8Array;
+  /** Null if the key should not exist. */
+  readonly wanted: Uint8Array | null;
+  /** Whether the wanted value comes from a key with a lease. */
+  readonly hadLease: boolean;
+  readonly current: mvccpb.KeyValue | undefined;
+  /** Identifies the wanted value when the plan is applied. A plan retains only this, not `wanted`. */
+  readonly source: Source;
+  /** One of the plan's `skips`, if the key must not be written. */
+  readonly skip?: string | undefined;
+}
+
+export interface Step<Source> {
+  readonly key: Uint8Array;
+  readonly source: Source;
+  /** The key's mod revision at the plan's revision, or 0 if the key did not exist. */
+  readonly modRevision: number;
+  readonly bytes: number;
+}
+
+export interface PlanOptions {
+  readonly command: string;
+  readonly title: string;
+  /** The name of the action that replaces a value. */
+  readonly update: string;
+  /** The command's reasons for skipping a key, by their JSON field. */
+  readonly skips: Readonly<Record<string, string>>;
+  readonly masksSecrets: boolean;
+  /** Additional fields of the JSON output. */
+  readonly fields: object;
+}
+
+export interface Plan<Source> {
+  readonly command: string;
+  /** The writes of each transaction. */
+  readonly groups: readonly (readonly Step<Source>[])[];
+  readonly compared: number;
+  readonly json: object;
+}
+
+export function hasValue(entry: mvccpb.KeyValue | undefined, value: Uint8Array | null): boolean {
+  if (entry === undefined) return value === null;
+  return value !== null && equalBytes(entry.value, value);
+}
+
+/** Returns the reason why the key must not be written, if there is one. */
+export function skipOf({ key, wanted, hadLease, current, skip }: Pair<unknown>) {
+  const name = bytesToText(key);
+  // See docs/service-discovery/consul.md. A copied lock would never be released.
+  const isLocked = (value?: Uint8Array | null) =>
+    value && splitHeader(name, bytesToText(value.subarray(0, CONSUL_HEADER_BYTES))).session !== "";
+  if (name.startsWith("kvorum/consul/") || isLocked(wanted) || isLocked(current?.value))
+    return "consul";
+  return hadLease || hasLease(current) ? "leased" : skip;
+}
+
+/** The largest `writeBytes` that one request can hold. */
+export const maxWriteBytes = ({ flags }: Session): number =>
+  (flags.counter("max-request-bytes") || REQUEST_BYTES) - REQUEST_HEADER_BYTES;
+
+/** Prints the differences while it compares, unless the output is JSON. */
+export async function readPlan<Source>(
+  session: Session,
+  pairs: AsyncIterable<Pair<Source>>,
+  { command, title, update, masksSecrets, ...options }: PlanOptions,
+): Promise<Plan<Source>> {
+  const skips: PlanOptions["skips"] = {
+    ...options.skips,
+    leased: "has or had a lease",
+    consul: "belongs to a Consul session",
+  };
+  const writes = [update, "create", "delete"];
+  const steps = new Map(
+    [...writes, ...Object.keys(skips)].map((action) => [action, [] as Step<Source>[]]),
+  );
+  const label = (action: string) => (action in skips ? `skip (${skips[action]})` : action);
+  const show = (lines: readonly string[]) =>
+    session.format !== "json" && session.print(null, lines);
+  let compared = 0;
+  let unchanged = 0;
+  for await (const pair of pairs) {
+    const { wanted, current, source } = pair;
+    session.signal.throwIfAborted();
+    if (compared++ === 0) show([title]);
+    session.progress.show(`comparing keys: ${compared}`);
+    if (hasValue(current, wanted)) {
+      unchanged++;
+      continue;
+    }
+    const put = current === undefined ? "create" : update;
+    const action = skipOf(pair) ?? (wanted === null ? "delete" : put);
+    // Copy the key, so that it does not retain the response.
+    const key = Buffer.from(pair.key);
+    const step = {
+      key,
+      source,
+      modRevision: current?.modRevision ?? 0,
+      bytes: writeBytes(key, wanted),
+    };
+    if (steps.get(action)!.push(step) > LISTED_KEYS) continue;
+    const diff = action in skips ? [] : diffOf(pair, masksSecrets);
+    show([`${label(action)} ${bytesToText(key)}`, ...diff.map((line) => `  ${line}`)]);
+  }
+  for (const [action, { length }] of steps) {
+    if (length > LISTED_KEYS)
+      show([`${label(action)} ${count(length - LISTED_KEYS, "more key")}; -w json lists all`]);
+  }
+  const due = writes.flatMap((action) => steps.get(action)!);
+  // A higher limit of the client does not prove that the members have it too.
+  const maxBytes = Math.min(maxWriteBytes(session), REQUEST_BYTES - REQUEST_HEADER_BYTES);
+  const groups = transactionsOf(due, maxBytes, ({ bytes }) => bytes);
+  const counts = writes.map((action) => `${steps.get(action)!.length} to ${action}`);
+  const skipped = compared - unchanged - due.length;
+  show([`Plan: ${counts.join(", ")}, ${skipped} to skip, ${unchanged} unchanged.`]);
+  if (groups.length > 1)
+    show([`The ${command} is not atomic: it takes ${groups.length} transactions.`]);
+  const names = [...steps].map(([action, all]) => [action, all.map(({ key }) => bytesToText(key))]);
+  const json = {
+    ...options.fields,
+    ...Object.fromEntries(names),
+    unchanged,
+    atomic: groups.length <= 1,
+    written: 0,
+    conflicts: [],
+  };
+  return { command, groups, compared, json };
+}
+
+function diffOf({ key, wanted, current }: Pair<unknown>, masksSecrets: boolean): string[] {
+  const before = current?.value ?? null;
+  const isMasked =
+    masksSecrets &&
+    [before, wanted].some((value) => value && isSecret(bytesToText(key), bytesToText(value)));
+  return isMasked
+    ? ["(the value is masked, because it looks like a secret)"]
+    : diffLines(before, wanted);
+}
