@@ -14,6 +14,7 @@ const wholeCore = [...coreParts, "core/member", "core/server"];
 const clients = ["client/transport", "client/library"];
 const COMMAND_KIT = "tooling/command-kit";
 const KUBERNETES_OBJECTS = "features/kubernetes/objects";
+const KEY_FORMATS = "features/key-formats";
 const commandBase = [...core("base", "proto", "net", "http2"), "client/transport", COMMAND_KIT];
 
 /** A feature imports the kit, and never another feature. */
@@ -23,12 +24,16 @@ const feature = (...more) => ({
 const features = {
   "features/audit": feature(),
   "features/backup": feature("tooling/offline", "tooling/archive"),
-  "features/console": { ...feature("client/catalog", KUBERNETES_OBJECTS), browser: true },
+  "features/console": {
+    ...feature("client/catalog", KUBERNETES_OBJECTS, KEY_FORMATS),
+    browser: true,
+  },
   "features/discovery": feature("client/catalog"),
   "features/doctor": feature("tooling/connection", "tooling/offline"),
   "features/example": feature(),
   "features/history": feature(),
   "features/join": feature("tooling/offline"),
+  "features/key-files": feature(KEY_FORMATS),
   "features/kubernetes": feature(KUBERNETES_OBJECTS),
   "features/limits": feature(),
   "features/plain-api": feature(),
@@ -81,7 +86,10 @@ export const layers = {
   },
 
   [KUBERNETES_OBJECTS]: { imports: [] },
-  "features/kit": { imports: [...wholeCore, ...clients, COMMAND_KIT, "tooling/connection"] },
+  [KEY_FORMATS]: { imports: [KUBERNETES_OBJECTS], browser: true },
+  "features/kit": {
+    imports: [...wholeCore, ...clients, COMMAND_KIT, KEY_FORMATS, "tooling/connection"],
+  },
   ...features,
   "features/registry": { imports: ["core/server", ...Object.keys(features)] },
 

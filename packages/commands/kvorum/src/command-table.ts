@@ -6,38 +6,48 @@ import { agentCommand, nodeCommand, serviceCommand } from "@kvorum/discovery/com
 import { doctorCommand, usageCommand } from "@kvorum/doctor/commands";
 import { historyCommand, revertCommand } from "@kvorum/history/commands";
 import { memberCommand } from "@kvorum/join/commands";
+import { exportCommand, importCommand, lsCommand } from "@kvorum/key-files/commands";
 import { kubernetesCommand } from "@kvorum/kubernetes/commands";
 import { topCommand } from "@kvorum/limits/commands";
 import { recoverCommand, repairCommand } from "@kvorum/repair/commands";
 import { certCommand, initCommand } from "@kvorum/setup/commands";
 
-const commands: readonly Command[] = [
-  initCommand,
-  certCommand,
-  backupCommand,
-  recoverCommand,
-  repairCommand,
-  doctorCommand,
-  usageCommand,
-  historyCommand,
-  revertCommand,
-  topCommand,
-  memberCommand,
-  kubernetesCommand,
-  launched("etcd", "Runs a member"),
-  launched("etcdctl", "Sends requests to a cluster"),
-  launched("etcdutl", "Works on data directories and snapshots offline"),
-  serviceCommand,
-  nodeCommand,
-  agentCommand,
-  launched("test-server", "Runs members in memory, for tests"),
-  launched("version", "Prints the release and commit"),
-];
+const sections: Record<string, readonly Command[]> = {
+  Keys: [
+    lsCommand,
+    exportCommand,
+    importCommand,
+    historyCommand,
+    revertCommand,
+    usageCommand,
+    kubernetesCommand,
+    launched("etcdctl", "Sends requests to a cluster"),
+  ],
+  Services: [serviceCommand, nodeCommand, agentCommand],
+  "Backup and recovery": [
+    backupCommand,
+    recoverCommand,
+    repairCommand,
+    launched("etcdutl", "Works on data directories and snapshots offline"),
+  ],
+  Cluster: [
+    initCommand,
+    launched("etcd", "Runs a member"),
+    certCommand,
+    memberCommand,
+    doctorCommand,
+    topCommand,
+    launched("test-server", "Runs members in memory, for tests"),
+    launched("version", "Prints the release and commit"),
+  ],
+};
 
 export const root: Command = {
   name: "kvorum",
   summary: "runs, inspects and maintains etcd clusters",
-  subcommands: commands,
+  subcommands: Object.entries(sections).flatMap(([section, commands]) =>
+    commands.map((command) => ({ ...command, section })),
+  ),
 };
 
 /**

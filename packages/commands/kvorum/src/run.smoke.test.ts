@@ -34,6 +34,10 @@ test("help goes to stdout, and usage errors to stderr with a nonzero exit code",
   const help = await runKvorum(["--help"]);
   assert.equal(help.exit, 0);
   assert.match(help.stdout, /etcdctl +Sends requests.*--endpoints/s);
+  assert.match(
+    help.stdout,
+    /Keys:\n\tls .*Services:\n\tservice .*Backup and recovery:\n\tbackup .*Cluster:\n\tinit /s,
+  );
   assert.deepEqual(await runKvorum(["help"]), help);
   assert.deepEqual(await runKvorum([]), { exit: 2, stdout: "", stderr: help.stdout });
   for (const [words, exit, message] of [

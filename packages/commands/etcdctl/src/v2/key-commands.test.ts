@@ -30,3 +30,26 @@ test("set explains how to read a v2 key, only on a terminal and without ETCDCTL_
   assert.equal(await stderrOf(false, {}), "");
   assert.equal(await stderrOf(true, { ETCDCTL_API: "2" }), "");
 });
+
+test("ls mentions kvorum ls on a terminal if it finds nothing", async (t) => {
+  const responses: Record<string, [number, string]> = {
+    empty: [200, '{"node":{"dir":true}}'],
+    missing: [404, '{"errorCode":100,"message":"Key not found"}'],
+    off: [404, "404 page not found"],
+    full: [200, '{"node":{"dir":true,"nodes":[{"key":"/a"}]}}'],
+  };
+  const server = createServer((request, response) => {
+    const [status, body] = responses[/keys\/(\w+)/.exec(request.url!)![1]!]!;
+    response.writeHead(status).end(body);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const key of Object.keys(responses)) {
+    for (const isInteractive of [true, false]) {
+      const terminal = Object.assign(new ScriptedTerminal(), { isInteractive });
+      await runV2(["--no-sync", "--endpoints", endpoint, "ls", key], terminal);
+      assert.equal(terminal.stderr.includes("kvorum ls"), isInteractive && key !== "full", key);
+    }
+  }
+});

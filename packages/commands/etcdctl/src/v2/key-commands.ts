@@ -19,7 +19,15 @@ export const get: Run = async (call) => {
 export const ls: Run = async (call) => {
   const { terminal, format } = call.session;
   const isRecursive = call.options.flag("recursive");
-  const response = await read(call, call.args[0] ?? "/", { isRecursive });
+  const hint = terminal.isInteractive
+    ? "Note: this command lists v2 keys. For v3 keys, use 'kvorum ls'.\n"
+    : "";
+  const response = await read(call, call.args[0] ?? "/", { isRecursive }).catch((error) => {
+    // Either the key does not exist, or the v2 API is off.
+    const isMissing =
+      error instanceof Failure && /^Error: +(100:|unexpected status code 404)/.test(error.message);
+    throw isMissing ? new Failure(error.exitCode, error.message + hint) : error;
+  });
   if (format !== "simple") {
     printResponse(terminal, format, response);
     return ExitCode.Success;
@@ -30,6 +38,7 @@ export const ls: Run = async (call) => {
     if (isRecursive) for (const child of node.nodes ?? []) print(child);
   };
   if (response.node.dir !== true) print(response.node);
+  else if (!response.node.nodes?.length) terminal.writeError(hint);
   for (const node of response.node.nodes ?? []) print(node);
   return ExitCode.Success;
 };

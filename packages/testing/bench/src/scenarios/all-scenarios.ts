@@ -18,6 +18,7 @@ import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { idleScenario } from "./idle.ts";
 import { isolatedMemberScenario } from "./isolated-member.ts";
+import { keyFilesScenario } from "./key-files.ts";
 import { controlPlaneScenario } from "./kubernetes/control-plane.ts";
 import { kubeApiserverScenario } from "./kubernetes/object-creation.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
@@ -66,6 +67,7 @@ export const allScenarios: readonly Scenario[] = [
   largeStoreSoakScenario,
   ...plainApiScenarios,
   consoleScenario,
+  keyFilesScenario,
   ...featureOverheadScenarios,
   tlsStormScenario,
   ...stormRecoveryScenarios,

@@ -1,0 +1,156 @@
+/** `kvorum import` */
+
+import { bytesToText, textToBytes } from "@kvorum/base";
+import { type Client, ClientError, kv } from "@kvorum/client";
+import { badArguments, CommandError, ExitCode, type FlagSet, type Run } from "@kvorum/command-kit";
+import { ofPrefix, toRequest } from "@kvorum/feature-kit";
+import {
+  commandLine,
+  connectionWords,
+  defineRun,
+  maxWriteBytes,
+  offerOrApply,
+  type Plan,
+  printable,
+  readKeys,
+  readPlan,
+  type Session,
+  writeBytes,
+} from "@kvorum/feature-kit/command";
+import { CHOICES, DIFFERS_EXIT_CODE } from "../constants.ts";
+import { conflictsOf, pairsAt, type Value } from "./compare.ts";
+import { readSource, type Source } from "./source.ts";
+
+export const run: Run = (call) => {
+  const { args, flags, terminal } = call;
+  checkFlags(flags);
+  // Reading blocks the thread, so it precedes the signal handlers, which would delay Ctrl+C.
+  const source = args.length === 1 ? readSource(args[0]!, flags, terminal) : null;
+  const options = { positionals: [1, 1], handlesInterrupt: true, promptsOnStderr: true } as const;
+  return defineRun((session) => importKeys(session, source!), options)(call);
+};
+
+function checkFlags(flags: FlagSet): void {
+  for (const [name, choices] of Object.entries(CHOICES)) {
+    if (flags.isChanged(name) && !choices.includes(flags.string(name)))
+      throw badArguments(`--${name} must be one of ${choices.join(", ")}`);
+  }
+  if (flags.bool("prune") && !flags.string("prefix").endsWith("/"))
+    throw badArguments("--prune needs a --prefix that ends with a slash");
+  if (flags.bool("check") && (flags.bool("apply") || flags.isChanged("plan-revision")))
+    throw badArguments("--check cannot be combined with --apply or --plan-revision");
+  if (flags.isChanged("plan-revision") && flags.counter("plan-revision") < 1)
+    throw badArguments("--plan-revision must be at least 1");
+}
+
+async function importKeys(session: Session, source: Source): Promise<number> {
+  const { flags } = session;
+  const connection = connectionWords(session);
+  const stale = (reason: string) =>
+    new CommandError(
+      ExitCode.Error,
+      `${reason}, so nothing was written. For a new plan, run:\n  ${importLine(session, connection)}`,
+    );
+  if (flags.isChanged("source-digest") && flags.string("source-digest") !== source.digest)
+    throw stale("conflict: the source has changed since the plan");
+  for (const warning of source.warnings) session.note(warning);
+  // This applies ETCDCTL_MAX_REQUEST_BYTES.
+  await session.connection();
+  checkSizes(source, maxWriteBytes(session));
+  try {
+    return await planAndApply(session, source, connection);
+  } catch (error) {
+    const isStale =
+      error instanceof ClientError && (error.code === "Compacted" || error.code === "FutureRev");
+    throw isStale ? stale("the cluster's history does not contain the plan's revision") : error;
+  }
+}
+
+function checkSizes({ name, entries }: Source, maxBytes: number): void {
+  for (const { key, value } of entries) {
+    const excess = writeBytes(textToBytes(key), textToBytes(value)) - maxBytes;
+    if (excess <= 0) continue;
+    const message = `${name}: The value of "${key}" is ${excess} bytes too large for a request. Split it, or pass the members' --max-request-bytes if that is higher.`;
+    throw new CommandError(ExitCode.Error, printable(message));
+  }
+}
+
+/** Returns a command that reads the same source in the same way. */
+function importLine({ args, flags }: Session, more: readonly string[]): string {
+  const texts = ["prefix", "format", "empty-values"].filter((name) => flags.isChanged(name));
+  const bools = ["prune", "show-secrets"].filter((name) => flags.bool(name));
+  return commandLine("import", args[0]!, [
+    ...texts.flatMap((name) => [`--${name}`, flags.string(name)]),
+    ...bools.map((name) => `--${name}`),
+    ...more,
+  ]);
+}
+
+async function planAndApply(session: Session, source: Source, connection: readonly string[]) {
+  const { flags, signal } = session;
+  const { client } = await session.etcd();
+  const probe = source.entries.slice(0, 1).map(({ key }) => ({ key: textToBytes(key) }));
+  const { revision } = await readKeys(client, probe);
+  const planRevision = flags.counter("plan-revision") || revision;
+  const pruned = flags.bool("prune") ? flags.string("prefix") : null;
+  const masksSecrets = !flags.bool("show-secrets");
+  const plan = await readPlan(session, pairsAt(client, source, pruned, planRevision), {
+    command: "import",
+    title: `Comparing ${source.name} with revision ${planRevision}`,
+    fields: { planRevision, sourceDigest: source.digest },
+    update: "update",
+    skips: { kept: "its file was skipped" },
+    masksSecrets,
+  });
+  const matches = plan.groups.length === 0;
+  if (flags.bool("check")) {
+    session.print({ ...plan.json, matches }, [
+      `The cluster ${matches ? "matches" : "differs from"} the source.`,
+    ]);
+    return matches ? ExitCode.Success : DIFFERS_EXIT_CODE;
+  }
+  const applies = flags.bool("apply");
+  const undo = applies && !matches ? await undoScope(session, client, plan) : null;
+  const pin = ["--plan-revision", `${planRevision}`, "--source-digest", source.digest];
+  const mask = masksSecrets ? ["--mask-secrets"] : [];
+  const exitCode = await offerOrApply(session, client, plan, {
+    valuesOf: async (steps) => steps.map((step) => step.source),
+    applyCommand: importLine(session, [...pin, "--apply", ...connection]),
+    planCommand: importLine(session, connection),
+    revertCommand: (words) =>
+      commandLine("revert", undo!.key, [...undo!.flags, ...mask, ...words, ...connection]),
+    done: { label: "Already imported", field: "alreadyImported" },
+    conflicts:
+      applies && planRevision < revision
+        ? await conflictsOf(plan, pairsAt(client, source, pruned, revision), signal)
+        : [],
+  });
+  if (session.args[0] === "-" && !applies && !matches)
+    session.note("Pipe the same input into that command.");
+  return exitCode;
+}
+
+/** Returns the argument and flags of a `kvorum revert` that covers the written keys and that the user may run. */
+async function undoScope(session: Session, client: Client, { groups }: Plan<Value>) {
+  const keys = groups
+    .flat()
+    .map(({ key }) => key)
+    .sort(Buffer.compare);
+  const [first, last] = [keys[0]!, keys.at(-1)!];
+  // A command-line argument cannot contain a zero byte.
+  const end = first.findIndex((byte, at) => byte === 0 || byte !== last[at]);
+  const common = bytesToText(end < 0 ? first : first.subarray(0, end));
+  if (keys.length === 1 && end < 0) return { key: common, flags: [] };
+  for (const key of [common.slice(0, common.lastIndexOf("/") + 1), common]) {
+    try {
+      await client.unary(kv.range, { ...toRequest(ofPrefix(textToBytes(key))), countOnly: true });
+      return { key, flags: ["--prefix"] };
+    } catch (error) {
+      if (!(error instanceof ClientError && error.code === "PermissionDenied")) throw error;
+    }
+  }
+  session.note(
+    `To undo this import, a user needs permission to read the whole prefix "${common}".`,
+  );
+  return { key: common, flags: ["--prefix"] };
+}

@@ -1,0 +1,103 @@
+/** Reads and validates the whole source of an import. */
+
+import { createHash } from "node:crypto";
+import { statSync } from "node:fs";
+import { CommandError, count, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-kit";
+import { printable } from "@kvorum/feature-kit/command";
+import { CONSUL_PREFIX } from "@kvorum/key-formats/consul";
+import { entriesOf, type ImportedEntry, parseImport } from "@kvorum/key-formats/import-file";
+import { IMPORT_BYTES } from "@kvorum/key-formats/limits";
+import { dataRows, isFilled, layoutOf, type Rows } from "@kvorum/key-formats/sheet";
+import { checkSize, readDirectory, readFile } from "./files.ts";
+
+const DIGEST_CHARS = 24;
+
+export interface Source {
+  readonly name: string;
+  /** Sorted by key. The keys include `--prefix`. */
+  readonly entries: readonly ImportedEntry[];
+  /** The paths in a directory that were not read. `--prune` keeps the keys at and below them. */
+  readonly skipped: readonly string[];
+  readonly warnings: readonly string[];
+  /** Covers the parsed entries, so that a checkout with other line endings has the same digest. */
+  readonly digest: string;
+}
+
+export function readSource(path: string, flags: FlagSet, terminal: Terminal): Source {
+  const name = path === "-" ? "standard input" : path;
+  const warnings: string[] = [];
+  try {
+    let entries: ImportedEntry[];
+    let skipped: string[] = [];
+    if (path !== "-" && statSync(path).isDirectory()) {
+      if (flags.isChanged("format"))
+        throw new Error("--format does not apply to a directory, in which each file is one value.");
+      ({ entries, skipped } = readDirectory(path, flags.string("prefix")));
+    } else {
+      const bytes = path === "-" ? terminal.readInput(IMPORT_BYTES) : readFile(path);
+      checkSize(bytes.length);
+      entries = parse(bytes, path, flags, warnings);
+    }
+    checkKeys(entries, flags, warnings);
+    for (const one of skipped)
+      warnings.push(`Skipped ${one}, which is a dot file, symbolic link or special file.`);
+    entries.sort((a, b) => (a.key < b.key ? -1 : 1));
+    const hash = createHash("sha256").update(JSON.stringify(skipped));
+    for (const entry of entries)
+      hash.update(JSON.stringify([entry.key, entry.value, entry.hadLease, entry.flags]));
+    return { name, entries, skipped, warnings, digest: hash.digest("hex").slice(0, DIGEST_CHARS) };
+  } catch (error) {
+    throw new CommandError(
+      ExitCode.Error,
+      printable(`${name}: ${(error as Error).message}`),
+      error,
+    );
+  }
+}
+
+function parse(bytes: Uint8Array, path: string, flags: FlagSet, warnings: string[]) {
+  const file = parseImport(bytes, flags.isChanged("format") ? `.${flags.string("format")}` : path);
+  const prefix = flags.isChanged("prefix") ? flags.string("prefix") : undefined;
+  const valueless = (["import", "skip"] as const).find(
+    (one) => one === flags.string("empty-values"),
+  );
+  const entries = entriesOf(file, { prefix, valueless });
+  if (entries === null) throw new Error(ambiguityOf(file.rows!));
+  const warn = (text: string, applies: (entry: ImportedEntry) => boolean) => {
+    const found = entries.filter(applies);
+    if (found.length > 0)
+      warnings.push(`${text} for ${count(found.length, "key")}, such as "${found[0]!.key}".`);
+  };
+  if (file.rows)
+    warn("Spaces around the key or the value will be stored", ({ key, value }) =>
+      [key.slice(prefix?.length), value].some((cell) => /^\p{Zs}|\p{Zs}$/u.test(cell)),
+    );
+  warn(
+    `Consul's flags are stored only below ${CONSUL_PREFIX}, and will be lost`,
+    (entry) => (entry.flags ?? "0") !== "0" && !entry.key.startsWith(CONSUL_PREFIX),
+  );
+  return entries;
+}
+
+function ambiguityOf(rows: Rows): string {
+  const layout = layoutOf(rows, {});
+  if (layout.headingRow === undefined) {
+    const row = rows.findIndex((cells) => cells.filter(isFilled).length > 1) + 1 || 1;
+    return `Row ${row} does not identify the columns. Start the table with a row that has the headings "key" and "value", once each.`;
+  }
+  const { row } = dataRows(rows, layout).find(({ value }) => !isFilled(value))!;
+  return `Row ${row} has no value, so it may be a title. Pass --empty-values import or --empty-values skip.`;
+}
+
+/** Rejects the sources for which `--prune` would delete all existing keys by mistake. */
+function checkKeys(entries: readonly ImportedEntry[], flags: FlagSet, warnings: string[]): void {
+  const prefix = flags.string("prefix");
+  if (entries.length === 0) {
+    if (flags.bool("prune"))
+      throw new Error(`The source has no keys, so --prune would delete every key under ${prefix}.`);
+  } else if (prefix !== "" && entries.every(({ key }) => key.startsWith(prefix + prefix))) {
+    const message = `All keys already start with ${prefix}, so --prefix would write them under ${prefix}${prefix}. Create the file with 'kvorum export --strip-prefix'.`;
+    if (flags.bool("prune")) throw new Error(message);
+    warnings.push(message);
+  }
+}

@@ -1,0 +1,236 @@
+import assert from "node:assert/strict";
+import { mkdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { bytesToText, textToBytes } from "@kvorum/base";
+import { Client, kv, lease as leases } from "@kvorum/client";
+import { ScriptedTerminal } from "@kvorum/command-kit/testing";
+import { TemporaryDirectory } from "@kvorum/testkit";
+import { enableAuth, printedCommand, runKvorum, startTestMember } from "@kvorum/testkit/features";
+
+async function start(t: TestContext, keys: Record<string, string> = {}) {
+  const { url, etcd } = await startTestMember(t);
+  const directory = TemporaryDirectory.create({ name: "key-files" });
+  t.after(() => directory.remove());
+  const env = {
+    ETCDCTL_ENDPOINTS: url,
+    ETCDCTL_DIAL_TIMEOUT: "60s",
+    ETCDCTL_COMMAND_TIMEOUT: "60s",
+  };
+  const put = (key: string, value: string, lease = 0n) =>
+    etcd.client.unary(kv.put, { key: textToBytes(key), value: textToBytes(value), lease });
+  await Promise.all(Object.entries(keys).map(([key, value]) => put(key, value)));
+  return {
+    etcd,
+    env,
+    put,
+    root: directory.path,
+    kvorum: (line: string, input = "") => runKvorum(line.split(" "), { env, input }),
+    follow: (output: string, input = "") => runKvorum(printedCommand(output), { env, input }),
+    save(name: string, text: string): string {
+      const path = join(directory.path, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, textToBytes(text));
+      return path;
+    },
+    async state(): Promise<Record<string, string>> {
+      const { kvs } = await etcd.client.unary(kv.range, {
+        key: Buffer.of(0),
+        rangeEnd: Buffer.of(0),
+      });
+      return Object.fromEntries(
+        kvs.map(({ key, value }) => [bytesToText(key), bytesToText(value)]),
+      );
+    },
+  };
+}
+
+const manyKeys = (prefix: string, value = "x") =>
+  Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`${prefix}${i}`, value]));
+
+/** Runs `action` after each range request of a command, before the command receives the response. */
+function afterRanges(t: TestContext, action: (keys: number) => unknown) {
+  const { unary } = Client.prototype;
+  return t.mock.method(
+    Client.prototype,
+    "unary",
+    async function (this: Client, ...call: Parameters<typeof unary>) {
+      const response = (await unary.apply(this, call)) as { kvs?: unknown[] };
+      if (response.kvs) await action(response.kvs.length);
+      return response;
+    },
+  ).mock;
+}
+
+test("ls lists one revision, and counts a folder without fetching it", async (t) => {
+  const { kvorum, put } = await start(t, {
+    ...manyKeys("a/big/"),
+    "a/": "",
+    "a/z": "",
+    a0: "",
+    "b\x1b\udcff": "",
+  });
+  assert.equal((await kvorum("ls")).stdout, "a/  (202 keys)\na0\nb\\x1b\\xff\n");
+  assert.match(
+    (await kvorum("ls --depth 2")).stdout,
+    /^a\/ .*202.*\n {2}a\/\n {2}a\/big\/ .*200.*\n {2}a\/z\na0\n/,
+  );
+  assert.equal((await kvorum("ls --tree")).stdout.match(/^ {4}a\/big\/\d+$/gm)?.length, 200);
+  let fetched = 0;
+  afterRanges(t, async (keys) => {
+    fetched += keys;
+    await Promise.all([put("a/big/later", ""), put("a/later", "")]);
+  });
+  assert.deepEqual(JSON.parse((await kvorum("ls a/ -w json")).stdout).entries, [
+    { key: "a/" },
+    { prefix: "a/big/", keys: 200 },
+    { key: "a/z" },
+  ]);
+  assert.ok(fetched < 20, `${fetched} keys`);
+});
+
+test("an edited export is planned, applied, checked and undone, without showing secrets", async (t) => {
+  const before = { "app/old": "1", "app/password": "hunter1", "app/same": "007", apple: "x" };
+  const { etcd, kvorum, follow, save, state } = await start(t, before);
+  const { stdout } = await kvorum("export app/ --strip-prefix");
+  assert.equal(stdout, "old: 1\npassword: hunter1\nsame: '007'\n");
+  const line = `import ${save("a.yaml", stdout.replace("old", "new").replace("r1", "r2"))} --prefix app/ --prune`;
+  const plan = await kvorum(line);
+  assert.match(plan.stdout, /create app\/new\n {2}\+1\n.*1 to update, 1 to create, 1 to delete/s);
+  assert.match((await kvorum(`${line} --show-secrets`)).stdout, /-hunter1\n {2}\+hunter2/);
+  assert.deepEqual([(await kvorum(`${line} --check`)).exit, await state()], [7, before]);
+  const applied = await follow(plan.stdout);
+  assert.deepEqual(await state(), {
+    "app/new": "1",
+    "app/password": "hunter2",
+    "app/same": "007",
+    apple: "x",
+  });
+  const { header, kvs } = await etcd.client.unary(kv.range, { key: Buffer.from("app/same") });
+  assert.deepEqual([header!.revision, kvs[0]!.version], [6, 1]);
+  assert.equal((await kvorum(`${line} --check`)).exit, 0);
+  assert.match((await follow(plan.stdout)).stdout, /Already imported: 3 keys/);
+  assert.equal((await kvorum("export app/ --strip-prefix --revision 5")).stdout, stdout);
+  const undone = await follow(applied.stdout);
+  assert.deepEqual(await state(), before);
+  assert.doesNotMatch(
+    JSON.stringify([plan, applied, undone, await follow(undone.stdout)]),
+    /hunter/,
+  );
+  assert.match((await kvorum("revert app/password --revision 5")).stdout, /hunter/);
+});
+
+test("a change of a key or of the source after the plan prevents every write", async (t) => {
+  const { etcd, kvorum, follow, put, state } = await start(t, { "a/same": "x" });
+  const input = JSON.stringify({ ...manyKeys("k"), same: "x" });
+  let plan = await kvorum("import - --prefix a/ --prune", input);
+  assert.match(plan.stdout, /not atomic: it takes 2 transactions/);
+  assert.match((await follow(plan.stdout, input.replace("x", "y"))).stderr, /source has changed/);
+  for (const key of ["a/k99", "a/same", "a/unplanned"]) {
+    await put(key, "later");
+    const { exit, stdout, stderr } = await follow(plan.stdout, input);
+    assert.deepEqual([exit, stdout.endsWith(`changed ${key}\nWrote 0 keys.\n`)], [1, true]);
+    plan = await follow(stderr, input);
+  }
+  await etcd.maintenance.compact((await put("other", "x")).header!.revision);
+  plan = await follow((await follow(plan.stdout, input)).stderr, input);
+  await put("other", "y");
+  assert.equal((await follow(plan.stdout, input)).exit, 0);
+  assert.deepEqual(await state(), { ...manyKeys("a/k"), "a/same": "x", other: "y" });
+});
+
+test("binary data needs JSON, and an incomplete export is rejected", async (t) => {
+  const keys = { ...manyKeys("a/", "x".repeat(600)), "a/": "", "a/\udcff\0": "\udc80" };
+  const { env, etcd, kvorum, put, state } = await start(t, keys);
+  const failed = await kvorum("export a/");
+  assert.match(failed.stderr, /use -w json/);
+  const terminal = new ScriptedTerminal({ env });
+  const interrupting = afterRanges(t, () => terminal.interrupt());
+  const interrupted = await runKvorum(["export", "a/", "-w=json"], { terminal });
+  interrupting.restore();
+  assert.deepEqual([failed.exit, interrupted.exit], [1, 5]);
+  for (const { stdout } of [failed, interrupted]) {
+    assert.match(stdout, /xxx/);
+    assert.match((await kvorum("import -", stdout)).stderr, /failed or was interrupted/);
+  }
+  const writing = afterRanges(t, () => put("a/99", "later"));
+  const { stdout } = await kvorum("export a/ --strip-prefix -w json");
+  writing.restore();
+  await etcd.deleteAll({ prefix: "a/" });
+  await kvorum("import - --prefix a/ --apply", stdout);
+  assert.deepEqual(await state(), keys);
+});
+
+test("a directory keeps the keys of its dot files and links", async (t) => {
+  const kept = { "a/.env": "1", "a/.git/x": "1", "a/link": "1", "a/link/x": "1" };
+  const { root, kvorum, save, state } = await start(t, { ...kept, "a/linked": "1" });
+  for (const name of [".env", ".git/x", "db/host"]) save(name, "\ufeff\udcff\r\n");
+  symlinkSync("db", join(root, "link"));
+  const { stderr } = await kvorum(`import ${root} --prefix a/ --prune --apply`);
+  assert.match(stderr, /Skipped .env.*Skipped .git.*Skipped link/s);
+  assert.deepEqual(await state(), { ...kept, "a/db/host": "\ufeff\udcff\r\n" });
+});
+
+test("leases, sessions and locks are named, never written, and pass --check", async (t) => {
+  const header = (session: string) =>
+    `\udcffkvorum-consul-kv/1 {"flags":"7","lockIndex":0,"session":"${session}"}\n`;
+  const { etcd, kvorum, put, state } = await start(t, {
+    "consul/a": header("s"),
+    "consul/b": header("s"),
+  });
+  const { ID } = await etcd.client.unary(leases.grant, { TTL: 600 });
+  for (const key of ["consul/c", "consul/d"]) await put(key, "", ID);
+  const before = await state();
+  for (const mode of ["--check", "--apply"]) {
+    const { exit, stdout } = await kvorum(
+      `import - --prefix consul/ --prune ${mode}`,
+      "a: 1\nc: 1",
+    );
+    assert.deepEqual([exit, stdout.match(/^skip .* consul\/.$/gm)?.length], [0, 4]);
+  }
+  await kvorum("import - --apply", "kvorum/consul/sessions/s: x");
+  await kvorum("import - --apply", '[{"key":"e","flags":7,"value":"eA=="}]');
+  assert.deepEqual(await state(), { ...before, "consul/e": `${header("")}x` });
+  assert.deepEqual(await kvorum("export consul/c"), {
+    exit: 0,
+    stdout: "{}\n",
+    stderr: "Omitted 1 key with a lease.\n",
+  });
+});
+
+test("permission for the prefix is enough, and the password prompt is not exported", async (t) => {
+  const { etcd, kvorum, follow } = await start(t, { "alice/a/b": "1", bob1: "1" });
+  await enableAuth(etcd);
+  assert.equal((await kvorum("export alice/ --user alice", "secret")).stdout, "alice/a/b: 1\n");
+  assert.equal((await kvorum("ls alice/ --user alice", "secret")).stdout, "alice/a/  (1 key)\n");
+  const applied = await kvorum(
+    "import - --prefix alice/ --prune --apply --user alice:secret",
+    "c: 1",
+  );
+  await follow(applied.stdout, "secret");
+  assert.equal((await kvorum("export alice/ --user alice:secret")).stdout, "alice/a/b: 1\n");
+});
+
+test("an invalid source or flag prevents every write", async (t) => {
+  const { kvorum, save, state } = await start(t, { "a/k": "1" });
+  const huge = save("huge", "");
+  truncateSync(huge, 1 << 28);
+  for (const [words, input, message] of [
+    ["- --prune --prefix a", "b: 1", /ends with a slash/],
+    ["- --prune --prefix a/", "{}", /has no keys/],
+    ["- --prune --prefix a/", "", /is empty/],
+    ["- --prune --prefix a/", "a/k: 1", /--strip-prefix/],
+    ["- --check", "b: 1", /cannot be combined/],
+    ["- --format xml", "", /must be one of/],
+    ["- --format csv", "b,1", /Row 1 .*"key" and "value"/],
+    ["- --format csv", "key,value\nb,", /Row 2 .*--empty-values/],
+    ["-", JSON.stringify({ b: 1, c: "x".repeat(1.5 * 2 ** 20) }), /"c" is .* too large/],
+    [huge, "", /limited to/],
+    [`${huge}-missing`, "", /no such file/],
+  ] as const) {
+    const { exit, stderr } = await kvorum(`import ${words} --apply`, input);
+    assert.match(stderr, message);
+    assert.ok(exit === 1 || exit === 128);
+  }
+  assert.deepEqual(await state(), { "a/k": "1" });
+});
