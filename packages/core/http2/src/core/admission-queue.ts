@@ -42,6 +42,11 @@ export class AdmissionQueue {
     return null;
   }
 
+  /** Starts borrowing if messages wait. */
+  borrow(): void {
+    this.#isBorrowing ||= this.waiting.size > 0;
+  }
+
   /** Starts borrowing if messages wait, and no admitted one has received data since `sinceTick`. */
   borrowIfStalled(sinceTick: number): void {
     if (this.waiting.size === 0) return;

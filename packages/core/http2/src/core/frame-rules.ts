@@ -231,23 +231,21 @@ export class FrameRules implements FrameSink {
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       this.#strayData(id, endStream);
-      if (!this.#host.isEnded) this.#credit.settle(null);
     } else if (stream.remoteClosed) {
       this.#host.streamError(stream, ErrorCode.STREAM_CLOSED, "DATA after END_STREAM");
+    } else if (!this.#credit.receiveOnStream(stream, frameBytes)) {
+      this.#host.streamError(
+        stream,
+        ErrorCode.FLOW_CONTROL_ERROR,
+        "DATA exceeds the stream window",
+      );
     } else {
-      if (!this.#credit.receiveOnStream(stream, frameBytes)) {
-        this.#host.streamError(
-          stream,
-          ErrorCode.FLOW_CONTROL_ERROR,
-          "DATA exceeds the stream window",
-        );
-        return;
-      }
       stream.receivedTick = this.#host.nowTick;
       if (endStream) stream.remoteClosed = true;
       stream.onData(buffer, start, end, endStream);
-      if (!this.#host.isEnded) this.#credit.settle(stream.isGone ? null : stream);
     }
+    // A discarded frame has used the connection window too.
+    if (!this.#host.isEnded) this.#credit.settle(stream?.isGone === false ? stream : null);
   }
 
   /** Handles DATA for a stream that is not in the table. */

@@ -2,8 +2,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
 import type { UnaryCall } from "../grpc/routes.ts";
-import { message, SETTINGS, WINDOW_UPDATE, windowUpdate } from "../testing/frames.ts";
+import {
+  DATA,
+  END_STREAM,
+  frame,
+  message,
+  PADDED,
+  SETTINGS,
+  WINDOW_UPDATE,
+  windowUpdate,
+} from "../testing/frames.ts";
 import { InterleavingClient } from "../testing/interleaving-client.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import { DEFAULT_LIMITS } from "./limits.ts";
@@ -32,6 +43,60 @@ for (const [count, bytes] of [
     assert.deepEqual(client.harness.limitsReached, []);
     assert.ok(client.peakBytes <= 16 * MIB + count * 1024, `${client.peakBytes} bytes`);
     assert.equal(client.harness.memory.usedBytes, 0);
+  });
+}
+
+for (const count of [120, 600]) {
+  test(`${count} requests complete if they use their windows after acknowledging smaller ones`, () => {
+    const client = new InterleavingClient();
+    const { memory, limitsReached } = client.harness;
+    client.claimsWindowEarly = true;
+    client.complete(client.start(count, 100_000));
+    assert.deepEqual([limitsReached, memory.usedBytes], [[], 0]);
+    assert.ok(memory.reserve(memory.limitBytes / 2), "borrowed memory was repaid");
+  });
+}
+
+test("windows that were claimed early cannot exhaust the shared budget", () => {
+  const client = new InterleavingClient({ limits: { maxTotalMemoryBytes: 48 * MIB } });
+  client.claimsWindowEarly = true;
+  client.start(1_000, 100_000);
+  for (let i = 0; i < 30; i++) client.roundTrip();
+  assert.ok(client.harness.limitsReached.includes("connection_memory"));
+  assert.ok(client.peakBytes < 42 * MIB, `${client.peakBytes} bytes`);
+});
+
+for (const seed of testSeeds("1-5")) {
+  test(`the connection window is returned for all DATA, used or discarded (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    const connectionWindowBytes = 65_535;
+    const routes = echoRoutes();
+    routes.unary(HANG, () => {});
+    const limits = { connectionWindowBytes, maxRunningHandlers: 1 };
+    const harness = new ServerHarness({ routes, limits }).request(1, HANG);
+    let owedBytes = message(new Uint8Array(0)).length;
+    const send = (id: number, flags: number, payload: Uint8Array): void => {
+      owedBytes += payload.length;
+      for (const seen of harness.send(frame(DATA, flags, id, payload)).take()) {
+        if (seen.type === WINDOW_UPDATE && seen.id === 0) owedBytes -= seen.increment;
+      }
+      assert.equal(harness.connection.endReason, "");
+      assert.ok(owedBytes >= 0 && owedBytes < connectionWindowBytes / 2, `${owedBytes} bytes owed`);
+    };
+    const filler = () => new Uint8Array(random.pick([300, 9_000, 16_384, 16_384]));
+    // The first message waits for admission and exceeds its window. The second is too large.
+    const prefixes = [2 * MIB, 3 * MIB].map((size) => message(new Uint8Array(size)).slice(0, 5));
+    for (let id = 3; id < 120; id += 2) {
+      if (random.pick([true, false, false])) {
+        harness.open(id, HANG);
+        send(id, END_STREAM, message(new Uint8Array(10)));
+        send(id, 0, filler());
+        continue;
+      }
+      harness.open(id, random.pick([HANG, HANG, "/test.Unknown/Method"]));
+      send(id, 0, random.pick(prefixes));
+      for (let i = 0; i < 8; i++) send(id, random.pick([0, PADDED]), filler().fill(200, 0, 1));
+    }
   });
 }
 

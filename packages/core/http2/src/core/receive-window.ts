@@ -9,7 +9,8 @@
  * - Clients interleave the frames of their messages, so every waiting message fills its initial
  *   window. Withholding the connection window would block the admitted messages too. The initial
  *   window shrinks instead; see window-growth.ts.
- * - If a peer fills the connection's memory regardless, its newest messages are failed.
+ * - If a peer fills the connection's memory regardless, its long messages borrow from the shared
+ *   budget. If that is not enough, its newest messages are failed.
  */
 
 import { assert } from "@kvorum/base";
@@ -177,7 +178,9 @@ export class ReceiveWindow implements GrowthSink {
 
   /** Returns how many bytes the peer may still send on the stream. */
   availableFor(stream: Http2Stream): number {
-    return this.#growth.toleratedStreamBytes - stream.receiveUsed;
+    const { streamBytes, toleratedStreamBytes } = this.#growth;
+    const usesEarlierWindow = stream.receiveUsed > streamBytes;
+    return (usesEarlierWindow ? toleratedStreamBytes : streamBytes) - stream.receiveUsed;
   }
 
   /**
@@ -233,9 +236,11 @@ export class ReceiveWindow implements GrowthSink {
     if (stream.inboundBytes > 0) this.#holders.add(stream);
     else this.#holders.delete(stream);
     this.#sink.inboundChanged(bytes);
-    if (bytes > 0 && !this.#isShedding && this.#inboundBytes > this.memoryLimitBytes) {
-      this.#shed();
-    }
+    if (bytes <= 0 || this.#isShedding || this.#inboundBytes <= this.memoryLimitBytes) return;
+    // The waiting messages may have claimed their windows before those shrank.
+    this.#long.borrow();
+    this.#admit(this.#long);
+    if (this.#inboundBytes > this.memoryLimitBytes) this.#shed();
   }
 
   /** Fails the newest streams that hold memory until enough memory is free again. */

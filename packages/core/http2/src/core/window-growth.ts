@@ -40,7 +40,10 @@ export interface GrowthSink {
 
 export class WindowGrowth {
   streamBytes: number;
-  /** The largest stream window that the peer may still consider valid. */
+  /**
+   * The largest stream window announced so far. .NET and Go's net/http deduct from the window first
+   * and write later, so their DATA can follow their acknowledgement of a smaller window.
+   */
   toleratedStreamBytes: number;
   connectionBytes: number;
   /** Memory that the connection may use in addition to `maxConnectionMemoryBytes`. */
@@ -69,8 +72,7 @@ export class WindowGrowth {
 
   settingsAcknowledged(nowMs: number): void {
     this.#roundTripMs ??= nowMs - this.#openedMs;
-    if (this.#unacknowledgedSettings === 0) return;
-    if (--this.#unacknowledgedSettings === 0) this.toleratedStreamBytes = this.streamBytes;
+    if (this.#unacknowledgedSettings > 0) this.#unacknowledgedSettings--;
   }
 
   /** Records consumed bytes that would have needed a WINDOW_UPDATE with the initial window. */

@@ -38,6 +38,10 @@ export class InterleavingClient {
   peakBytes = 0;
   /** If true, a stream without window blocks all others, as in HAProxy. */
   blocksHeadOfLine = false;
+  /** If true, a stream keeps the window that it had when it was opened, as in .NET's HttpClient. */
+  claimsWindowEarly = false;
+  /** The unsent part of the window that each stream has claimed. */
+  readonly #claimed = new Map<number, number>();
   readonly #roundTripMs: number;
   /** Window updates minus sent bytes, by stream. */
   readonly #credit = new Map([[0, 4 << 20]]);
@@ -60,6 +64,7 @@ export class InterleavingClient {
       const upload = { id: this.#nextId, rest, isEndless: false };
       this.#nextId += 2;
       this.harness.open(upload.id, path);
+      if (this.claimsWindowEarly) this.#claimed.set(upload.id, this.initialWindowBytes);
       this.#sending.push(upload);
       return upload;
     });
@@ -112,8 +117,11 @@ export class InterleavingClient {
 
   #sendFrame(upload: Upload): boolean {
     const { id, rest } = upload;
-    const size = Math.min(16_384, rest.length, this.#credit.get(0)!, this.windowOf(id));
+    const claimed = this.#claimed.get(id) ?? 0;
+    const allowed = Math.max(claimed, this.windowOf(id));
+    const size = Math.min(16_384, rest.length, this.#credit.get(0)!, allowed);
     if (size <= 0) return false;
+    this.#claimed.set(id, claimed - size);
     const flags = size === rest.length && !upload.isEndless ? END_STREAM : 0;
     this.harness.send(frame(DATA, flags, id, rest.subarray(0, size)));
     this.peakBytes = Math.max(this.peakBytes, this.harness.connection.memoryBytes);
