@@ -21,13 +21,13 @@ function fixture(count: number, options = {}) {
 
 test("work starts in arrival order while its callers are waiting", () => {
   const { time, take } = fixture(5);
-  time.advance(OVERLOAD_MS - 1);
+  time.advance(10 * OVERLOAD_MS);
   assert.deepEqual(take(6), [0, 1, 2, 3, 4, undefined]);
 });
 
-test("after a long wait the newest work starts first, and the oldest keeps a share", () => {
-  const { time, take } = fixture(10);
-  time.advance(OVERLOAD_MS);
+test("while callers leave, the newest work starts first, and the oldest keeps a share", () => {
+  const { queue, take } = fixture(10);
+  queue.abandonStarted();
   assert.deepEqual(take(10), [9, 8, 7, 0, 6, 5, 4, 1, 3, 2]);
 });
 
@@ -50,8 +50,8 @@ test("work never starts for a caller that left since the last sweep", () => {
 });
 
 test("a patient caller is served although newer work keeps arriving", () => {
-  const { time, push, take } = fixture(1);
-  time.advance(OVERLOAD_MS);
+  const { queue, push, take } = fixture(1);
+  queue.abandonStarted();
   const started = [];
   for (let id = 1; id <= OLDEST_EVERY; id++) {
     push(id);
@@ -68,10 +68,10 @@ test("an ordered queue drops callers that have left, but is never reversed", () 
 });
 
 test("the rank takes precedence over the order", () => {
-  const { time, queue } = fixture(6);
+  const { queue } = fixture(6);
   const rank = ({ id }: { id: number }): number => (id === 2 || id === 3 ? 1 : 2);
   assert.equal(queue.peek(rank)?.id, 2);
-  time.advance(OVERLOAD_MS);
+  queue.abandonStarted();
   assert.equal(queue.peek(rank)?.id, 3);
 });
 

@@ -3,7 +3,8 @@
  *
  * In arrival order, an overloaded server starts each item just before its caller times out, and so
  * serves no caller at all. This queue therefore drops the items of callers that have left, and
- * serves the newest items first while it is overloaded. See docs/spec/reliability.md, section 8.
+ * serves the newest items first while callers are leaving. If all callers wait, reordering would
+ * only lengthen the longest wait. See docs/spec/reliability.md, section 8.
  */
 
 import type { Clock } from "./ports.ts";
@@ -13,7 +14,7 @@ import type { Clock } from "./ports.ts";
  * caller has left.
  */
 export const OVERLOAD_MS = 2000;
-/** While the queue is overloaded, one in this many starts goes to the oldest item. */
+/** While callers are leaving, one in this many starts goes to the oldest item. */
 export const OLDEST_EVERY = 4;
 /** Minimum time between two checks of all callers, unless `dropAbandoned` is called. */
 const SWEEP_INTERVAL_MS = 100;
@@ -109,7 +110,7 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     if (nowMs - this.#sweptAtMs >= SWEEP_INTERVAL_MS) this.dropAbandoned();
     const isNewestFirst =
       !this.#keepsOrder &&
-      this.#isOverloaded(nowMs) &&
+      this.areCallersLeaving &&
       (this.#startsUnderOverload + 1) % OLDEST_EVERY !== 0;
     let best: Item | null = null;
     let bestRank = Number.POSITIVE_INFINITY;
