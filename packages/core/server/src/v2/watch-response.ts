@@ -56,7 +56,7 @@ export class WatchResponse implements KeyspaceWatch {
     const cancel = keyspace.watch(this, sinceIndex);
     this.#cancel = cancel;
     setHeaders();
-    this.#exchange.onGone(() => this.end());
+    this.#exchange.onGone(() => this.#complete());
     this.#exchange.respondsAfterHalfClose = false;
     this.#exchange.onDrain(() => {
       this.#waitingCount = 0;
@@ -70,7 +70,7 @@ export class WatchResponse implements KeyspaceWatch {
    */
   deliver(event: KeyspaceEvent): void {
     if (this.#cancel !== null && this.#queuedCount >= MAX_WAITING_EVENTS) {
-      this.end();
+      this.#complete();
       return;
     }
     this.#queuedCount++;
@@ -92,15 +92,28 @@ export class WatchResponse implements KeyspaceWatch {
     if (this.#isDone) return;
     let hasCapacity = true;
     for (const text of texts) hasCapacity = this.#exchange.write(text);
-    if (!this.isStream) this.end();
-    else if (!hasCapacity && ++this.#waitingCount > MAX_WAITING_EVENTS) this.end();
+    if (!this.isStream) this.#complete();
+    else if (!hasCapacity && ++this.#waitingCount > MAX_WAITING_EVENTS) this.#complete();
   }
 
+  #complete(): void {
+    if (this.#stop()) this.#exchange.end();
+  }
+
+  /**
+   * Closes the connection, so that the client retries. Clients would take a
+   * complete response without an event for a change, or fail to parse it.
+   */
   end(): void {
-    if (this.#isDone) return;
+    if (this.#stop()) this.#exchange.destroy();
+  }
+
+  /** Returns false if the watch has already stopped. */
+  #stop(): boolean {
+    if (this.#isDone) return false;
     this.#isDone = true;
     this.#cancel?.();
-    this.#exchange.end();
     this.#options.ended();
+    return true;
   }
 }

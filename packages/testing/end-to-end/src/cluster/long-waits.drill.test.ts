@@ -244,7 +244,7 @@ for (const fault of ["cut off", "frozen"] as const) {
     assert.equal(await blocking.text(), "No cluster leader");
     assert.equal(lock.status, 504);
     assert.match(await events.text(), /event: problem\n.*NoLeader/);
-    assert.equal(await v2.text(), "");
+    await assert.rejects(v2.text(), /terminated/);
     assert.equal((await request(`${victim.clientUrl}/v2/keys/a?wait=true`)).status, 500);
     const metrics = await (await request(`${victim.clientUrl}/metrics`)).text();
     assert.match(metrics, /^kvorum_isolated 1$/m);

@@ -1,0 +1,10 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryServer } from "../testing/memory-server.ts";
+
+test("a stopping member fails a v2 watch instead of completing it without an event", async (t) => {
+  const server = await new MemoryServer(t).start();
+  const watch = await fetch(`${server.url}/v2/keys/k?wait=true`);
+  assert.equal(watch.status, 200);
+  await Promise.all([assert.rejects(watch.text(), /terminated/), server.start()]);
+});
