@@ -25,6 +25,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-requests.ts";
 import { OutputStall } from "../http/output-stall.ts";
 import { GatewayPeer } from "../services/gateway-peer.ts";
+import { ChunkJoiner, type JoinBudget } from "./chunk-joiner.ts";
 import { droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
 import { JsonParts, jsonChunks } from "./json-parts.ts";
@@ -33,7 +34,7 @@ import { JsonMappingError, jsonToProto } from "./json-to-proto.ts";
 import type { GatewayLimits } from "./limits.ts";
 import { escapeForStream, protoToJson } from "./proto-to-json.ts";
 import { errorBody, errorLine, headerText, httpStatusOf } from "./status-response.ts";
-import { asOneChunk, type TextChunk, TextOutput } from "./text-output.ts";
+import { type TextChunk, TextOutput } from "./text-output.ts";
 
 export interface CallOptions {
   readonly exchange: HttpExchange;
@@ -43,6 +44,7 @@ export interface CallOptions {
   readonly deadlineMs: number | null;
   readonly limits: GatewayLimits;
   readonly incomplete: IncompleteRequests;
+  readonly joinBudget: JoinBudget;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly observer: CallObserver;
@@ -96,6 +98,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #bodyStall: TimerHandle | null = null;
   /** JSON encoder for a response that is sent in parts. */
   #parts: JsonParts | null = null;
+  #joiner: ChunkJoiner | null = null;
   #awaitedBytes = 0;
   #onCancel: ((reason: CancelReason) => void) | null = null;
   #onMessage: ((message: Uint8Array) => void) | null = null;
@@ -249,8 +252,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
       exchange.respond(200, json, { isChunked: acceptsTrailers(exchange) });
       return;
     }
-    this.#begin();
-    this.#output.write(jsonChunks(method.response, body, head));
+    this.#beginLongResponse(sizeBytes);
+    this.#output.write(this.#joiner!.end(jsonChunks(method.response, body, head)));
     this.#output.end();
   }
 
@@ -261,6 +264,14 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#stopDeadline();
     this.#awaitedBytes = messageBytes;
     this.#parts = new JsonParts(this.#options.method.response);
+    this.#beginLongResponse(messageBytes);
+  }
+
+  #beginLongResponse(messageBytes: number): void {
+    const { exchange, limits, joinBudget } = this.#options;
+    // The JSON is larger than the message.
+    const mayJoin = exchange.hasChunks === true && messageBytes <= limits.maxChunkBytes;
+    this.#joiner = new ChunkJoiner(mayJoin ? limits.maxChunkBytes : 0, joinBudget);
     this.#begin();
   }
 
@@ -268,10 +279,11 @@ export class GatewayCall implements UnaryCall, StreamCall {
     if (this.#phase === "over") return false;
     this.#awaitedBytes -= part.length;
     // Copy the part, because it may be converted to JSON after the handler has reused its memory.
-    const hasCapacity = this.#output.write(this.#parts!.add(new Uint8Array(part)));
+    const chunks = this.#parts!.add(new Uint8Array(part));
+    const hasCapacity = this.#output.write(this.#joiner!.add(chunks));
     if (this.#awaitedBytes === 0) {
       this.#finish(GrpcStatus.OK);
-      this.#output.write(this.#parts!.end());
+      this.#output.write(this.#joiner!.end(this.#parts!.end()));
       this.#output.end();
       return false;
     }
@@ -302,7 +314,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const { exchange, limits, method } = this.#options;
     const chunks = lineChunks(jsonChunks(method.response, message));
     if (this.path !== WATCH_PATH || exchange.hasChunks !== true) return chunks;
-    return asOneChunk(chunks, limits.maxWatchChunkBytes);
+    return new ChunkJoiner(limits.maxChunkBytes).end(chunks);
   }
 
   end(): void {
@@ -502,6 +514,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #cancel(reason: CancelReason): void {
     this.#stall.stop();
     this.#output.stop();
+    this.#joiner?.release();
     if (this.#phase === "over") return;
     const cancel = this.#onCancel;
     this.#finish(GrpcStatus.Canceled);

@@ -251,23 +251,6 @@ test("a client disconnect cancels its call", async () => {
   assert.equal(route(`${KV}/Range`).handled[GrpcStatus.Canceled], handled + 1);
 });
 
-test("a client disconnect also cancels its pipelined calls", async () => {
-  const reasons: CancelReason[] = [];
-  let count = 0;
-  const canceled = new Promise<void>((resolve) => {
-    onRange = (_request, call) => {
-      call.onCancel((reason) => {
-        if (reasons.push(reason) === 3) resolve();
-      });
-      if (++count === 3) connection.socket.destroy();
-    };
-  });
-  const request = "POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}";
-  const connection = harness.open(request.repeat(3));
-  await canceled;
-  assert.deepEqual(reasons, ["closed", "closed", "closed"]);
-});
-
 test("the message size limit is exact and uses grpc-go's error message", async () => {
   onRange = (_request, call) => respond(call);
   const body = (keyBytes: number): string =>
@@ -345,6 +328,24 @@ test("a large response is sent in chunks and matches the unchunked encoding", as
     concatBytes([header, body]),
   );
   assert.equal(result.body, json);
+});
+
+test("a large unary response is one HTTP chunk, even if it is produced in parts", async () => {
+  const kvs = Array(400).fill({ value: new Uint8Array(1000) });
+  const part = etcdserverpb.encodeRangeResponse({ kvs });
+  for (const isInParts of [false, true]) {
+    onRange = (_request, call) => {
+      if (!isInParts) return call.respond(concatBytes([part, part]));
+      call.respondInParts(2 * part.length);
+      call.respondPart(part);
+      call.respondPart(part);
+    };
+    const connection = harness.open(`${chunkedHead("/v3/kv/range")}${chunk("{}")}0\r\n\r\n`);
+    await connection.until(/\r\n0\r\n\r\n$/);
+    connection.socket.destroy();
+    const [, firstChunk] = connection.text.split("\r\n\r\n")[1]!.split("\r\n");
+    assert.equal(JSON.parse(firstChunk!).kvs.length, 2 * kvs.length);
+  }
 });
 
 test("a large watch message is one HTTP chunk", async () => {

@@ -9,6 +9,7 @@ import { GrpcStatus } from "@kvorum/proto";
 import type { HttpExchange } from "../http/exchange.ts";
 import { IncompleteRequests } from "../http/incomplete-requests.ts";
 import { callMetadata, MetadataError } from "./call-metadata.ts";
+import type { JoinBudget } from "./chunk-joiner.ts";
 import { type CallObserver, GatewayCall } from "./gateway-call.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { type GatewayLimits, gatewayLimits } from "./limits.ts";
@@ -29,6 +30,7 @@ export class Gateway {
   messageBytesSent = 0;
   readonly limits: GatewayLimits;
   readonly incomplete: IncompleteRequests;
+  readonly #joinBudget: JoinBudget;
   readonly #options: GatewayOptions;
   readonly #observer: CallObserver;
 
@@ -36,6 +38,7 @@ export class Gateway {
     this.#options = options;
     this.limits = gatewayLimits(options.limits);
     this.incomplete = new IncompleteRequests(this.limits.maxIncompleteBytes);
+    this.#joinBudget = { freeBytes: this.limits.maxJoinedBytes };
     const given = options.observer ?? {};
     this.#observer = {
       messageReceived: (sizeBytes) => {
@@ -90,6 +93,7 @@ export class Gateway {
       deadlineMs: timeout === null ? null : Math.min(timeout, MAX_TIMER_MS),
       limits: this.limits,
       incomplete: this.incomplete,
+      joinBudget: this.#joinBudget,
       clock,
       timers,
       observer: this.#observer,

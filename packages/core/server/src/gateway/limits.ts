@@ -28,11 +28,13 @@ export interface GatewayLimits {
    */
   readonly maxQueuedOutputBytes: number;
   /**
-   * A watch message whose JSON has at most this size is sent as one HTTP chunk, because some clients
-   * parse each chunk as a message. The default fits a catch-up response that ends with a value of
-   * the default maximum size and its previous value.
+   * A watch message or unary response whose JSON has at most this size is sent as one HTTP chunk.
+   * The default fits a catch-up response that ends with a value of the default maximum size and its
+   * previous value.
    */
-  readonly maxWatchChunkBytes: number;
+  readonly maxChunkBytes: number;
+  /** Maximum memory for such chunks across all unary calls. Further responses are split. */
+  readonly maxJoinedBytes: number;
   /** A client that reads nothing for this long while output is pending is disconnected. */
   readonly outputStallTimeoutMs: number;
   /** A client is disconnected if its incomplete request body makes no progress for this long. */
@@ -52,7 +54,8 @@ export function gatewayLimits(changes: Partial<GatewayLimits>): GatewayLimits {
     maxJsonValueBytes,
     maxIncompleteBytes: Math.max(256 * MIB, 2 * maxJsonValueBytes),
     maxQueuedOutputBytes: 512 * 1024,
-    maxWatchChunkBytes: 8 * MIB,
+    maxChunkBytes: 8 * MIB,
+    maxJoinedBytes: 64 * MIB,
     outputStallTimeoutMs: 60_000,
     bodyStallTimeoutMs: 30_000,
     ...changes,

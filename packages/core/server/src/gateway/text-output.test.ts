@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Scheduler } from "@kvorum/base";
 import { ManualLoop } from "@kvorum/base/testing";
-import { asOneChunk, TextOutput } from "./text-output.ts";
+import { TextOutput } from "./text-output.ts";
 
 /**
  * Creates a TextOutput whose writes and event-loop iterations are logged. Writing a long chunk
@@ -69,11 +69,4 @@ test("nothing is generated for a client that has disconnected", () => {
   drain();
   output.end();
   assert.deepEqual(log, ["a*70000", "yield"]);
-});
-
-test("asOneChunk() takes a step for each chunk, and joins them only up to its limit", () => {
-  const steps = (maxBytes: number) =>
-    [...asOneChunk(["ab", "ü", "", "ef", "g"], maxBytes)].map(String);
-  assert.deepEqual(steps(7), ["", "", "", "", "", "abüefg"]);
-  assert.deepEqual(steps(5), ["", "", "", "ab", "ü", "ef", "g"]);
 });

@@ -97,20 +97,3 @@ export class TextOutput {
     this.#options.exchange.end();
   }
 }
-
-/**
- * Joins the chunks into one, while still generating them one step at a time. If they exceed
- * `maxBytes`, they are passed on separately.
- */
-export function* asOneChunk(chunks: Iterable<string>, maxBytes: number): Generator<TextChunk> {
-  const held: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for (const chunk of chunks) {
-    const bytes = Buffer.from(chunk, "utf8");
-    if (bytes.length > 0) held.push(bytes);
-    sizeBytes += bytes.length;
-    if (sizeBytes <= maxBytes) yield "";
-    else while (held.length > 0) yield held.shift()!;
-  }
-  if (held.length > 0) yield Buffer.concat(held.splice(0));
-}
