@@ -5,9 +5,10 @@
  * disconnect.
  */
 
-import type { Server } from "node:http";
+import type { RequestListener, Server } from "node:http";
 import type { Socket } from "node:net";
 import { allowHttpHalfOpen } from "@kvorum/base/node-internals";
+import { RequestPipeline } from "@kvorum/net";
 
 const waitingRequests = [
   /\/(v2|api\/v1)\/.*[?&]wait=/,
@@ -15,16 +16,21 @@ const waitingRequests = [
   /\/api\/v1\/watch\b/,
 ];
 
-export function respondAfterHalfClose(server: Server): void {
+/** Passes each connection's requests to `handler`, one at a time. */
+export function serveRequests(server: Server, handler: RequestListener): void {
   allowHttpHalfOpen(server);
   server.on("connection", (socket: Socket) => {
     socket.allowHalfOpen = true;
   });
-  server.on("request", ({ url = "", socket }, response) => {
-    if (!waitingRequests.some((pattern) => pattern.test(url))) return;
-    const leave = (): void => void socket.destroy();
-    if (socket.readableEnded) leave();
-    else socket.once("end", leave);
-    response.once("close", () => socket.off("end", leave));
+  server.on("request", (request, response) => {
+    const { url = "", socket } = request;
+    RequestPipeline.of(socket).add(response, () => {
+      handler(request, response);
+      if (!waitingRequests.some((pattern) => pattern.test(url))) return;
+      const leave = (): void => void socket.destroy();
+      if (socket.readableEnded) leave();
+      else socket.once("end", leave);
+      response.once("close", () => socket.off("end", leave));
+    });
   });
 }

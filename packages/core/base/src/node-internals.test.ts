@@ -18,6 +18,7 @@ import {
   overrideHttpClose,
   rawSocketOf,
   readIntoBuffer,
+  resumeHttpSocket,
   takenBytes,
   transportDescriptorOf,
   writeUnqueued,
@@ -145,6 +146,20 @@ test("allowHttpHalfOpen() lets a response follow the client's half-close", async
   const { client } = await connection(t, server);
   client.end("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   assert.match(await text(client), /late$/);
+});
+
+test("resumeHttpSocket() does not override the server's backpressure", async (t) => {
+  const paused: boolean[] = [];
+  const server = createHttpServer(({ socket }) => {
+    resumeHttpSocket(socket.pause());
+    paused.push(socket.isPaused());
+    socket.write(Buffer.alloc(32 << 20));
+  });
+  const { client } = await connection(t, server);
+  client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(2));
+  await once(server, "request");
+  await setImmediate();
+  assert.deepEqual(paused, [false, true]);
 });
 
 test("overrideHttpClose() replaces the close that follows the last response", async (t) => {

@@ -116,6 +116,14 @@ export function allowHttpHalfOpen(server: HttpServer): void {
   Object.assign(server, { httpAllowHalfOpen: true });
 }
 
+/**
+ * Resumes a socket unless its HTTP server has paused it because of unsent responses. The server
+ * would fail an assertion on further input, and resumes the socket itself.
+ */
+export function resumeHttpSocket(socket: Socket): void {
+  if ((socket as { readonly _paused?: boolean })._paused !== true) socket.resume();
+}
+
 /** Makes an HTTP server call `close` instead of closing the socket after a `Connection: close` response. */
 export function overrideHttpClose(socket: Socket, close: () => void): void {
   socket.destroySoon = close;

@@ -9,6 +9,7 @@ export {
   readBody,
 } from "./http/http-client.ts";
 export { ProxySettingError, proxyFor } from "./http/https-proxy.ts";
+export { RequestPipeline } from "./http/request-pipeline.ts";
 export { listening, listenTcp, type TcpAddress } from "./listen.ts";
 export { MemberMonitor } from "./member-monitor.ts";
 export { CachingResolver } from "./resolver/caching-resolver.ts";

@@ -6,7 +6,7 @@ import { type Client, endpointUrl, type ReadTls, usesTls } from "@kvorum/client"
 import type { HttpHandler } from "@kvorum/http2";
 import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type MetricsRegistry } from "@kvorum/telemetry";
-import { respondAfterHalfClose } from "../half-closed.ts";
+import { serveRequests } from "../half-closed.ts";
 import { checkCluster, checkProxy, type Health } from "./health.ts";
 
 const PAGE_TIMEOUT_MS = 5000;
@@ -46,13 +46,13 @@ export class HttpPages {
 
   /** Creates the HTTP/1 server. It does not listen on a port itself. */
   createServer(): Server {
-    const server = createServer((request, response) => {
+    const server = createServer();
+    serveRequests(server, (request, response) => {
       void this.#respond(request.method ?? "", request.url ?? "").then((reply) => {
         response.writeHead(reply.status, Object.fromEntries(reply.headers));
         response.end(reply.body);
       });
     });
-    respondAfterHalfClose(server);
     return server;
   }
 

@@ -8,7 +8,7 @@ import { systemTimers } from "@kvorum/client";
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, MetricsRegistry } from "@kvorum/telemetry";
-import { respondAfterHalfClose } from "../half-closed.ts";
+import { serveRequests } from "../half-closed.ts";
 import { healthMonitor } from "../health-monitor.ts";
 import type { CertificateExpiries } from "../listening-port.ts";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
@@ -93,7 +93,8 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
           tls: tunnelTls(tls, log),
           dialTimeoutMs: settings.dialTimeoutMs,
         });
-  const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (request, response) => {
+  const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 });
+  serveRequests(server, (request, response) => {
     const [path] = (request.url ?? "/").split("?", 1);
     if (path === "/metrics") {
       response.writeHead(200, { "Content-Type": EXPOSITION_CONTENT_TYPE }).end(registry.expose());
@@ -108,7 +109,6 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
       });
     }
   });
-  respondAfterHalfClose(server);
   await endpoints.start();
   listeners.serve({ http2: tunnel, http: server });
   log.info("ready to proxy client requests", { mode: settings.mode, endpoints: endpoints.all });

@@ -67,30 +67,6 @@ test("a full queue rejects new work, but closed calls take no space in it", asyn
   assert.equal(await last, "hash(z)");
 });
 
-test("a proof accepts the connection's queued checks of that password, in order", async () => {
-  const { running, algorithm } = heldAlgorithm();
-  const passwords = new Passwords(algorithm, new ManualLoop());
-  const call = { isOpen: true, connection: {} };
-  const done: string[] = [];
-  const send = (name: string, password = "x", sender = call): void => {
-    void passwords
-      .verifyBasic(password, "hash(x)", sender)
-      .then((is) => done.push(`${name} ${is}`));
-  };
-  send("first");
-  // These guesses occupy every slot from now on.
-  for (let i = 0; i < MAX_CONCURRENT_PASSWORDS; i++) void passwords.verify("y", "hash(x)", open);
-  send("second");
-  send("wrong", "y");
-  send("other connection", "x", { isOpen: true, connection: {} });
-  send("third");
-  running.shift()!();
-  await settled();
-  send("fourth");
-  await settled();
-  assert.deepEqual(done, ["first true", "second true", "third true", "fourth true"]);
-});
-
 test("the queue is bounded in bytes", async () => {
   const passwords = new Passwords(heldAlgorithm().algorithm, new ManualLoop());
   const large = { isOpen: true, heldBytes: MAX_WAITING_PASSWORD_BYTES / 2 - 1 };

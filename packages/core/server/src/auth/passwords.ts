@@ -89,12 +89,6 @@ interface Job extends QueuedWork {
   start(): Promise<unknown> | null;
 }
 
-interface PendingCheck {
-  readonly fingerprint: string;
-  readonly call: PasswordCall;
-  readonly resolve: (isCorrect: boolean) => void;
-}
-
 export class Passwords {
   readonly #algorithm: PasswordAlgorithm;
   readonly #scheduler: Scheduler;
@@ -105,8 +99,6 @@ export class Passwords {
   readonly #remembered = new Set<string>();
   /** For each connection, the fingerprints of the passwords that it has proved, by bcrypt hash. */
   readonly #proofs = new WeakMap<object, Map<string, string>>();
-  /** For each connection, its unfinished `verifyBasic` checks in arrival order. */
-  readonly #pending = new WeakMap<object, Set<PendingCheck>>();
   #secret: Buffer | null = null;
   /** A dummy hash against which the passwords of unknown users are verified. Created lazily. */
   #decoy: Promise<string> | null = null;
@@ -174,41 +166,18 @@ export class Passwords {
     // The clients of a proxy share its connections, and one of them has just learned that a guess
     // is wrong. That guess is hashed even if it is canceled, and the next one has to queue.
     const payer = proofs?.delete(account) === true ? { isOpen: true, heldBytes } : call;
-    const check = async (): Promise<boolean | null> => {
-      const match = await this.#enqueue<boolean | "cached">(password, payer, () =>
-        this.#remembered.has(fingerprint) ? "cached" : this.#compute(password, stored),
-      );
-      if (typeof match === "boolean" && catchUp !== undefined) await catchUp();
-      if (match === null || match === false) return match;
-      evictOldest(this.#remembered.add(fingerprint), MAX_REMEMBERED_PASSWORDS);
-      if (connection !== undefined) this.#prove(connection, account, fingerprint);
-      return true;
-    };
-    // Logins have no order to keep.
-    if (connection === undefined || cache === "login") return check();
-    const pending = this.#pending.get(connection) ?? new Set<PendingCheck>();
-    this.#pending.set(connection, pending);
-    return new Promise<boolean | null>((resolve, reject) => {
-      const entry = { fingerprint, call, resolve };
-      pending.add(entry);
-      check()
-        .then(resolve, reject)
-        .finally(() => pending.delete(entry));
-    });
-  }
-
-  /**
-   * Records a connection's proof, and accepts its pending checks of the same password in arrival
-   * order. Otherwise, later pipelined writes would skip the queue and overtake them.
-   */
-  #prove(connection: object, account: string, fingerprint: string): void {
-    const proofs = this.#proofs.get(connection) ?? new Map<string, string>();
-    if (proofs.get(account) === fingerprint) return;
-    this.#proofs.set(connection, proofs.set(account, fingerprint));
-    evictOldest(proofs, MAX_PASSWORDS_PER_CONNECTION);
-    for (const entry of this.#pending.get(connection) ?? []) {
-      if (entry.fingerprint === fingerprint && entry.call.isOpen) entry.resolve(true);
+    const match = await this.#enqueue<boolean | "cached">(password, payer, () =>
+      this.#remembered.has(fingerprint) ? "cached" : this.#compute(password, stored),
+    );
+    if (typeof match === "boolean" && catchUp !== undefined) await catchUp();
+    if (match === null || match === false) return match;
+    evictOldest(this.#remembered.add(fingerprint), MAX_REMEMBERED_PASSWORDS);
+    if (connection !== undefined) {
+      const proved = this.#proofs.get(connection) ?? new Map<string, string>();
+      this.#proofs.set(connection, proved.set(account, fingerprint));
+      evictOldest(proved, MAX_PASSWORDS_PER_CONNECTION);
     }
+    return true;
   }
 
   async #compute(password: string, stored: string | null): Promise<boolean> {

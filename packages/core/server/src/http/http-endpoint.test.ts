@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
@@ -55,12 +55,12 @@ test("pipelined requests get their responses before the connection closes", asyn
   const requested = [next(), next(), next()];
   const socket = open();
   socket.write(REQUEST.repeat(3));
-  const [first, second, third] = await Promise.all(requested);
+  const [first, second, third] = requested;
   const responses = text(socket);
-  first!.respond(200, "one");
+  (await first!).respond(200, "one");
   endpoint.endConnections();
-  second!.respond(200, "two");
-  third!.respond(200, "three");
+  (await second!).respond(200, "two");
+  (await third!).respond(200, "three");
   const heads = (await responses).split("HTTP/1.1 200 OK").slice(1);
   assert.deepEqual(
     heads.map((head) => [/Connection: close/i.test(head), head.split("\r\n\r\n")[1]]),
@@ -201,7 +201,7 @@ test("a closing endpoint waits for a response even if the next pipelined request
   const client = open();
   const response = text(client);
   client.write(`${REQUEST}PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nall`);
-  const [first] = await Promise.all(requested);
+  const first = await requested[0];
   let look = (): void => {};
   const closed = endpoint.close(60_000, (delayMs, callback) => {
     if (delayMs < 60_000) look = callback;
@@ -268,3 +268,80 @@ test("a request with an ignored upgrade keeps its body", async (t) => {
     socket.destroy();
   }
 });
+
+/** Sends `input` on one connection, and collects the exchanges that start, up to `count`. */
+async function pipeline(t: TestContext, input: string, count: number) {
+  const { next, open } = await start(t, (_request, socket) => {
+    socket.once("data", (data) => socket.end(`upgraded ${data}`));
+    return true;
+  });
+  const started: HttpExchange[] = [];
+  const requests = Array.from({ length: count }, next);
+  for (const request of requests) void request.then((exchange) => started.push(exchange));
+  const client = open();
+  t.after(() => client.destroy());
+  client.write(input);
+  const first = await requests[0]!;
+  return { client, started, requests, first, socket: first.connection as Socket };
+}
+
+const post = (bytes: number) => `${POST}Content-Length: ${bytes}\r\n\r\n${"x".repeat(bytes)}`;
+
+for (const [name, request, count] of [
+  ["small requests", post(500), 1_000],
+  ["long headers", `${POST}X-Long: ${"x".repeat(9000)}\r\n\r\n`, 100],
+  ["long bodies", post(300_000), 5],
+] as const) {
+  test(`pipelined ${name} run one at a time, and are not read far ahead`, async (t) => {
+    const { client, started, requests, socket } = await pipeline(t, request.repeat(count), count);
+    client.resume();
+    for (const [index, requested] of requests.entries()) {
+      const exchange = await requested;
+      await new Promise<void>((onEnd) => exchange.readBody({ onChunk: () => {}, onEnd }));
+      await setImmediate();
+      assert.equal(started.length, index + 1);
+      assert.ok(socket.bytesRead < started.length * request.length + 400_000);
+      exchange.respond(200, "");
+    }
+  });
+}
+
+test("a disconnect cancels the running request and drops the pipelined ones", async (t) => {
+  const { client, started, first } = await pipeline(t, REQUEST.repeat(3), 3);
+  client.destroy();
+  await new Promise<void>((resolve) => first.onGone(resolve));
+  for (let i = 0; i < 3; i++) await setImmediate();
+  assert.equal(started.length, 1);
+});
+
+test("each pipelined request decides what a half-close means when it runs", async (t) => {
+  const { client, started, requests, first, socket } = await pipeline(t, REQUEST.repeat(5), 5);
+  first.respondsAfterHalfClose = true;
+  const responses = text(client.end());
+  await once(socket, "end");
+  first.respond(200, "one");
+  (await requests[1]!).respond(200, "two");
+  const third = await requests[2]!;
+  third.respondsAfterHalfClose = true;
+  for (let i = 0; i < 3; i++) await setImmediate();
+  third.respond(200, "three");
+  const watch = await requests[3]!;
+  await new Promise<void>((resolve) => watch.onGone(resolve));
+  assert.match(await responses, /one.*two.*three$/s);
+  assert.equal(started.length, 4);
+});
+
+for (const [name, input, ending] of [
+  ["malformed headers", "?\r\n\r\n", "HTTP/1.1 400"],
+  ["a malformed body", `${POST}Transfer-Encoding: chunked\r\n\r\n?\r\n`, "HTTP/1.1 400"],
+  ["an upgrade", `${POST}Connection: upgrade\r\nUpgrade: websocket\r\n\r\n`, "upgraded more"],
+] as const) {
+  test(`requests that precede ${name} get their responses first`, async (t) => {
+    const { client, started, requests, first } = await pipeline(t, REQUEST.repeat(2) + input, 3);
+    client.write("more");
+    first.respond(200, "one");
+    (await requests[1]!).respond(200, "two");
+    assert.match(await text(client), new RegExp(`one.*two${ending}`, "s"));
+    assert.equal(started.length, 2);
+  });
+}

@@ -11,6 +11,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { allowHttpHalfOpen, takenBytes } from "@kvorum/base/node-internals";
+import { RequestPipeline } from "@kvorum/net";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
 import { IncompleteHeaders } from "./incomplete-headers.ts";
@@ -56,7 +57,7 @@ export class HttpEndpoint {
   readonly #sockets = new Set<Duplex>();
   /** The last pending response on each socket. */
   readonly #responses = new WeakMap<Duplex, ServerResponse>();
-  /** The exchange of each socket's last pending response. */
+  /** The exchange that has started last on each socket, while a response is pending. */
   readonly #exchanges = new WeakMap<Duplex, HttpExchange>();
   /**
    * For each WebSocket, the number of bytes that its socket had read at the time of the upgrade.
@@ -97,7 +98,6 @@ export class HttpEndpoint {
       if (options.direct?.(request, response) === true) return;
       const exchange = new NodeExchange(request, response, MAX_QUEUED_OUTPUT_BYTES);
       this.#responses.set(request.socket, response);
-      this.#exchanges.set(request.socket, exchange);
       const isLast = (): boolean => this.#responses.get(request.socket) === response;
       response.once("close", () => {
         if (!isLast()) return;
@@ -109,15 +109,25 @@ export class HttpEndpoint {
         const { socket } = request;
         if ((this.#isClosing || socket.readableEnded) && isLast()) socket.destroySoon();
       });
-      try {
-        options.handler(exchange);
-      } catch (error) {
-        options.handlerFailed(error);
-        plainError(exchange, 500, "500 Internal Server Error");
-      }
+      RequestPipeline.of(request.socket).add(response, () =>
+        this.#handle(request.socket, exchange),
+      );
     });
-    this.server.on("clientError", (error, socket) => this.#reject(error, socket as Socket));
-    this.server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket, head));
+    this.server.on("clientError", (error, duplex) => {
+      const socket = duplex as Socket;
+      if (socket.writable) RequestPipeline.of(socket).takeOver(() => this.#reject(error, socket));
+      else this.#reject(error, socket);
+    });
+    this.server.on("upgrade", (request, socket, head) => {
+      const pipeline = RequestPipeline.of(request.socket);
+      // Node.js has removed its error listener, and the upgrade may have to wait.
+      const destroy = (): void => void socket.destroy();
+      socket.on("error", destroy);
+      pipeline.takeOver(() => {
+        socket.off("error", destroy);
+        this.#upgrade(request, socket, head);
+      });
+    });
     // Node enforces the header timeout only after the server has emitted "listening".
     this.server.emit("listening");
   }
@@ -197,13 +207,32 @@ export class HttpEndpoint {
     return traffic;
   }
 
-  #track(socket: Duplex): void {
+  #handle(socket: Socket, exchange: HttpExchange): void {
+    this.#exchanges.set(socket, exchange);
+    try {
+      this.#options.handler(exchange);
+    } catch (error) {
+      this.#options.handlerFailed(error);
+      plainError(exchange, 500, "500 Internal Server Error");
+    }
+    // The handler receives the body first, as it does if the request has not waited.
+    if (socket.readableEnded) setImmediate(() => this.#onHalfClose(socket));
+  }
+
+  /** The running request decides whether a half-close is a disconnect. */
+  #onHalfClose(socket: Socket): void {
+    const { isResponding, hasWaiting } = RequestPipeline.of(socket);
+    const staysOpen = isResponding
+      ? this.#exchanges.get(socket)?.respondsAfterHalfClose
+      : hasWaiting;
+    if (staysOpen !== true) socket.end();
+  }
+
+  #track(socket: Socket): void {
     if (this.#sockets.has(socket)) return;
     this.#sockets.add(socket);
     socket.allowHalfOpen = true;
-    socket.once("end", () => {
-      if (this.#exchanges.get(socket)?.respondsAfterHalfClose !== true) socket.end();
-    });
+    socket.once("end", () => this.#onHalfClose(socket));
     socket.once("close", () => {
       this.#sockets.delete(socket);
       if (this.#sockets.size === 0) this.#onEmpty?.();

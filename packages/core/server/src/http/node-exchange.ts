@@ -34,12 +34,6 @@ export class NodeExchange implements HttpExchange {
       for (const watcher of this.#watchers.splice(0)) watcher();
     };
     response.once("close", ended);
-    // A pipelined response that is still queued gets no close event when the connection closes.
-    if (response.socket === null) {
-      const { socket } = request;
-      socket.setMaxListeners(0).once("close", ended);
-      response.once("close", () => socket.off("close", ended));
-    }
     // Go's server sends a Connection header only when closing, or to an HTTP/1.0 client.
     const keepsAlive = !/close/i.test(request.headers.connection ?? "");
     if (request.httpVersion === "1.1" && keepsAlive) response.removeHeader("Connection");
