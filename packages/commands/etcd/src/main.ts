@@ -6,11 +6,13 @@
 import { sizeHeap } from "./process/heap-size.ts";
 import { setProcessName } from "./process/process-name.ts";
 import { standardStreams } from "./process/standard-streams.ts";
+import { sizeThreadPool } from "./process/thread-pool.ts";
 import { serve } from "./serve.ts";
 import { subcommandOf } from "./subcommands.ts";
 
 // Must run first, because it may re-execute this program with the same environment and umask.
 sizeHeap();
+sizeThreadPool();
 setProcessName("etcd");
 
 // Make files private to this user. Log files are the exception, because log collectors run as other

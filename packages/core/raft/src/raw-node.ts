@@ -123,6 +123,11 @@ export class RawNode {
     return this.core.leadTransferee;
   }
 
+  get isOnlyVoter(): boolean {
+    const { voters } = this.core.tracker.configuration;
+    return voters.length === 1 && voters[0] === this.id;
+  }
+
   get isLearner(): boolean {
     return this.core.isLearner;
   }

@@ -95,6 +95,9 @@ export class ApplyQueue implements ApplyBacklog {
   get changesCount(): number {
     return this.#changesCount;
   }
+  get isFirstRun(): boolean {
+    return this.#isFirstRun;
+  }
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }

@@ -29,6 +29,7 @@ function snapshot(index: number): [raftpb.Message, ArrivedStore] {
 function follower() {
   const fixture = createLoopFixture();
   fixture.loop.receive([append(1, 1)]);
+  fixture.wal.finishSync();
   fixture.effects();
   assert.deepEqual([fixture.loop.leaderId, fixture.loop.appliedIndex], [2n, 1]);
   return fixture;
@@ -37,24 +38,26 @@ function follower() {
 /** Member 1 is the leader and has applied entry 1. Only member 2 responds. */
 function leader() {
   const fixture = createLoopFixture();
-  const { loop, node } = fixture;
+  const { loop, node, wal } = fixture;
   loop.run(() => node.campaign());
+  wal.finishSync();
   loop.receive([message(MessageType.MsgVoteResp)]);
+  wal.finishSync();
   loop.receive([message(MessageType.MsgAppResp, { index: 1 })]);
   fixture.effects();
   assert.deepEqual([loop.leaderId, loop.appliedIndex], [1n, 1]);
   return fixture;
 }
 
-test("a follower acknowledges entries only after an inline sync", () => {
-  const { loop, effects } = follower();
-  loop.receive([append(2)]);
-  assert.deepEqual(effects(), ["sync entry 2", "MsgAppResp to 2 up to 2"]);
-});
+function soleVoter() {
+  const fixture = createLoopFixture([1n]);
+  fixture.loop.run(() => fixture.node.campaign());
+  fixture.effects();
+  return fixture;
+}
 
 test("entries that arrive during an asynchronous sync are acknowledged after the next one", () => {
   const { loop, wal, effects } = follower();
-  wal.isCutDue = true;
   for (const index of [2, 3, 4]) loop.receive([append(index)]);
   assert.deepEqual(effects(), ["start sync entry 2"]);
   wal.finishSync();
@@ -67,7 +70,6 @@ test("entries that arrive during an asynchronous sync are acknowledged after the
 
 test("syncCommitIndex() calls back only after the commit index is synced", () => {
   const { loop, wal, effects } = follower();
-  wal.isCutDue = true;
   let isSynced = false;
   loop.syncCommitIndex(() => (isSynced = true));
   assert.deepEqual([effects(), isSynced], [["start sync commit 1"], false]);
@@ -75,17 +77,17 @@ test("syncCommitIndex() calls back only after the commit index is synced", () =>
   assert.deepEqual([effects(), isSynced], [[], true]);
 });
 
-test("after a slow inline sync, the next sync is asynchronous", () => {
-  const { loop, wal, effects } = follower();
+test("a sole voter syncs inline, until a sync is slow", () => {
+  const { loop, wal, effects } = soleVoter();
   wal.lastSyncMs = MAX_HOLD_MS + 1;
-  loop.receive([append(2)]);
-  loop.receive([append(3)]);
-  assert.deepEqual(effects(), ["sync entry 2", "MsgAppResp to 2 up to 2", "start sync entry 3"]);
+  loop.propose(1, DATA);
+  assert.deepEqual(effects(), ["sync entry 2", "apply 2"]);
+  loop.propose(2, DATA);
+  assert.deepEqual(effects(), ["start sync entry 3"]);
 });
 
 test("a vote is sent only after it is durable", () => {
   const { loop, wal, effects } = createLoopFixture();
-  wal.isCutDue = true;
   loop.receive([message(MessageType.MsgVote)]);
   assert.deepEqual([effects(), loop.isVoting], [["start sync term 1 vote 2"], true]);
   wal.finishSync();
@@ -93,22 +95,24 @@ test("a vote is sent only after it is durable", () => {
 });
 
 test("a candidate requests votes only after its new term is durable", () => {
-  const { loop, node, effects } = createLoopFixture();
+  const { loop, node, wal, effects } = createLoopFixture();
   loop.run(() => node.campaign());
-  assert.deepEqual(effects(), ["sync term 1 vote 1", "MsgVote to 2", "MsgVote to 3"]);
+  assert.deepEqual(effects(), ["start sync term 1 vote 1"]);
+  wal.finishSync();
+  assert.deepEqual(effects(), ["MsgVote to 2", "MsgVote to 3"]);
 });
 
 test("a leader sends appends before its local sync, and applies after a quorum has them", () => {
-  const { loop, effects } = leader();
+  const { loop, wal, effects } = leader();
   loop.propose(1, DATA);
-  assert.deepEqual(effects(), ["MsgApp to 2 up to 2", "sync entry 2"]);
+  assert.deepEqual(effects(), ["MsgApp to 2 up to 2", "start sync entry 2"]);
+  wal.finishSync();
   loop.receive([message(MessageType.MsgAppResp, { index: 2 })]);
   assert.ok(effects().includes("apply 2"));
 });
 
 test("a leader counts itself toward the quorum only after its local sync", () => {
   const { loop, wal, effects } = leader();
-  wal.isCutDue = true;
   loop.propose(1, DATA);
   effects();
   loop.receive([message(MessageType.MsgAppResp, { index: 2 })]);
@@ -120,7 +124,7 @@ test("a leader counts itself toward the quorum only after its local sync", () =>
 test("the proposals of one event-loop iteration share one append and one sync", () => {
   const { loop, effects } = leader();
   for (const id of [1, 2, 3]) loop.propose(id, DATA);
-  assert.deepEqual(effects(), ["MsgApp to 2 up to 4", "sync entry 2, entry 3, entry 4"]);
+  assert.deepEqual(effects(), ["MsgApp to 2 up to 4", "start sync entry 2, entry 3, entry 4"]);
 });
 
 test("proposeAsLeader never forwards to another leader", () => {
@@ -130,13 +134,14 @@ test("proposeAsLeader never forwards to another leader", () => {
 });
 
 test("a linearizable read waits until its read index is applied", () => {
-  const { loop, readIndexes, effects } = follower();
+  const { loop, wal, readIndexes, effects } = follower();
   const servedAt: number[] = [];
   readIndexes.add((error) => servedAt.push(error === null ? loop.appliedIndex : -1), 0);
   loop.schedule();
   assert.deepEqual(effects(), ["MsgReadIndex to 2"]);
   const entries = [{ ...raftpb.createEntry(), Data: Uint8Array.of(1) }];
   loop.receive([message(MessageType.MsgReadIndexResp, { index: 2, entries }), append(2, 1)]);
+  wal.finishSync();
   effects();
   assert.deepEqual(servedAt, []);
   loop.receive([append(3, 2)]);
@@ -144,27 +149,26 @@ test("a linearizable read waits until its read index is applied", () => {
   assert.deepEqual(servedAt, [2]);
 });
 
-for (const mode of ["inline", "asynchronous"]) {
-  test(`a failed ${mode} sync stops the loop, and nothing is acknowledged or applied`, () => {
-    const { loop, wal, failures, effects } = follower();
-    const error = new Error("EIO");
-    if (mode === "inline") wal.error = error;
-    else wal.isCutDue = true;
-    loop.receive([append(2, 2)]);
-    if (mode !== "inline") {
-      assert.deepEqual(effects(), ["start sync entry 2"]);
-      wal.finishSync(error);
-    }
-    wal.error = null;
-    loop.receive([append(3, 3)]);
-    loop.propose(1, DATA);
-    assert.deepEqual([effects(), failures, loop.hasStopped], [[], [error], true]);
-  });
-}
+test("a failed inline sync stops the loop, and nothing is applied", () => {
+  const { loop, wal, failures, effects } = soleVoter();
+  wal.error = new Error("EIO");
+  loop.propose(1, DATA);
+  assert.deepEqual([effects(), failures, loop.hasStopped], [[], [wal.error], true]);
+});
+
+test("a failed asynchronous sync stops the loop, and nothing is acknowledged or applied", () => {
+  const { loop, wal, failures, effects } = follower();
+  const error = new Error("EIO");
+  loop.receive([append(2)]);
+  assert.deepEqual(effects(), ["start sync entry 2"]);
+  wal.finishSync(error);
+  loop.receive([append(3, 3)]);
+  loop.propose(1, DATA);
+  assert.deepEqual([effects(), failures, loop.hasStopped], [[], [error], true]);
+});
 
 test("a sync that completes after stop() acknowledges nothing", () => {
   const { loop, wal, failures, effects } = follower();
-  wal.isCutDue = true;
   loop.receive([append(2)]);
   loop.stop();
   wal.finishSync();
@@ -172,18 +176,17 @@ test("a sync that completes after stop() acknowledges nothing", () => {
 });
 
 test("a snapshot is synced, then installed, then acknowledged; later entries wait for it", () => {
-  const { loop, installs, failures, effects } = follower();
+  const { loop, wal, installs, failures, effects } = follower();
   assert.equal(loop.takeSnapshot(...snapshot(10)), true);
-  assert.deepEqual(effects(), ["save snapshot file", "sync snapshot 10", "install store"]);
+  assert.deepEqual(effects(), ["save snapshot file", "start sync snapshot 10"]);
+  wal.finishSync();
+  assert.deepEqual(effects(), ["install store"]);
   loop.receive([append(11, 11)]);
   assert.deepEqual([effects(), loop.isReplacingStore], [[], true]);
   installs[0]!();
-  assert.deepEqual(effects(), [
-    "sync entry 11",
-    "MsgAppResp to 2 up to 10",
-    "MsgAppResp to 2 up to 11",
-    "apply 11",
-  ]);
+  assert.deepEqual(effects(), ["start sync entry 11"]);
+  wal.finishSync();
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 10", "MsgAppResp to 2 up to 11", "apply 11"]);
   assert.deepEqual([loop.isReplacingStore, failures], [false, []]);
 });
 

@@ -7,9 +7,9 @@
  * (group commit). Responses that depend on the fsync are stepped after it. Committed entries reach
  * the store through apply-queue.ts.
  *
- * While the disk is fast, the fsync runs on this thread, because a thread pool round trip costs
- * more than blocking. On a slow disk it runs in the pool, so that ticks and clients are still
- * served (sync-placement.ts).
+ * The fsync runs in the thread pool, so that a stalled disk does not stop ticks and clients. Only a
+ * sole voter, which cannot commit without its disk anyway, syncs a fast disk on this thread
+ * (sync-placement.ts).
  *
  * A snapshot from the leader arrives with its store already built (`takeSnapshot`) and is installed
  * in three steps: its record is appended to the log, the log is synced, and, once nothing is left
@@ -497,7 +497,9 @@ export class EffectLoop {
     }
     const awaiting = this.#takeAwaiting();
     const synced = this.#entryTimes?.syncing();
-    if (this.#syncPlacement.isInline && !this.#wal.isCutDue) {
+    // The first run applies the initial membership before the member serves anything.
+    const mayBlock = this.#node.isOnlyVoter || this.#applying.isFirstRun;
+    if (mayBlock && this.#syncPlacement.isInline && !this.#wal.isCutDue) {
       this.#wal.sync();
       synced?.(this.#clock.monotonicMs());
       this.#measure(true);

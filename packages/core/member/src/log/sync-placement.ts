@@ -1,5 +1,5 @@
 /**
- * Chooses whether to sync the log on the member's thread or in the thread pool.
+ * Chooses whether a sole voter syncs its log on the main thread or in the thread pool.
  * docs/decisions/0004.
  */
 

@@ -33,8 +33,7 @@ const TYPE_NAMES = new Map<number, string>(
 /** Records each sync with the records that it covers. */
 class FakeWal {
   lastSyncMs = 0;
-  /** Makes the loop use `syncAsync`. */
-  isCutDue = false;
+  readonly isCutDue = false;
   /** Thrown by `sync`. */
   error: Error | null = null;
   readonly #trace: string[];
@@ -85,7 +84,7 @@ class FakeWal {
   }
 }
 
-export function createLoopFixture() {
+export function createLoopFixture(voters = CONF_STATE.voters) {
   const trace: string[] = [];
   const failures: unknown[] = [];
   /** The callbacks that complete a store replacement. */
@@ -93,7 +92,7 @@ export function createLoopFixture() {
   const time = new FakeTime();
   const wal = new FakeWal(trace);
   const log = new MemoryStorage();
-  log.setInitialConfState(CONF_STATE);
+  log.setInitialConfState({ ...CONF_STATE, voters });
   const node = new RawNode({
     id: 1n,
     storage: log,
@@ -154,6 +153,7 @@ export function createLoopFixture() {
     storeReplaced: () => {},
     walSynced: () => {},
   });
+  loop.run(() => {});
   /** Runs the scheduled iterations, and returns the effects since the last call. */
   const effects = (): string[] => {
     time.advance(0);

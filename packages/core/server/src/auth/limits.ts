@@ -2,7 +2,7 @@
 
 /**
  * Maximum number of passwords hashed or verified concurrently. Each takes about 50 ms on the
- * four-thread pool that disk I/O also uses, so a limit of two leaves threads free for WAL writes.
+ * thread pool that disk I/O also uses, so a limit of two leaves threads free for WAL writes.
  */
 export const MAX_CONCURRENT_PASSWORDS = 2;
 
