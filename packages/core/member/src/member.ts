@@ -217,6 +217,7 @@ export class Member {
     await this.largeReads.close();
     await loop.settle();
     loop.stop();
+    this.disk.wal.synced.abandon();
     notices.flush();
     stops.afterLoop.run();
     await stops.resources.runAsync();
@@ -241,6 +242,7 @@ export class Member {
     loop.stop();
     // The batch may hold a partially applied entry; the log has the complete entry.
     this.disk.backend.discardBatch();
+    this.disk.wal.synced.abandon();
     stops.tasks.run();
     stops.afterLoop.run();
   }
@@ -277,10 +279,9 @@ export class Member {
     return this.#parts.leadership.leaderSinceMs;
   }
 
-  /** The last entry in the log, committed or not. */
+  /** The last entry in the synced log, committed or not. */
   get lastEntry(): { readonly index: number; readonly term: number } {
-    const { lastIndex, lastTerm } = this.#parts.node;
-    return { index: lastIndex, term: lastTerm };
+    return this.disk.wal.synced.lastEntry;
   }
 
   /** See `CommitHistory.committedAfterMs`. */

@@ -73,11 +73,11 @@ export class RaftEventHandler implements EffectLoopEvents {
   }
 
   batchApplied(durationMs: number): void {
-    const { applyTiming, duties, loop, loopHolds, background } = this.#parts;
+    const { applyTiming, duties, loopHolds, background } = this.#parts;
     duties.version.follow();
     applyTiming.finish(durationMs);
     loopHolds.note("apply", durationMs);
-    background.batchApplied(loop.settledIndex);
+    background.batchApplied();
   }
 
   walSynced(durationMs: number, isInline: boolean, writeMs: number): void {

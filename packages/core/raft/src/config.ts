@@ -38,6 +38,12 @@ export interface RaftConfig {
    */
   readonly maxApplyingBytes?: number;
   /**
+   * With asyncStorageWrites, how many committed entries, and how many payload bytes, may be applied
+   * before they are in local storage. Both default to 0. A conf change always waits for storage.
+   */
+  readonly maxEarlyEntries?: number;
+  readonly maxEarlyBytes?: number;
+  /**
    * Maximum payload bytes of a leader's uncommitted entries. Proposals that would exceed the limit
    * are dropped. 0 means unlimited.
    */
@@ -94,6 +100,8 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     applied: config.applied ?? 0,
     maxMessageBytes,
     maxApplyingBytes: config.maxApplyingBytes || maxMessageBytes,
+    maxEarlyEntries: config.maxEarlyEntries ?? 0,
+    maxEarlyBytes: config.maxEarlyBytes ?? 0,
     maxUncommittedBytes: config.maxUncommittedBytes || Number.POSITIVE_INFINITY,
     maxInflightMessages: config.maxInflightMessages ?? DEFAULT_MAX_INFLIGHT_MESSAGES,
     maxInflightBytes: config.maxInflightBytes ?? 0,

@@ -85,7 +85,7 @@ export class Core {
     this.log = new RaftLog({
       storage: resolved.storage,
       maxApplyingBytes: resolved.maxApplyingBytes,
-      appliesOnlyStable: resolved.asyncStorageWrites,
+      earlyLimits: resolved.asyncStorageWrites ? resolved : null,
       logger: resolved.logger,
     });
     this.tracker = new ProgressTracker(resolved.id);

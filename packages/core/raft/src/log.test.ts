@@ -30,7 +30,7 @@ function logOf({ dummy, stableTo, lastTo }: Shape): RaftLog {
   const log = new RaftLog({
     storage,
     maxApplyingBytes: 1000,
-    appliesOnlyStable: false,
+    earlyLimits: null,
     logger: SILENT,
   });
   log.append(entriesOf(stableTo + 1, lastTo));
@@ -114,7 +114,7 @@ test("the log rejects operations that would break its invariants", () => {
 
 test("nextCommitted() waits for applied entries to be acknowledged once maxApplyingBytes is reached", () => {
   const storage = new MemoryStorage();
-  const options = { storage, appliesOnlyStable: false, logger: SILENT };
+  const options = { storage, earlyLimits: null, logger: SILENT };
   const log = new RaftLog({ ...options, maxApplyingBytes: 20 });
   log.append([entry(1, 1, 30), entry(2, 1, 1)]);
   log.commitTo(1);

@@ -17,7 +17,7 @@ import {
   snapshotIndex,
 } from "./messages.ts";
 import type { LogGap, Storage } from "./storage.ts";
-import { Unstable } from "./unstable.ts";
+import { type EarlyLimits, Unstable } from "./unstable.ts";
 
 /** The leader counts on entries that this member has acknowledged but no longer has. */
 export class LostEntriesError extends AssertionError {
@@ -44,8 +44,8 @@ export class RaftLog {
   /** Highest index that the application has acknowledged as applied. */
   applied: number;
   readonly #maxApplyingBytes: number;
-  /** Whether only locally durable entries may be applied. */
-  readonly #onlyStable: boolean;
+  /** Null if the driver stores the entries of each Ready before it applies any. */
+  readonly #earlyLimits: EarlyLimits | null;
   readonly #logger: RaftLogger;
   /** Encoded size of the entries being applied and not yet acknowledged. */
   #applyingBytes = 0;
@@ -54,12 +54,12 @@ export class RaftLog {
   constructor(options: {
     readonly storage: Storage;
     readonly maxApplyingBytes: number;
-    readonly appliesOnlyStable: boolean;
+    readonly earlyLimits: EarlyLimits | null;
     readonly logger: RaftLogger;
   }) {
     this.storage = options.storage;
     this.#maxApplyingBytes = options.maxApplyingBytes;
-    this.#onlyStable = options.appliesOnlyStable;
+    this.#earlyLimits = options.earlyLimits;
     this.#logger = options.logger;
     this.unstable = new Unstable(this.storage.lastIndex() + 1, options.logger);
     this.committed = this.storage.firstIndex() - 1;
@@ -314,7 +314,8 @@ export class RaftLog {
   }
 
   #maxAppliable(): number {
-    return this.#onlyStable ? Math.min(this.committed, this.unstable.offset - 1) : this.committed;
+    const limits = this.#earlyLimits;
+    return limits === null ? this.committed : this.unstable.admitEarly(this.committed, limits);
   }
 
   #knownTerm(index: number): number {

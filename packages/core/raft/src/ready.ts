@@ -34,7 +34,8 @@ import type { SoftState } from "./roles.ts";
  *   member and over the network for others. If there are no responses, the write need not be
  *   durable.
  * - `storageApply`: apply its entries, passing every conf change to applyConfChange(), then step()
- *   its response. This requires no durability.
+ *   its response. This requires no durability. With `maxEarlyEntries`, the entries may not be
+ *   stored yet. The driver must neither persist their effects nor compact them before they are.
  * - `messages` may be sent immediately, except for MsgVote, which must wait like the responses of
  *   `storageAppend`. holdVoteRequests() moves vote requests there.
  *

@@ -8,8 +8,15 @@
  */
 
 import { assert } from "@kvorum/base";
+import { isConfChangeEntry } from "./confchange/conf-change.ts";
 import type { RaftLogger } from "./logging.ts";
 import { type Entry, type Snapshot, snapshotIndex, snapshotTerm } from "./messages.ts";
+
+/** See `RaftConfig.maxEarlyEntries`. */
+export interface EarlyLimits {
+  readonly maxEarlyEntries: number;
+  readonly maxEarlyBytes: number;
+}
 
 export class Unstable {
   snapshot: Snapshot | null = null;
@@ -18,6 +25,9 @@ export class Unstable {
   entries: Entry[] = [];
   offset: number;
   offsetInProgress: number;
+  /** The number and payload size of the first entries, which may be applied before they are stable. */
+  earlyCount = 0;
+  earlyBytes = 0;
   readonly #logger: RaftLogger;
 
   constructor(offset: number, logger: RaftLogger) {
@@ -55,6 +65,22 @@ export class Unstable {
     return this.snapshotInProgress ? null : this.snapshot;
   }
 
+  /**
+   * Admits committed entries for applying, within the limits, and returns the last index that may be
+   * applied. A conf change is not admitted, because the member would act on a configuration that it
+   * could lose in a crash.
+   */
+  admitEarly(committed: number, limits: EarlyLimits): number {
+    const maxCount = Math.min(committed + 1 - this.offset, limits.maxEarlyEntries);
+    while (this.earlyCount < maxCount && this.earlyBytes < limits.maxEarlyBytes) {
+      const entry = this.entries[this.earlyCount]!;
+      if (isConfChangeEntry(entry)) break;
+      this.earlyCount++;
+      this.earlyBytes += entry.Data?.length ?? 0;
+    }
+    return Math.min(committed, this.offset - 1 + this.earlyCount);
+  }
+
   /** Marks all current entries and the snapshot as handed to the driver. */
   acceptInProgress(): void {
     this.offsetInProgress = this.offset + this.entries.length;
@@ -81,6 +107,9 @@ export class Unstable {
       return;
     }
     const count = index + 1 - this.offset;
+    const earlyCount = Math.min(count, this.earlyCount);
+    for (let i = 0; i < earlyCount; i++) this.earlyBytes -= this.entries[i]!.Data?.length ?? 0;
+    this.earlyCount -= earlyCount;
     this.entries = count === this.entries.length ? [] : this.entries.slice(count);
     this.offset = index + 1;
     if (this.offsetInProgress < this.offset) this.offsetInProgress = this.offset;
@@ -98,6 +127,7 @@ export class Unstable {
     this.offset = snapshotIndex(snapshot) + 1;
     this.offsetInProgress = this.offset;
     this.entries = [];
+    this.earlyCount = this.earlyBytes = 0;
     this.snapshot = snapshot;
     this.snapshotInProgress = false;
   }

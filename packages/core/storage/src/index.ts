@@ -6,10 +6,12 @@ export type {
   BackendView,
   BuiltStore,
   LentFile,
+  LogGate,
   RevisionsView,
   ScanRange,
   Visit,
 } from "./backend/backend-port.ts";
+export { OFFLINE_GATE } from "./backend/backend-port.ts";
 export {
   type BucketName,
   bucketNames,

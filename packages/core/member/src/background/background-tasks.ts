@@ -43,7 +43,7 @@ export interface BackgroundTasksOptions extends PacedTaskOptions {
   readonly proposer: Pick<Proposer, "proposeQuietly">;
   readonly walCatchUp: Pick<WalCatchUp, "retentions">;
   readonly recentLog: RecentLog;
-  readonly loop: Pick<EffectLoop, "schedule">;
+  readonly loop: Pick<EffectLoop, "schedule" | "settledIndex">;
   readonly appliedLog: Pick<AppliedLog, "retentions">;
   readonly failed: (error: unknown) => void;
   readonly stops: { readonly tasks: StopStack; readonly afterLoop: StopStack };
@@ -143,6 +143,8 @@ export class BackgroundTasks {
   tick(): void {
     const { clock, disk, recentLog } = this.#options;
     disk.wal.tick();
+    // A sync may have settled entries that were applied earlier.
+    this.#trimLog();
     recentLog.tick(clock.monotonicMs(), this.#confStateAt);
     this.#observeCommits();
   }
@@ -151,11 +153,8 @@ export class BackgroundTasks {
     this.#confIndex = index;
   }
 
-  /**
-   * Call after an apply batch. Entries up to `settledIndex` have been reported to raft as applied.
-   */
-  batchApplied(settledIndex: number): void {
-    this.#options.recentLog.applied(settledIndex, this.#confStateAt);
+  batchApplied(): void {
+    this.#trimLog();
     this.commits.touch();
     this.#keyspaceCleaning.wake();
     if (this.#options.disk.store.watchHub.slowWatchersCount > 0) this.catchUp.wake();
@@ -169,6 +168,11 @@ export class BackgroundTasks {
     this.#scrub.restart();
     this.compactions.wake();
     this.catchUp.wake();
+  }
+
+  #trimLog(): void {
+    const { loop, recentLog } = this.#options;
+    recentLog.applied(loop.settledIndex, this.#confStateAt);
   }
 
   #armPurge(delayMs: number = PURGE_INTERVAL_MS): void {

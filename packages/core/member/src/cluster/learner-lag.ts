@@ -1,9 +1,10 @@
 /**
  * Measures how far a learner is behind, in time. The learner requests a read index every second.
- * Once it has applied that index, it holds every write that was acknowledged before the request.
+ * Once it has synced that index, it holds every write that was acknowledged before the request.
  * The measurement needs no synchronized clocks, and works with any leader, including Go etcd.
  */
 
+import type { LogGate } from "@kvorum/storage";
 import type { Reading } from "../common/interfaces.ts";
 
 const PROBE_INTERVAL_MS = 1000;
@@ -13,12 +14,18 @@ const MAX_PENDING_PROBES = 600;
 export class LearnerLag {
   readonly #reads: Pick<Reading, "afterReadIndex">;
   readonly #role: { readonly isLearner: boolean };
-  /** The time of the newest request whose index has been applied. */
+  readonly #afterSync: LogGate;
+  /** The time of the newest request whose index has been applied and synced. */
   #confirmedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #pendingCount = 0;
 
-  constructor(reads: Pick<Reading, "afterReadIndex">, role: { readonly isLearner: boolean }) {
+  constructor(
+    reads: Pick<Reading, "afterReadIndex">,
+    role: { readonly isLearner: boolean },
+    afterSync: LogGate,
+  ) {
+    this.#afterSync = afterSync;
     this.#reads = reads;
     this.#role = role;
   }
@@ -36,10 +43,13 @@ export class LearnerLag {
     if (!isDue || this.#pendingCount >= MAX_PENDING_PROBES) return;
     this.#probedMs = nowMs;
     this.#pendingCount++;
-    this.#reads.afterReadIndex((error) => {
+    const finish = (isConfirmed: boolean): void => {
       this.#pendingCount--;
       // After a failure, the lag keeps growing.
-      if (error === null) this.#confirmedMs = Math.max(this.#confirmedMs, nowMs);
-    });
+      if (isConfirmed) this.#confirmedMs = Math.max(this.#confirmedMs, nowMs);
+    };
+    this.#reads.afterReadIndex((error) =>
+      error === null ? this.#afterSync(finish) : finish(false),
+    );
   }
 }

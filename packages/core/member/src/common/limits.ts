@@ -66,6 +66,14 @@ export const MAX_TIMED_APPENDS = 4096;
  */
 export const MAX_APPLYING_BYTES = 64 << 20;
 
+/**
+ * Limits on the entries that are applied but not synced, and on their payload. At either limit,
+ * applying waits for the disk. A heap below FULL_EARLY_HEAP_BYTES lowers both in proportion.
+ */
+const MAX_EARLY_ENTRIES = 131_072;
+const MAX_EARLY_BYTES = 64 << 20;
+const FULL_EARLY_HEAP_BYTES = 1 << 30;
+
 /** Limit on unacknowledged bytes sent to a follower. Above it, sending pauses. */
 export const MAX_INFLIGHT_BYTES = 8 << 20;
 
@@ -93,17 +101,25 @@ export interface FlowLimits {
   readonly pendingBackendBytes: number;
   readonly uncommittedBytes: number;
   readonly applyingBytes: number;
+  readonly earlyEntries: number;
+  readonly earlyBytes: number;
   readonly inflightBytes: number;
   /** Limit on entry bytes in one message to a follower; at most `inflightBytes`. */
   readonly messageBytes: number;
 }
 
-export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
+export function flowLimits(
+  given: Partial<FlowLimits> = {},
+  heapBytes: number = Number.POSITIVE_INFINITY,
+): FlowLimits {
+  const heapShare = Math.min(1, heapBytes / FULL_EARLY_HEAP_BYTES);
   return {
     unappliedEntries: MAX_UNAPPLIED_ENTRIES,
     pendingBackendBytes: MAX_PENDING_BACKEND_BYTES,
     uncommittedBytes: MAX_UNCOMMITTED_BYTES,
     applyingBytes: MAX_APPLYING_BYTES,
+    earlyEntries: Math.floor(heapShare * MAX_EARLY_ENTRIES),
+    earlyBytes: Math.floor(heapShare * MAX_EARLY_BYTES),
     inflightBytes: MAX_INFLIGHT_BYTES,
     messageBytes: DEFAULT_MAX_MESSAGE_BYTES,
     ...given,

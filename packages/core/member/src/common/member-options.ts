@@ -141,6 +141,8 @@ export interface MemberEnvironment {
   /** Hash table seed: 64 bits that differ on every startup. */
   readonly hashSeed: number;
   readonly fileSystem: FileSystem;
+  /** The JavaScript heap, which scales the limits on unsynced entries. Unlimited by default. */
+  readonly heap?: { readonly limitBytes: number };
   /** Required if etcd 3.4 members may write plaintext passwords to the log. */
   readonly passwordHasher?: PasswordHasher;
   readonly engine: BackendEngine;

@@ -17,6 +17,7 @@ import {
   MemoryBackend,
   metaKeys,
   NodeFileSystem,
+  OFFLINE_GATE,
   SnapshotFiles,
   uint64Bytes,
   Wal,
@@ -179,6 +180,7 @@ const environment = { fileSystem, clock: timers, timers, engine, logger };
 
 async function withStore<T>(dataDir: string, read: (backend: Backend) => T): Promise<T> {
   const backend = engine.open({
+    logGate: OFFLINE_GATE,
     directory: join(dataDir, "member", "snap"),
     onFailure: (error) => assert.fail(String(error)),
   });
@@ -620,7 +622,11 @@ for (const kind of ["lmdb", "memory"] as const) {
     const ownEnvironment = { ...environment, engine: ownEngine };
     fs.rmSync(join(snap, "db"));
     const open = (): Backend =>
-      ownEngine.open({ directory: snap, onFailure: (error) => assert.fail(String(error)) });
+      ownEngine.open({
+        logGate: OFFLINE_GATE,
+        directory: snap,
+        onFailure: (error) => assert.fail(String(error)),
+      });
     let backend = open();
     backend.setApplied({ index: 2, term: TERM, confState: null });
     backend.put("lease", utf8ToBytes("old"), utf8ToBytes("lease"));

@@ -96,7 +96,11 @@ export async function openDisk(
     // A new log must exist before its store does.
     const created = start === null ? createLog(at) : null;
     if (created !== null) open.push(created.wal);
-    const backend = await openVerifiedBackend(directory, environment, failed);
+    const backend = await openVerifiedBackend(directory, environment, {
+      // No entry is applied before the log is open.
+      logGate: (proceed) => (isOpen ? opened.wal.synced.wait(proceed) : proceed(true)),
+      onFailure: failed,
+    });
     open.push({
       close: () => {
         if (!isOpen) backend.discardBatch();
@@ -131,7 +135,8 @@ export async function openDisk(
     }
     const keptCount = store.members.list.length <= 1 ? 0 : settings.snapshotCatchUpEntries;
     const trimmedIndex = store.confState === null ? 0 : store.appliedIndex - keptCount;
-    const opened = created ?? reopenLog({ ...at, start: start!, omitDataUpTo: trimmedIndex });
+    const opened: OpenedLog =
+      created ?? reopenLog({ ...at, start: start!, omitDataUpTo: trimmedIndex });
     // The log is closed after the backend, like a new one.
     if (created === null) open.splice(1, 0, opened.wal);
     const bridged = bridgeLostTail(opened, {

@@ -12,6 +12,7 @@ import {
   type FileSystem,
   LockedLog,
   metaKeys,
+  OFFLINE_GATE,
   readIdentity,
   readUint64,
   type SnapshotMarker,
@@ -88,6 +89,7 @@ function hasEntry(log: LockedLog, { index, term }: SnapshotMarker): boolean {
 
 async function appliedMarker({ directory, environment }: PreparationTask): Promise<SnapshotMarker> {
   const backend = environment.engine.open({
+    logGate: OFFLINE_GATE,
     directory: directory.snapDirectory,
     onFailure: () => {},
   });

@@ -9,6 +9,7 @@ import {
   type DataDirectory,
   fastCrc32c,
   LockedLog,
+  type LogGate,
   type Repair,
 } from "@kvorum/storage";
 import { loadKeyIndex, type StoredIndex } from "@kvorum/store";
@@ -89,12 +90,12 @@ export async function verifyLog(
 export async function openVerifiedBackend(
   { snapDirectory: directory }: DataDirectory,
   environment: StepEnvironment & Pick<MemberEnvironment, "engine">,
-  onFailure: (error: unknown) => void,
+  hooks: { readonly logGate: LogGate; readonly onFailure: (error: unknown) => void },
 ): Promise<Backend> {
   const { engine } = environment;
   const verification = engine.verify?.(directory);
   if (verification) await runLongStep("verifying the store's pages", verification, environment);
-  return engine.open({ isVerified: verification !== undefined, directory, onFailure });
+  return engine.open({ isVerified: verification !== undefined, directory, ...hooks });
 }
 
 /** Loads the key index of the store at path `file` from `view`, and closes the view. */

@@ -1,6 +1,6 @@
 /**
- * Recovers from a log that ends before the store's applied index. Entries are always written to the
- * log before they are applied, so the disk must have lost synced sectors, as some disks do on power
+ * Recovers from a log that ends before the store's applied index. The store commits entries only after
+ * the log has synced them, so the disk must have lost synced sectors, as some disks do on power
  * failure. The store is complete up to its applied index. A sole voter may continue from that
  * index, because no other member can have later entries. The log then restarts from a snapshot of
  * the store, so that the gap is never replicated.

@@ -10,6 +10,7 @@ import {
   type Backend,
   type BuiltStore,
   metaKeys,
+  OFFLINE_GATE,
   readUint64,
   type StartSnapshot,
 } from "@kvorum/storage";
@@ -25,8 +26,11 @@ export async function installReceived(
   if (!directory.hasWal || snapshotFiles.databases().length === 0) return null;
   const start = snapshotFiles.choose(await verifyLog(directory, environment));
   let failure: unknown = null;
-  const backend = await openVerifiedBackend(directory, environment, (error) => {
-    failure ??= error;
+  const backend = await openVerifiedBackend(directory, environment, {
+    logGate: OFFLINE_GATE,
+    onFailure: (error) => {
+      failure ??= error;
+    },
   });
   let path: string | null;
   try {

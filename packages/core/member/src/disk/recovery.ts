@@ -14,7 +14,7 @@
 
 import { assert, CorruptionError } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
-import { type Backend, fastCrc32c, replaceLog } from "@kvorum/storage";
+import { type Backend, fastCrc32c, OFFLINE_GATE, replaceLog } from "@kvorum/storage";
 import {
   encodeConfState,
   encodeSnapshotTree,
@@ -81,7 +81,11 @@ export async function recover(
   const confState = { ...raftpb.createConfState(), voters: [newMemberId] };
 
   // Failures are reported through `flush`.
-  const backend = engine.open({ directory: directory.snapDirectory, onFailure() {} });
+  const backend = engine.open({
+    logGate: OFFLINE_GATE,
+    directory: directory.snapDirectory,
+    onFailure() {},
+  });
   try {
     const store = Store.open({
       backend,

@@ -64,7 +64,7 @@ test("entries that arrive during an asynchronous sync are acknowledged after the
   assert.deepEqual(effects(), ["MsgAppResp to 2 up to 2", "start sync entry 3, entry 4"]);
   assert.equal(loop.isBusy, true);
   wal.finishSync();
-  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 3", "MsgAppResp to 2 up to 4"]);
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 4"]);
   assert.equal(loop.isBusy, false);
 });
 
@@ -186,7 +186,7 @@ test("a snapshot is synced, then installed, then acknowledged; later entries wai
   installs[0]!();
   assert.deepEqual(effects(), ["start sync entry 11"]);
   wal.finishSync();
-  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 10", "MsgAppResp to 2 up to 11", "apply 11"]);
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 11", "apply 11"]);
   assert.deepEqual([loop.isReplacingStore, failures], [false, []]);
 });
 
@@ -194,4 +194,49 @@ test("a snapshot at or below the commit index is not installed", () => {
   const { loop, effects } = follower();
   assert.equal(loop.takeSnapshot(...snapshot(1)), false);
   assert.deepEqual(effects(), ["MsgAppResp to 2 up to 1"]);
+});
+
+for (const [limit, bytes, appliedIndex] of [
+  ["count", 1, 4],
+  ["size", 50, 3],
+] as const) {
+  test(`committed entries are applied before their sync, up to the limit on their ${limit}`, () => {
+    const { loop, node, wal, effects } = follower();
+    for (let index = 2; index <= 9; index++) {
+      const next = append(index, index);
+      next.entries[0]!.Data = new Uint8Array(bytes);
+      loop.receive([next]);
+    }
+    assert.ok(!effects().some((effect) => effect.startsWith("MsgAppResp")));
+    assert.deepEqual([loop.appliedIndex, loop.settledIndex], [appliedIndex, 1]);
+    wal.finishSync();
+    effects();
+    assert.deepEqual([loop.appliedIndex, loop.settledIndex], [appliedIndex + 1, 2]);
+    wal.finishSync();
+    effects();
+    const { earlyCount, earlyBytes } = node.core.log.unstable;
+    assert.deepEqual([loop.settledIndex, earlyCount, earlyBytes], [9, 0, 0]);
+  });
+}
+
+test("a membership change, and the entries after it, are applied only after their sync", () => {
+  const { loop, wal, effects } = follower();
+  const change = append(3);
+  change.entries[0]!.Type = raftpb.EntryType.EntryConfChange;
+  change.entries[0]!.Data = raftpb.encodeConfChange({ nodeId: 4n });
+  loop.receive([append(2), change, append(4, 4)]);
+  effects();
+  assert.equal(loop.appliedIndex, 2);
+  wal.finishSync();
+  effects();
+  assert.equal(loop.appliedIndex, 4);
+});
+
+test("a snapshot resets the count of the entries that were applied before their sync", () => {
+  const { loop, node, effects } = follower();
+  loop.receive([append(2, 2)]);
+  effects();
+  loop.takeSnapshot(...snapshot(10));
+  const { earlyCount, earlyBytes } = node.core.log.unstable;
+  assert.deepEqual([loop.appliedIndex, earlyCount, earlyBytes], [2, 0, 0]);
 });

@@ -5,7 +5,8 @@
  * Each iteration passes all new proposals to raft as one message, then executes raft's effects
  * until none remain. Entries are encoded into the WAL's buffer immediately and share one fsync
  * (group commit). Responses that depend on the fsync are stepped after it. Committed entries reach
- * the store through apply-queue.ts.
+ * the store through apply-queue.ts, even if only other members have synced them
+ * (docs/decisions/0015).
  *
  * The fsync runs in the thread pool, so that a stalled disk does not stop ticks and clients. Only a
  * sole voter, which cannot commit without its disk anyway, syncs a fast disk on this thread
@@ -43,6 +44,7 @@ import type { ReadIndexes } from "./read-indexes.ts";
 import { rejectedIds, rejectionOf } from "./rejected-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
 import { SyncPlacement } from "./sync-placement.ts";
+import { addSyncResponse } from "./sync-responses.ts";
 
 export interface EffectLoopEvents extends ApplyEvents {
   /** Called when raft's view of the leader changes. */
@@ -85,6 +87,9 @@ export interface EffectLoopOptions extends Omit<ApplyQueueOptions, "run"> {
   readonly hardState: raftpb.HardState;
   readonly settings: Pick<MemberSettings, "electionTimeoutMs" | "heartbeatIntervalMs">;
 }
+
+/** How often a shutdown checks for the end of a sync, which may be stalled. */
+const SETTLE_POLL_MS = 1;
 
 /** The responses and actions that depend on one sync. */
 interface Awaiting {
@@ -169,11 +174,11 @@ export class EffectLoop {
     return this.#applying.appliedIndex;
   }
   /**
-   * The last index that was reported to raft as applied. Raft no longer needs the log entries up to
-   * this index in order to apply them.
+   * The last index that was reported to raft as both applied and stored. The entries up to it may
+   * leave the in-memory log.
    */
   get settledIndex(): number {
-    return this.#applying.settledIndex;
+    return Math.min(this.#applying.settledIndex, this.#node.storedIndex);
   }
   /** Number of configuration changes applied since startup. */
   get changesCount(): number {
@@ -365,6 +370,7 @@ export class EffectLoop {
     return new Promise((resolve) => {
       const look = (): void => {
         if (this.#hasStopped || !this.isBusy) resolve();
+        else if (this.#isSyncing) this.#timers.after(SETTLE_POLL_MS, look);
         else this.#timers.soon(look);
       };
       look();
@@ -416,8 +422,10 @@ export class EffectLoop {
     if (messages.length > 0) this.#events.send(messages);
     if (storageAppend !== null) this.#append(storageAppend);
     if (ready.storageApply === null) return;
-    // Sync before applying, because peers are waiting for the new entries. No response for older
-    // entries is sent before the sync.
+    // The store's commits wait only for entries that the WAL has received.
+    const last = ready.committedEntries.at(-1)!;
+    assert(this.#log.term(last.Index) === last.Term, "an entry is applied before it is appended");
+    // Start the sync before applying, because peers are waiting for the new entries.
     if (ready.entries.length > 0 && this.#heldAppends === null) this.#syncWaiting();
     this.#applying.add(ready.storageApply);
   }
@@ -481,7 +489,7 @@ export class EffectLoop {
       this.#entryTimes?.appended(entries[0]!.Index, entries.at(-1)!.Index, nowMs);
     }
     this.#wal.append({ entries, hardState });
-    for (const response of message.responses) this.#awaitingSync.push(response);
+    for (const response of message.responses) addSyncResponse(this.#awaitingSync, response);
   }
 
   /**

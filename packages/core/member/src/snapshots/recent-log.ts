@@ -54,7 +54,7 @@ export class RecentLog {
     this.#appliedIndex = index;
   }
 
-  /** Call after each applied batch. */
+  /** @param index - the last entry that is both applied and synced. */
   applied(index: number, confStateAt: ConfStateAt): void {
     this.#appliedIndex = index;
     const count = this.#options.retainedCount();

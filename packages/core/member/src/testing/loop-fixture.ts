@@ -100,6 +100,8 @@ export function createLoopFixture(voters = CONF_STATE.voters) {
     electionTicks: 10,
     heartbeatTicks: 1,
     maxMessageBytes: 1 << 20,
+    maxEarlyEntries: 3,
+    maxEarlyBytes: 100,
     preVote: false,
     quietCommits: true,
     asyncStorageWrites: true,

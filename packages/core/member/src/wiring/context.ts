@@ -44,7 +44,7 @@ export function createContext(dependencies: MemberDependencies) {
     backend: disk.backend,
     failed: failure.report,
     guarded: failure.guard,
-    limits: flowLimits(settings.flowLimits),
+    limits: flowLimits(settings.flowLimits, environment.heap?.limitBytes),
     requestTimeoutMs: REQUEST_TIMEOUT_BASE_MS + 2 * settings.electionTimeoutMs,
     scheduler:
       jobSliceMs === undefined ? Scheduler.of(environment) : new Scheduler(environment, jobSliceMs),

@@ -17,7 +17,7 @@ import { createRaftNode } from "./raft-node.ts";
 export type LogParts = ReturnType<typeof createLog>;
 
 export function createLog(context: MemberContext, archive: LogArchive) {
-  const { id, clock, disk, environment, metrics, settings, stops } = context;
+  const { id, clock, disk, environment, metrics, stops } = context;
   const loopHolds = new LoopHolds(metrics.loopHoldDuration, metrics.longestLoopHold);
   const jobs = new SlicedJobs({ ...context, held: (heldMs) => loopHolds.note("job", heldMs) });
   stops.tasks.defer(() => jobs.close());
@@ -25,7 +25,7 @@ export function createLog(context: MemberContext, archive: LogArchive) {
   stops.resources.defer(() => files.ended());
   const checkpoints = new IndexCheckpoints({ ...context, jobs });
 
-  const node = createRaftNode(disk, settings, environment, archive);
+  const node = createRaftNode(context, archive);
   const ids = new RequestIds(id, clock.wallMs());
   const waiters = new PendingRequests(ids.prefix);
   stops.afterLoop.defer(() => waiters.failAll(new RequestError("Stopped")));

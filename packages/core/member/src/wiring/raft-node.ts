@@ -1,17 +1,11 @@
 /** Creates a member's raft node, with its limits, tick counts and logging. */
 
 import { type LogArchive, RawNode } from "@kvorum/raft";
-import { flowLimits } from "../common/limits.ts";
-import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
-import type { Disk } from "../disk/disk.ts";
+import type { MemberContext } from "./context.ts";
 
-export function createRaftNode(
-  disk: Disk,
-  settings: MemberSettings,
-  { random, logger }: Pick<MemberEnvironment, "random" | "logger">,
-  archive: LogArchive,
-): RawNode {
-  const limits = flowLimits(settings.flowLimits);
+export function createRaftNode(context: MemberContext, archive: LogArchive): RawNode {
+  const { disk, limits, settings } = context;
+  const { random, logger } = context.environment;
   const node = new RawNode({
     id: disk.memberId,
     storage: disk.log,
@@ -21,6 +15,8 @@ export function createRaftNode(
     heartbeatTicks: 1,
     maxMessageBytes: limits.messageBytes,
     maxApplyingBytes: limits.applyingBytes,
+    maxEarlyEntries: limits.earlyEntries,
+    maxEarlyBytes: limits.earlyBytes,
     maxUncommittedBytes: limits.uncommittedBytes,
     maxInflightBytes: limits.inflightBytes,
     checkQuorum: true,

@@ -83,7 +83,7 @@ export function createRequests(
     keyspaceProposals,
     reads,
     largeReads,
-    learnerLag: new LearnerLag(reads, node),
+    learnerLag: new LearnerLag(reads, node, (done) => context.disk.wal.synced.wait(done)),
     membership,
     promotions,
     leases,

@@ -60,6 +60,8 @@ class RandomRun {
       preVote: random.chance(1, 2),
       yieldPreVotes: random.chance(1, 2),
       quietCommits: random.chance(1, 2),
+      maxEarlyEntries: random.pick([0, 2, 1000]),
+      maxEarlyBytes: random.pick([20, 1_000_000]),
     };
     const initialCount = 1 + random.below(5);
     const initialMembers = {

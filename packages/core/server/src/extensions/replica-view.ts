@@ -83,6 +83,13 @@ export class ReplicaView {
     const { appliedIndex, appliedTerm } = this.#member.store;
     return { index: appliedIndex, term: appliedTerm };
   }
+  /**
+   * Resolves with true once the local WAL has synced every entry that has been applied so far, or
+   * with false if the member stops first.
+   */
+  logSynced(): Promise<boolean> {
+    return new Promise((resolve) => this.#member.disk.wal.synced.wait(resolve));
+  }
   /** The settings that affect the result of applying an entry. An offline replay needs them. */
   get applySettings(): { readonly minLeaseTtlSeconds: number; readonly maxLearners: number } {
     const { settings } = this.#member.replica;

@@ -32,7 +32,7 @@ export interface PublishedStatus {
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
   readonly quotaBytes: number;
-  /** The last log entry, committed or not. Releases before 0.4.0 do not report it. */
+  /** The last synced log entry, committed or not. Releases before 0.4.0 do not report it. */
   readonly lastIndex?: number;
   readonly lastTerm?: number;
   /** A learner's lag. Absent on a voter, and if the lag is unknown. */

@@ -58,6 +58,16 @@ export interface LentFile {
   release(): void;
 }
 
+/**
+ * Delays the write of a closed batch until the WAL has synced the batch's entries, so that a crash
+ * cannot leave the store ahead of its log. The batch stays readable. If `proceed` receives false,
+ * this batch and all later ones are discarded.
+ */
+export type LogGate = (proceed: (isSynced: boolean) => void) => void;
+
+/** The gate of a store that no running member applies entries to. */
+export const OFFLINE_GATE: LogGate = (proceed) => proceed(true);
+
 export interface Backend extends StoreBackend {
   /**
    * Abandons the open batch after a fatal error, because the batch may contain a partially applied

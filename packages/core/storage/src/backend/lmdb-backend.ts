@@ -28,6 +28,7 @@ import type {
   StoreCopy,
   Visit,
 } from "./backend-port.ts";
+import { OFFLINE_GATE } from "./backend-port.ts";
 import {
   type BucketName,
   putRevisionKey,
@@ -99,8 +100,16 @@ export class LmdbBackend implements Backend {
     }
   }
 
+  /**
+   * Opens a store for offline work, during which no log is written.
+   * @throws StorageError `engine-failed`; CorruptionError
+   */
+  static open(options: Omit<LmdbBackendOptions, "logGate">): LmdbBackend {
+    return LmdbBackend.openGated({ ...options, logGate: OFFLINE_GATE });
+  }
+
   /** @throws StorageError `engine-failed`; CorruptionError */
-  static open(options: LmdbBackendOptions): LmdbBackend {
+  static openGated(options: LmdbBackendOptions): LmdbBackend {
     const { fileSystem = new NodeFileSystem(), isSynced = true, expectedBytes } = options;
     const path = join(options.directory, LMDB_FILE);
     const files = new LmdbStoreFiles(fileSystem, path);
@@ -136,7 +145,11 @@ export class LmdbBackend implements Backend {
     try {
       const engine = new LmdbEngine({ path, readOnly: true });
       const directory = dirname(path);
-      return new LmdbBackend({ ...options, directory, onFailure: () => {} }, files, engine);
+      return new LmdbBackend(
+        { ...options, directory, logGate: OFFLINE_GATE, onFailure: () => {} },
+        files,
+        engine,
+      );
     } catch (error) {
       throw openFailure(path, error);
     }

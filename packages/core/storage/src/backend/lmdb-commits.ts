@@ -1,6 +1,6 @@
 /**
  * Manages a backend's two batches: the open batch, which accepts changes, and the in-flight batch
- * that LMDB is writing. Both stay readable until they are durable.
+ * that waits for the WAL and is then written by LMDB. Both stay readable until they are durable.
  *
  * Only one batch is in flight at a time. Changes made during a commit go into the next batch, and
  * an entry is never split. LMDB's writer thread writes the batch and its applied marker as one
@@ -10,14 +10,15 @@
  * A batch can grow very large because of a single entry or because commits were paused. Such a
  * batch is written by a worker thread (commit-parts.ts), so that the calling thread is not blocked.
  *
- * A commit that times out is an error. The timeout excludes time during which the process is
- * suspended.
+ * A commit that times out is an error. The timeout excludes the wait for the WAL, and time during
+ * which the process is suspended.
  */
 
 import { setSuspendAwareTimeout, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { StorageError } from "../errors.ts";
 import { COMMIT_TIMEOUT_MS, LARGE_COMMIT_BYTES, LARGE_COMMIT_OPERATIONS } from "../limits.ts";
+import type { LogGate } from "./backend-port.ts";
 import { Batch } from "./batch.ts";
 import { type CommitThread, writeOnThread } from "./commit-parts.ts";
 import { engineFailure } from "./engine-failure.ts";
@@ -26,8 +27,12 @@ import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 import { withChecksum } from "./stored-value.ts";
 import { ValueArena } from "./value-arena.ts";
 
+/** If a batch waits longer than this for the WAL, the next batch may have grown very large. */
+const LONG_LOG_WAIT_MS = 1000;
+
 export interface LmdbCommitsOptions {
   readonly timers: Timers;
+  readonly logGate: LogGate;
   readonly commitTimeoutMs?: number;
   /**
    * Starts a worker thread that writes a very large batch. If this option is unset, the calling
@@ -51,7 +56,7 @@ export class LmdbCommits {
   /** The open batch. Its values include their checksums and are allocated in the arena. */
   batch = new Batch();
   readonly arena = new ValueArena();
-  /** The batch that LMDB is writing. */
+  /** The closed batch, which waits for the WAL or is being written by LMDB. */
   inFlight: Batch | null = null;
   /** While true, no commit starts. Call `beginWanted` after setting it back to false. */
   isPaused = false;
@@ -73,7 +78,9 @@ export class LmdbCommits {
   #isHeld = false;
   /** True if the open batch must never be committed. */
   #isDiscarded = false;
-  /** True if committing the open batch was delayed by a long entry or a whole-file operation. */
+  /** True if the closed batch must never be written either, because the WAL lacks its entries. */
+  #isLogLost = false;
+  /** True if a long entry, a whole-file operation or the WAL delayed committing the open batch. */
   #wasKeptOpen = false;
   #waiters: Waiter[] = [];
   #watchdog: TimerHandle | null = null;
@@ -120,7 +127,7 @@ export class LmdbCommits {
    * `callback` receives the error.
    */
   flush(callback: (error: StorageError | null) => void): void {
-    if (this.#isDiscarded && !this.batch.isEmpty) {
+    if (this.#isLogLost || (this.#isDiscarded && !this.batch.isEmpty)) {
       queueMicrotask(() => callback(this.#givenUp()));
       return;
     }
@@ -139,6 +146,7 @@ export class LmdbCommits {
   /** Resolves when no commit is in flight. */
   idle(): Promise<void> {
     if (this.inFlight === null) return Promise.resolve();
+    if (this.#isLogLost) return Promise.reject(this.#givenUp());
     return new Promise((resolve, reject) => {
       this.#waiters.push({
         commit: this.#begun,
@@ -195,7 +203,7 @@ export class LmdbCommits {
 
   #begin(): void {
     const { batch } = this;
-    const { lifetime, files } = this.#store;
+    const { lifetime } = this.#store;
     lifetime.assertUsable();
     this.#isWanted = false;
     for (const [key, value] of batch.markerRecords()) {
@@ -205,6 +213,25 @@ export class LmdbCommits {
     this.batch = new Batch();
     this.inFlight = batch;
     this.#begun++;
+    const closedMs = this.#nowMs();
+    const isOnThread =
+      this.#wasKeptOpen &&
+      (batch.operations > LARGE_COMMIT_OPERATIONS || batch.bytes > LARGE_COMMIT_BYTES);
+    this.#wasKeptOpen = false;
+    this.#options.logGate((isSynced) => {
+      if (lifetime.failure !== null) return;
+      if (isSynced) {
+        if (this.#nowMs() - closedMs > LONG_LOG_WAIT_MS) this.#wasKeptOpen = true;
+        this.#commit(batch, chunks, isOnThread);
+        return;
+      }
+      this.#isLogLost = this.#isDiscarded = true;
+      this.#settle(this.#givenUp());
+    });
+  }
+
+  #commit(batch: Batch, chunks: Uint8Array[], isOnThread: boolean): void {
+    const { lifetime, files } = this.#store;
     this.#begunMs = this.#nowMs();
     const timeoutMs = this.#options.commitTimeoutMs ?? COMMIT_TIMEOUT_MS;
     this.#watchdog = setSuspendAwareTimeout(this.#options.timers, timeoutMs, () => {
@@ -219,7 +246,7 @@ export class LmdbCommits {
     let written: Promise<unknown>;
     try {
       this.#touchAppliedIndex(batch);
-      written = this.#write(batch);
+      written = this.#write(batch, isOnThread);
     } catch (error) {
       fail(error);
       return;
@@ -235,13 +262,9 @@ export class LmdbCommits {
     if (stored !== undefined) batch.put("meta", key, Uint8Array.from(stored));
   }
 
-  #write(batch: Batch): Promise<unknown> {
+  #write(batch: Batch, isOnThread: boolean): Promise<unknown> {
     const { openCommitThread } = this.#options;
-    const isLarge =
-      this.#wasKeptOpen &&
-      (batch.operations > LARGE_COMMIT_OPERATIONS || batch.bytes > LARGE_COMMIT_BYTES);
-    this.#wasKeptOpen = false;
-    return isLarge && openCommitThread !== undefined
+    return isOnThread && openCommitThread !== undefined
       ? this.#writeBeside(batch, openCommitThread())
       : this.#store.records.engine.write(batch);
   }

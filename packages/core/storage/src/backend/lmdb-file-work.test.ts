@@ -11,6 +11,7 @@ import { allDbs } from "lmdb";
 import { lmdbEngine } from "../import-export/engine.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import type { Backend } from "./backend-port.ts";
+import { OFFLINE_GATE } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
 
@@ -30,7 +31,7 @@ function open(name: string): { backend: Backend; directory: string } {
   const onFailure = (error: unknown): void => {
     throw error;
   };
-  return { backend: engine.open({ directory, onFailure }), directory };
+  return { backend: engine.open({ logGate: OFFLINE_GATE, directory, onFailure }), directory };
 }
 
 function fill(backend: Backend, text: string): Promise<void> {

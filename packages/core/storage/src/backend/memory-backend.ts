@@ -203,7 +203,6 @@ export class MemoryBackend implements Backend {
 
   openView(): BackendView {
     this.#assertOpen();
-    assert(this.#committed.length === 0, "cannot open a view while commits are not durable");
     const tables = this.#tables.copy();
     const value = tables.of("meta").get(bytesToLatin1(metaKeys.consistentIndex));
     return {

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { CorruptionError, utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import type { Backend, StoreCopy } from "../backend/backend-port.ts";
+import { OFFLINE_GATE } from "../backend/backend-port.ts";
 import { revisionKey } from "../backend/buckets.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { temporaryDirectories } from "../testing/real-files.ts";
@@ -19,7 +20,11 @@ const { copies } = engine;
 assert.ok(copies !== undefined);
 
 function openAt(directory: string): Backend {
-  return engine.open({ directory, onFailure: (error) => assert.fail(String(error)) });
+  return engine.open({
+    logGate: OFFLINE_GATE,
+    directory,
+    onFailure: (error) => assert.fail(String(error)),
+  });
 }
 
 function put(backend: Backend, main: number): void {

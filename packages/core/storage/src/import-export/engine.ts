@@ -7,7 +7,13 @@
 import { endianness } from "node:os";
 import { join } from "node:path";
 import { assert, CorruptionError, type Timers } from "@kvorum/base";
-import type { Amendment, Backend, BuiltStore, StoreCopy } from "../backend/backend-port.ts";
+import type {
+  Amendment,
+  Backend,
+  BuiltStore,
+  LogGate,
+  StoreCopy,
+} from "../backend/backend-port.ts";
 import { readUint64 } from "../backend/buckets.ts";
 import type { CommitThread } from "../backend/commit-parts.ts";
 import { type CopyView, openCopyView } from "../backend/copy-view.ts";
@@ -29,6 +35,7 @@ export interface BackendEngine {
    */
   open(options: {
     directory: string;
+    logGate: LogGate;
     onFailure: (error: unknown) => void;
     isVerified?: boolean;
   }): Backend;
@@ -101,7 +108,7 @@ export function lmdbEngine(ports: {
   return {
     open: (options) => {
       writeStoreReadme(ports.fileSystem, options.directory);
-      return LmdbBackend.open({ ...ports, ...options });
+      return LmdbBackend.openGated({ ...ports, ...options });
     },
     verify: (directory) =>
       new LmdbStoreFiles(ports.fileSystem, join(directory, LMDB_FILE)).verify(),

@@ -10,6 +10,7 @@ export function memoryEngine(ports: { fileSystem: FileSystem; timers: Timers }):
   /** Keyed by directory, so that a restarted member finds its store. */
   const stores = new Map<string, MemoryBackend>();
   return {
+    // The log gate is not needed: the store is lost with its process, and closing the log writes it.
     open: ({ directory }) => {
       const last = stores.get(directory);
       const backend =

@@ -11,6 +11,7 @@
 import { join } from "node:path";
 import { CorruptionError, shellWord, type Timers } from "@kvorum/base";
 import type { Amendment, ImportResult } from "../backend/backend-port.ts";
+import { OFFLINE_GATE } from "../backend/backend-port.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
 import { BboltReader } from "../bbolt/reader.ts";
 import { BBOLT_FILE } from "../data-directory.ts";
@@ -82,7 +83,7 @@ export async function finishTakeOver(
 ): Promise<void> {
   const { directory, fileSystem, engine, otherSources } = options;
   const sources = [join(directory, BBOLT_FILE), ...otherSources];
-  const backend = engine.open({ directory, onFailure: () => {} });
+  const backend = engine.open({ logGate: OFFLINE_GATE, directory, onFailure: () => {} });
   let isOurs: boolean;
   try {
     isOurs = sources.some((path) => isMadeFrom(backend, fileSystem, path));

@@ -30,6 +30,7 @@ import { type Repair, readWithRepair } from "./repair.ts";
 import { lockOrThrow } from "./segment-lock.ts";
 import { listSegments, type SegmentName, segmentName, segmentsFrom } from "./segment-name.ts";
 import { SegmentPreparer } from "./segment-preparer.ts";
+import { SyncProgress } from "./sync-progress.ts";
 
 export interface WalOptions {
   readonly directory: string;
@@ -75,6 +76,7 @@ export class Wal {
   lastWriteMs = 0;
   /** Bytes written since the log was opened. */
   writtenBytes = 0;
+  readonly synced: SyncProgress;
 
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
@@ -120,6 +122,7 @@ export class Wal {
       roomBytes: number;
       crc: number;
       lastIndex: number;
+      lastEntry: SnapshotMarker;
     },
   ) {
     this.#directory = options.directory;
@@ -133,6 +136,7 @@ export class Wal {
     this.#firstOffset = start.offset;
     this.#roomBytes = start.roomBytes;
     this.#lastIndex = start.lastIndex;
+    this.synced = new SyncProgress(start.lastEntry);
     this.#writer = new RecordWriter({ crc: start.crc, capacityBytes: INITIAL_BUFFER_BYTES });
     this.#preparer = new SegmentPreparer({
       fileSystem: options.fileSystem,
@@ -188,6 +192,7 @@ export class Wal {
       roomBytes,
       crc: writer.crc,
       lastIndex: 0,
+      lastEntry: { index: 0, term: 0 },
     });
   }
 
@@ -240,6 +245,10 @@ export class Wal {
         held,
         ...end,
         lastIndex: contents.lastIndex,
+        lastEntry: {
+          index: marker.index + contents.entries.length,
+          term: contents.entries.at(-1)?.Term ?? marker.term,
+        },
       });
       return {
         wal,
@@ -313,7 +322,9 @@ export class Wal {
     const writer = this.#writer;
     if (entries.length > 0) {
       for (let i = 0; i < entries.length; i++) writer.entry(entries[i]!);
-      this.#lastIndex = entries[entries.length - 1]!.Index;
+      const { Index: index, Term: term } = entries[entries.length - 1]!;
+      this.#lastIndex = index;
+      this.synced.appended({ index, term });
       this.#needsSync = true;
     }
     if (hardState !== null) {
@@ -379,6 +390,7 @@ export class Wal {
       this.#state = stateBehind;
       this.#isStateHeldBack = false;
       this.#writer.state(stateBehind);
+      this.synced.appended({ index: snapshot.index, term: snapshot.term });
     }
     if (snapshot.index > this.#lastIndex) this.#lastIndex = snapshot.index;
     this.#needsSync = true;
@@ -392,6 +404,7 @@ export class Wal {
     this.#assertUsable();
     assert(!this.#isSyncing, "a synchronous log sync during an asynchronous one");
     if (!this.#needsSync) return;
+    this.synced.syncStarted();
     try {
       const startMs = this.#nowMs();
       this.#writePending();
@@ -404,6 +417,7 @@ export class Wal {
     } catch (error) {
       throw this.#fail(error);
     }
+    this.synced.syncSucceeded();
   }
 
   /**
@@ -533,6 +547,7 @@ export class Wal {
       return;
     }
     this.#needsSync = false;
+    this.synced.syncStarted();
     const startMs = this.#nowMs();
     try {
       // The write only copies into the page cache; the sync is what waits for the disk.
@@ -561,6 +576,7 @@ export class Wal {
   }
 
   #finishSync(callbacks: readonly ((error: Error | null) => void)[], error: Error | null): void {
+    if (error === null) this.synced.syncSucceeded();
     this.#isSyncing = false;
     // Start the next sync before running the callbacks, so that the disk I/O overlaps with them.
     if (error === null && this.#waiting.length > 0) this.#startSync();

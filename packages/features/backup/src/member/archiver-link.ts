@@ -56,7 +56,7 @@ export class ArchiverLink {
     this.#handlers = {
       ...snapshotSource(host, this.clock),
       setStatus,
-      currentMark: () => this.mark(),
+      currentMark: () => this.#afterSync(this.mark()),
       confirm: () => {
         const { applied, revision } = host.replica;
         return this.clock.isCurrent
@@ -64,11 +64,11 @@ export class ArchiverLink {
           : null;
       },
       settledIndex: () => this.marks.settledIndex,
-      marksFrom: (index, count) => this.marks.from(index, count),
+      marksFrom: (index, count) => this.#afterSync(this.marks.from(index, count)),
       catchUp: async () => {
         const error = await this.clock.catchUp();
         if (error !== null) throw error;
-        return this.mark();
+        return this.#afterSync(this.mark());
       },
       logInfo: (message, fields) => host.log.info(message, fields),
       countFailure: this.countFailure,
@@ -98,6 +98,12 @@ export class ArchiverLink {
       },
       clock.monotonicMs(),
     );
+  }
+
+  /** Delays marks until the WAL has their entries. The archiver would take a missing one for a gap. */
+  async #afterSync<Marks>(marks: Marks): Promise<Marks> {
+    if (await this.#host.replica.logSynced()) return marks;
+    throw new Error("the member stopped before its WAL was synced");
   }
 
   /** Starts the process. Rejects if the settings are invalid. */

@@ -101,16 +101,16 @@ export interface ArchiverStatus {
 
 export type LogFields = Readonly<Record<string, string | number>>;
 
-/** The methods that the archiver can call on the member. */
+/** The methods that the archiver can call on the member. Returned marks are in its synced WAL. */
 export interface MemberCalls {
   /** Returns the member's current state and records it as the newest mark. */
-  currentMark(): Mark;
+  currentMark(): Promise<Mark>;
   /** Returns the state with the current time, or null if the member may be out of date. */
   confirm(): Point | null;
   /** The end of the archive when `neededIndex` was last reported; 0 if it never was. */
   settledIndex(): number;
   /** Returns up to `count` marks at or after `index`, oldest first. */
-  marksFrom(index: number, count: number): readonly Mark[];
+  marksFrom(index: number, count: number): Promise<readonly Mark[]>;
   /** Waits until the member has applied all committed entries, and returns its state. */
   catchUp(): Promise<Mark>;
   /** Opens a snapshot, replacing any snapshot that is already open. */

@@ -19,6 +19,7 @@ class Fixture {
   commits = [0, 1].map(() => ({ wallMs: 0, monotonicMs: 0 }));
   isCutOff = false;
   memberId = 2n;
+  logSynced = Promise.resolve(true);
   recorder!: Recorder;
   #applied = 1;
   /** The member has no evidence about the revisions up to this one. */
@@ -52,6 +53,7 @@ class Fixture {
         get applied() {
           return { index: applied(), term: 1 };
         },
+        logSynced: () => this.logSynced,
         committedAfterMs: (index) =>
           index < this.#missed ? -Infinity : (this.commits[index + 1]?.monotonicMs ?? -Infinity),
       },
@@ -259,4 +261,20 @@ test("after a busy year the table is small, exact for three hours, and dates the
     assert.ok(earliestMs < times[revision]! && times[revision]! < latestMs);
     assert.ok(latestMs - earliestMs <= (ageMs < 3 * HOUR ? SECOND : ageMs / 365), `${ageMs} ms`);
   }
+});
+
+test("the table is saved only after the WAL has synced its revisions", async () => {
+  const fixture = new Fixture();
+  await settled();
+  let finishSync;
+  fixture.logSynced = new Promise((resolve) => (finishSync = resolve));
+  fixture.write();
+  const files = () => fixture.fileSystem.list("/member").length;
+  const before = files();
+  const stopped = fixture.recorder.stop();
+  await settled();
+  assert.equal(files(), before);
+  finishSync(true);
+  await stopped;
+  assert.equal(files(), before + 1);
 });

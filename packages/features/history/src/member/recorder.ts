@@ -15,7 +15,7 @@ const SAMPLE_INTERVAL_MS = 1000;
 const SAVE_INTERVAL_MS = 60_000;
 
 export interface RecorderOptions {
-  readonly replica: Pick<ReplicaView, "revision" | "applied" | "committedAfterMs">;
+  readonly replica: Pick<ReplicaView, "revision" | "applied" | "committedAfterMs" | "logSynced">;
   readonly files: TableFiles;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -105,12 +105,15 @@ export class Recorder implements RevisionTimes {
   }
 
   #save(): Promise<void> | null {
-    const { clock, files, reportFailure } = this.#options;
+    const { clock, files, replica, reportFailure } = this.#options;
     const { revision, cells } = this.#table;
     if (revision === this.#savedRevision) return null;
     this.#nextSaveMs = clock.monotonicMs() + SAVE_INTERVAL_MS;
-    this.#saving = files
-      .save({ index: this.#index, cells })
+    // After a crash, a table that is ahead of the log would be discarded.
+    const table = { index: this.#index, cells: cells.slice() };
+    this.#saving = replica
+      .logSynced()
+      .then((isSynced) => isSynced && files.save(table))
       .then((isSaved) => {
         if (isSaved) this.#savedRevision = revision;
       })

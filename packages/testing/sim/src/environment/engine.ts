@@ -1,7 +1,7 @@
 /**
- * A simulated in-memory storage engine. Commits are visible immediately and become durable later,
- * in order. A crash rolls back whole commits, newest first, but never a durable one. Replacing the
- * store with a snapshot completes after a delay.
+ * A simulated in-memory storage engine. Commits are visible immediately, wait for the log, and
+ * become durable later, in order. A crash rolls back whole commits, newest first, but never a
+ * durable one. Replacing the store with a snapshot completes after a delay.
  */
 
 import {
@@ -13,6 +13,7 @@ import {
   type BuiltStore,
   buildInMemory,
   type FileSystem,
+  type LogGate,
   MemoryBackend,
   type RevisionsView,
   revisionKey,
@@ -31,6 +32,8 @@ export class StoredContent {
   readonly #disk: MemberDisk;
   /** If set, the next commit fails with this code, and the engine becomes unusable. */
   commitFault: StorageErrorCode | null = null;
+  /** The number of newest commits that wait for the log, and so cannot survive a crash. */
+  gatedCommits = 0;
 
   constructor(disk: MemberDisk) {
     this.#disk = disk;
@@ -41,20 +44,27 @@ export class StoredContent {
     return this.#backend;
   }
 
+  /** The number of commits that have passed the log gate, but are not durable. */
+  get writtenCommits(): number {
+    return this.#backend.volatileCommits - this.gatedCommits;
+  }
+
   /** Simulates a crash, in which a random number of the non-durable commits survive. */
   crash(_kind: CrashKind): void {
     this.commitFault = null;
     const { damage, random } = this.#disk;
-    const volatile = this.#backend.volatileCommits;
+    const volatile = this.writtenCommits;
+    this.gatedCommits = 0;
     const surviving = random.below(volatile + 1);
     if (damage.losesStoreWrites && surviving < volatile) damage.hasLostStoreWrites = true;
     damage.losesStoreWrites = false;
     this.#backend = this.#backend.crash({ surviving });
   }
 
-  /** Reopens the store after a graceful shutdown, keeping all commits. */
+  /** Reopens the store after a graceful shutdown, keeping all written commits. */
   reopen(): void {
-    this.#backend = this.#backend.crash({ surviving: this.#backend.volatileCommits });
+    this.#backend = this.#backend.crash({ surviving: this.writtenCommits });
+    this.gatedCommits = 0;
   }
 
   /** Replaces the store with a newly built one. No process may have the store open. */
@@ -64,9 +74,9 @@ export class StoredContent {
 
   engine(process: Process, fileSystem: FileSystem): BackendEngine {
     return {
-      open: ({ onFailure }) => {
+      open: ({ logGate, onFailure }) => {
         process.assertAlive();
-        return new ProcessBackend({ content: this, disk: this.#disk, process, onFailure });
+        return new ProcessBackend({ content: this, disk: this.#disk, process, logGate, onFailure });
       },
       build: async ({ path, amend, signal }) => {
         const backend = new MemoryBackend({ durability: "manual" });
@@ -97,6 +107,7 @@ export class ProcessBackend implements Backend {
   readonly #content: StoredContent;
   readonly #disk: MemberDisk;
   readonly #process: Process;
+  readonly #logGate: LogGate;
   readonly #onFailure: (error: unknown) => void;
   /** The number of commits so far, and the number that are durable. */
   #visible = 0;
@@ -123,12 +134,14 @@ export class ProcessBackend implements Backend {
     content: StoredContent;
     disk: MemberDisk;
     process: Process;
+    logGate: LogGate;
     onFailure: (error: unknown) => void;
   }) {
     this.#content = options.content;
     this.#inner = options.content.backend;
     this.#disk = options.disk;
     this.#process = options.process;
+    this.#logGate = options.logGate;
     this.#onFailure = options.onFailure;
   }
 
@@ -201,9 +214,24 @@ export class ProcessBackend implements Backend {
     const added = this.#inner.volatileCommits - before;
     if (added === 0) return;
     this.#visible += added;
-    this.#committedIndex = this.#appliedIndex;
+    this.#content.gatedCommits += added;
+    const [upTo, appliedIndex] = [this.#visible, this.#appliedIndex];
+    this.#logGate((isSynced) => {
+      if (!isSynced) {
+        this.#failure ??= abortReason();
+        for (const { done } of this.#waiting.splice(0)) done(this.#failure);
+      } else if (upTo > this.#written) {
+        this.#content.gatedCommits = this.#visible - upTo;
+        this.#committedIndex = appliedIndex;
+        this.#sync();
+      }
+    });
     this.#disk.point(this.#process, "after commit");
-    this.#sync();
+  }
+
+  /** The number of commits so far that have passed the log gate. */
+  get #written(): number {
+    return this.#visible - this.#content.gatedCommits;
   }
 
   holdCommits(): void {
@@ -244,6 +272,7 @@ export class ProcessBackend implements Backend {
     this.#process.complete(this.#disk.commitMs() + this.#disk.syncMs(), () => {
       this.#disk.point(this.#process, "during replace store");
       this.#inner.replace(built, (error) => {
+        if (this.#process.isAlive) this.#content.gatedCommits = 0;
         this.#durable = this.#visible;
         const waiting = this.#waiting.splice(0);
         if (!this.#process.isAlive) return;
@@ -257,8 +286,8 @@ export class ProcessBackend implements Backend {
   openView(): BackendView {
     this.#assertUsable();
     // A view reflects the last commit. Waiting for the disk is not simulated here.
-    this.#inner.makeDurable();
-    this.#durable = this.#visible;
+    this.#inner.makeDurable(this.#content.writtenCommits);
+    this.#durable = this.#written;
     this.#process.complete(0, () => this.#settle());
     const view = this.#inner.openView();
     return {
@@ -316,11 +345,11 @@ export class ProcessBackend implements Backend {
     this.#content.reopen();
   }
 
-  /** Makes the visible commits durable, one batch at a time. */
+  /** Makes the written commits durable, one batch at a time. */
   #sync(): void {
-    if (this.#isSyncing || this.#failure !== null || this.#visible === this.#durable) return;
+    if (this.#isSyncing || this.#failure !== null || this.#written === this.#durable) return;
     this.#isSyncing = true;
-    const upTo = this.#visible;
+    const upTo = this.#written;
     const appliedIndex = this.#committedIndex;
     this.#process.complete(this.#disk.commitMs(), () => {
       this.#isSyncing = false;
@@ -332,7 +361,8 @@ export class ProcessBackend implements Backend {
       }
       if (this.#disk.damage.losesStoreWrites) this.#claimedIndex = appliedIndex;
       // Commits that the disk falsely acknowledged earlier become durable first.
-      else this.#inner.makeDurable(this.#inner.volatileCommits - (this.#visible - upTo));
+      else
+        this.#inner.makeDurable(Math.max(0, this.#inner.volatileCommits - (this.#visible - upTo)));
       this.#durable = Math.max(this.#durable, upTo);
       this.#settle();
       this.#sync();

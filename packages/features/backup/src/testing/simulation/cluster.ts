@@ -220,6 +220,7 @@ export class ModelMember {
         return cluster.world.nowMs - (member.#silentSinceMs ?? cluster.world.nowMs);
       },
       status: () => ({ leaderId: cluster.leader?.id ?? 0n }),
+      logSynced: async () => true,
       readIndex: async () => {
         await process.sleep(this.#hasLeader ? 5 : 7000);
         if (!this.#hasLeader) return new Error("etcdserver: request timed out");
