@@ -11,6 +11,7 @@ import { promoteLessor } from "./leases/lease-promotion.ts";
 import type { ApplyBacklog } from "./log/apply-queue.ts";
 import { goDuration } from "./log/apply-timing.ts";
 import type { EffectLoopEvents } from "./log/effect-loop.ts";
+import { StallLog } from "./log/stall-log.ts";
 import type { MemberParts } from "./parts.ts";
 
 /**
@@ -25,6 +26,7 @@ const SLOW_SYNC_MS = 1000;
 export class RaftEventHandler implements EffectLoopEvents {
   readonly #parts: MemberParts;
   readonly #metrics: MemberMetrics;
+  readonly #stallLog: StallLog;
 
   /** The last term whose first entry was applied while that term was current. */
   #startedTerm = -1;
@@ -34,6 +36,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   constructor(parts: MemberParts, metrics: MemberMetrics) {
     this.#parts = parts;
     this.#metrics = metrics;
+    this.#stallLog = new StallLog(parts.logger);
   }
 
   // Entries ----------------------------------------------------------------------------------
@@ -90,6 +93,7 @@ export class RaftEventHandler implements EffectLoopEvents {
         "expected-duration": goDuration(SLOW_SYNC_MS),
       });
     }
+    this.#stallLog.synced(durationMs);
     if (isInline) loopHolds.note("wal_fsync", durationMs);
     background.snapshots.afterSync();
   }
@@ -164,10 +168,13 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   /** Called after each tick, once the effects of the tick have been executed. */
   ticked(nowMs: number): void {
-    const { leadership, loop, proposer, requestTimeoutMs, walCatchUp } = this.#parts;
+    const { leadership, loop, proposer, requestTimeoutMs, settings, walCatchUp } = this.#parts;
+    const { leaderSilenceMs, isolation } = leadership;
+    const { syncAgeMs } = loop;
+    this.#stallLog.tick(syncAgeMs);
+    loop.holdClientWrites(isolation.state === "behind" && syncAgeMs >= settings.electionTimeoutMs);
     loop.retryProposals();
     this.#parts.learnerLag.tick(nowMs);
-    const { leaderSilenceMs, isolation } = leadership;
     loop.commits.tick(nowMs, { leaderSilenceMs, isIsolated: isolation.state !== "connected" });
     if (leadership.isLeader) loop.commits.leading(nowMs);
     leadership.probeLeader(proposer.pendingCount > 0 || this.#parts.leases.isForwarding, nowMs);

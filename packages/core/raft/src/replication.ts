@@ -88,6 +88,7 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
 export function handleHeartbeatResponse(core: Core, progress: Progress, message: Message): void {
   progress.recentActive = true;
   progress.isFlowPaused = false;
+  progress.inflights.receivedUpTo(message.index);
   // Send an append even if it is empty. This restarts replication if appends were lost or the
   // in-flight window is full.
   if (progress.match < core.log.lastIndex() || progress.state === "probe") {

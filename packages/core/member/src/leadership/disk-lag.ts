@@ -1,7 +1,7 @@
 /**
  * Detects a member whose disk is much slower than those of a quorum. The symptom is an entry that the
  * others stored and committed quickly, but that this member still has not stored. Such a member
- * applies entries late, although it keeps exchanging heartbeats.
+ * keeps exchanging heartbeats.
  */
 
 /**
@@ -44,6 +44,20 @@ export class DiskLag {
     if (oldest?.committedTick == null) return false;
     const commitTicks = oldest.committedTick - oldest.tick;
     return tick - oldest.tick >= Math.max(this.#maxTicks, MIN_SLOWDOWN * commitTicks);
+  }
+
+  /**
+   * Whether the others have stopped committing: an entry has waited for `minTicks`, and for much
+   * longer than the entry before it did.
+   */
+  hasStoppedCommitting(minTicks: number): boolean {
+    const position = this.#samples.findIndex(({ committedTick }) => committedTick === null);
+    if (position < 0) return false;
+    const previous = this.#samples[position - 1];
+    const commitTicks = previous === undefined ? 0 : previous.committedTick! - previous.tick;
+    return (
+      this.#tick - this.#samples[position]!.tick >= Math.max(minTicks, MIN_SLOWDOWN * commitTicks)
+    );
   }
 
   reset(): void {

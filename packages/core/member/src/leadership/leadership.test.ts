@@ -35,6 +35,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     },
     lastIndex: 0,
     storedIndex: 0,
+    appliedIndex: 0,
     committedIndex: 0,
     tick: () => calls.ticks++,
     campaign: () => calls.campaigns++,

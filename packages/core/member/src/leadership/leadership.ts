@@ -9,6 +9,7 @@ import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
+import { MAX_LEADER_STALL_MS } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
@@ -34,10 +35,13 @@ const HANDOVER_INTERVAL_ELECTIONS = 3;
 /** The interval at which a follower with pending requests tests its link to the leader. */
 const PROBE_TICKS = 3;
 
+/** A healthy quorum commits an entry within this many ticks. */
+const COMMIT_TICKS = 5;
+
 export interface LeadershipOptions {
   readonly id: bigint;
   readonly node: RawNode;
-  readonly loop: Pick<EffectLoop, "run" | "confirmLeader" | "leaderId" | "isVoting">;
+  readonly loop: Pick<EffectLoop, "run" | "confirmLeader" | "leaderId" | "isVoting" | "syncAgeMs">;
   readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
   readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "newestIndex">;
   /** Whether a snapshot is being received or installed. */
@@ -57,9 +61,14 @@ export class Leadership implements Leading {
   readonly #options: LeadershipOptions;
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
-  /** A slow disk first makes a leader hand over, and later makes a follower redirect its clients. */
+  /**
+   * A disk that keeps entries from being applied first makes a leader hand over, and later makes a
+   * follower redirect its clients.
+   */
   readonly #diskLag: DiskLag;
   readonly #diskStall: DiskLag;
+  /** Limits how long a leader hides a stall by applying entries before they are synced. */
+  readonly #hiddenStall: DiskLag;
   #lastLeaderId = 0n;
   /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
@@ -92,6 +101,7 @@ export class Leadership implements Leading {
     this.isolation.onChange(() => this.#holdProposalsIfCutOff());
     this.#diskLag = new DiskLag(electionTicks);
     this.#diskStall = new DiskLag(ISOLATED_ELECTIONS * electionTicks);
+    this.#hiddenStall = new DiskLag(MAX_LEADER_STALL_MS / settings.heartbeatIntervalMs);
     this.#ticker = new Ticker({
       clock,
       timers,
@@ -187,13 +197,15 @@ export class Leadership implements Leading {
   /**
    * Call on each tick. A follower may receive heartbeats although its own messages are lost, so it
    * requests a read index regularly while it waits for the leader, and until it gets a response.
-   * It does the same while it is behind, to measure by how much.
+   * It does the same while it is behind, to measure by how much, and while its disk stalls, because
+   * the leader may have stopped sending entries.
    */
   probeLeader(hasPendingRequests: boolean, nowMs: number): void {
-    const { node, readIndexes } = this.#options;
+    const { loop, node, readIndexes, settings } = this.#options;
     if (this.#isLeader || !this.hasLeader) return;
-    const isBehind = node.lastIndex < readIndexes.newestIndex;
-    if (!hasPendingRequests && !isBehind && readIndexes.unconfirmedTicks === 0)
+    const mayBeBehind =
+      node.lastIndex < readIndexes.newestIndex || loop.syncAgeMs > settings.heartbeatIntervalMs;
+    if (!hasPendingRequests && !mayBeBehind && readIndexes.unconfirmedTicks === 0)
       this.#ticksSinceProbe = 0;
     else if (++this.#ticksSinceProbe % PROBE_TICKS === 0) readIndexes.probe(nowMs);
   }
@@ -279,9 +291,15 @@ export class Leadership implements Leading {
     if (isCutOff && this.hasLeader && !this.#isLeader) this.#options.loop.confirmLeader();
   }
 
+  /** The last entry that does not wait for the local disk in order to be applied. */
+  get #usableIndex(): number {
+    const { storedIndex, appliedIndex } = this.#options.node;
+    return Math.max(storedIndex, appliedIndex);
+  }
+
   #watchIsolation(isInContact: boolean): void {
     const { node, readIndexes, isRestoring } = this.#options;
-    const { lastIndex: last, storedIndex: stored } = node;
+    const [last, stored] = [node.lastIndex, this.#usableIndex];
     // A heartbeat reports the commit index only as far as this member has stored the log.
     const committed = Math.max(node.committedIndex, readIndexes.newestIndex);
     this.isolation.tick({
@@ -300,15 +318,28 @@ export class Leadership implements Leading {
     const { logger, node } = this.#options;
     if (!this.#isLeader) {
       this.#diskLag.reset();
+      this.#hiddenStall.reset();
       this.#handoversCount = 0;
       return;
     }
     const { lastIndex: last, storedIndex: stored, committedIndex: committed } = node;
-    if (!this.#diskLag.isTooLong({ last, stored, committed }) || !this.#handOver(nowMs)) return;
+    const cannotApply = this.#diskLag.isTooLong({ last, stored: this.#usableIndex, committed });
+    const isOverdue = this.#hiddenStall.isTooLong({ last, stored, committed });
+    if (!(cannotApply || isOverdue) || !this.#othersCommit(nowMs) || !this.#handOver(nowMs)) return;
     logger.warn("transferring leadership: the local disk is behind the followers' disks", {
       "stored-index": stored,
       "committed-index": committed,
     });
+  }
+
+  /** Without a quorum of the others, no successor could be elected, and reads would stop too. */
+  #othersCommit(nowMs: number): boolean {
+    const { id, links, node } = this.#options;
+    const { voters } = node.status().configuration;
+    const others = voters.filter((voter) => voter !== id && links.isActiveSince(voter, nowMs));
+    return (
+      others.length > voters.length / 2 && !this.#hiddenStall.hasStoppedCommitting(COMMIT_TICKS)
+    );
   }
 
   /** Returns false if the last attempt is too recent, or if no other voter is connected. */

@@ -129,6 +129,7 @@ export class EffectLoop {
    */
   #heldAppends: raftpb.Message[] | null = null;
   #isSyncing = false;
+  #syncStartedMs = 0;
   #isRunning = false;
   #hasStopped = false;
   #lastHardState: raftpb.HardState;
@@ -213,6 +214,10 @@ export class EffectLoop {
       // Ignore proposals that are waiting for a leader, because a leader may never be elected.
       this.#queue.isReady
     );
+  }
+  /** The age of the WAL sync in progress, or 0 if there is none. */
+  get syncAgeMs(): number {
+    return this.#isSyncing ? this.#clock.monotonicMs() - this.#syncStartedMs : 0;
   }
   /** Whether an entry is partially applied. It will finish in a later event-loop iteration. */
   get isInLongEntry(): boolean {
@@ -335,6 +340,11 @@ export class EffectLoop {
       contact.isUnconfirmed = false;
     };
     this.#readIndexes.add(release, this.#clock.monotonicMs(), false);
+  }
+
+  /** See `RaftInbox.holdsClientWrites`. */
+  holdClientWrites(isHeld: boolean): void {
+    this.#queue.holdsClientWrites = isHeld;
   }
 
   /** Retries queued proposals, for example because a leadership transfer may have been aborted. */
@@ -515,6 +525,7 @@ export class EffectLoop {
       return true;
     }
     this.#isSyncing = true;
+    this.#syncStartedMs = this.#clock.monotonicMs();
     this.#syncing = awaiting.responses;
     this.#wal.syncAsync((error) => {
       this.#isSyncing = false;

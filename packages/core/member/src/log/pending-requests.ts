@@ -51,6 +51,11 @@ export class PendingRequests {
     return pending !== undefined && pending.waiter.isWanted !== false;
   }
 
+  /** Whether a proposal belongs to a client's call, unlike the member's own cleanup and duties. */
+  isFromClient(idLow: number): boolean {
+    return this.#pending.get(idLow)?.waiter.origin !== undefined;
+  }
+
   /** Reports to the caller that its proposal is being held. */
   markDeferred(idLow: number): void {
     this.#pending.get(idLow)?.waiter.origin?.markDeferred?.();

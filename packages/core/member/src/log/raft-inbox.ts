@@ -60,10 +60,18 @@ export class RaftInbox {
   readonly #proposals: PendingRequests;
   readonly #clock: Clock;
   readonly contact: LeaderContact;
+  /**
+   * Set while this member cannot apply entries because of its disk. The other members would commit
+   * a client's write, and the client would receive a timeout. The member's own proposals,
+   * such as the withdrawal of a lock, are still submitted.
+   */
+  holdsClientWrites = false;
   #entries: Uint8Array[] = [];
   #entriesBytes = 0;
   /** Request IDs of `#entries`, in the same order. */
   #ids: number[] = [];
+  /** How many of the first entries are held because of `holdsClientWrites`. */
+  #heldCount = 0;
   #changes: { readonly change: raftpb.ConfChange; readonly isWanted: () => boolean }[] = [];
   #forwarded: Forwarded[] = [];
   #forwardedBytes = 0;
@@ -96,8 +104,8 @@ export class RaftInbox {
   get isReady(): boolean {
     if (this.isEmpty || this.#capacityBytes <= 0) return false;
     return (
-      this.#entries.length > 0 ||
-      !this.#node.hasPendingChange ||
+      this.#entries.length > (this.holdsClientWrites ? this.#heldCount : 0) ||
+      (this.#changes.length > 0 && !this.#node.hasPendingChange) ||
       this.#forwarded.some(({ message }) => !this.#isBlockedChange(message))
     );
   }
@@ -167,19 +175,33 @@ export class RaftInbox {
   }
 
   #proposeEntries(capacityBytes: number): void {
+    this.#heldCount = this.holdsClientWrites ? this.#moveClientWritesFirst() : 0;
+    const start = this.#heldCount;
     let count = 0;
     let bytes = 0;
-    while (count < this.#entries.length && bytes < capacityBytes) {
-      bytes += this.#entries[count++]!.length;
+    while (start + count < this.#entries.length && bytes < capacityBytes) {
+      bytes += this.#entries[start + count++]!.length;
     }
     if (count === 0) return;
     this.#entriesBytes -= bytes;
-    const ids = this.#ids.splice(0, count);
-    if (this.#node.propose(this.#entries.splice(0, count)) === null) return;
+    const ids = this.#ids.splice(start, count);
+    if (this.#node.propose(this.#entries.splice(start, count)) === null) return;
     // While the inbox is open, raft rejects entries only on a removed leader or at the limit on
     // uncommitted bytes.
     const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
     for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
+  }
+
+  /** Keeps the order within the clients' writes and within the others. Returns the number of the former. */
+  #moveClientWritesFirst(): number {
+    const isFromClient = this.#ids.map((id) => this.#proposals.isFromClient(id));
+    const reorder = <Item>(items: Item[]): Item[] => [
+      ...items.filter((_, i) => isFromClient[i]),
+      ...items.filter((_, i) => !isFromClient[i]),
+    ];
+    this.#entries = reorder(this.#entries);
+    this.#ids = reorder(this.#ids);
+    return isFromClient.filter(Boolean).length;
   }
 
   #proposeChanges(): void {
@@ -224,6 +246,7 @@ export class RaftInbox {
     this.#changes = this.#changes.filter(({ isWanted }) => isWanted());
     const isWanted = this.#ids.map((id) => this.#proposals.isWanted(id));
     if (!isWanted.includes(false)) return;
+    this.#heldCount = 0;
     this.#entries = this.#entries.filter((_, i) => isWanted[i]);
     this.#entriesBytes = this.#entries.reduce((sum, { length }) => sum + length, 0);
     this.#ids = this.#ids.filter((_, i) => isWanted[i]);

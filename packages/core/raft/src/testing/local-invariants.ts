@@ -173,7 +173,7 @@ export class LocalInvariants {
         () => `${name}: ${state} with pending snapshot ${pendingSnapshot}`,
       );
       must(
-        inflights.count <= inflights.maxMessages &&
+        inflights.count - inflights.receivedCount <= inflights.maxMessages &&
           (inflights.count === 0 || state === "replicate"),
         "L5",
         core,

@@ -1,8 +1,9 @@
 /**
  * The window of in-flight appends to one follower. Stores each message's last index and payload
- * size, oldest first, in a ring buffer that grows up to the message limit. docs/spec/raft.md 11.6.
+ * size, oldest first, in a ring buffer that grows as needed. docs/spec/raft.md 11.6.
  *
- * Indexes are strictly ascending. The byte limit is soft: one message may exceed it.
+ * Indexes are strictly ascending. The byte limit is soft: one message may exceed it. The message
+ * limit protects the transport's queues, so it excludes messages that are known to have arrived.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -15,6 +16,8 @@ export class Inflights {
   readonly maxBytes: number;
   count = 0;
   bytes = 0;
+  /** How many of the oldest messages the follower has received without acknowledging them. */
+  receivedCount = 0;
   /** A ring buffer of (index, bytes) pairs that starts at #start. Empty until first used. */
   #ring: number[] = [];
   #capacity = 0;
@@ -26,7 +29,8 @@ export class Inflights {
   }
 
   isFull(): boolean {
-    return this.count >= this.maxMessages || (this.maxBytes !== 0 && this.bytes >= this.maxBytes);
+    if (this.count - this.receivedCount >= this.maxMessages) return true;
+    return this.maxBytes !== 0 && this.bytes >= this.maxBytes;
   }
 
   /** Records a sent message. Throws an AssertionError if the window is full. */
@@ -46,29 +50,39 @@ export class Inflights {
     while (this.count > 0 && this.#ring[this.#start * 2]! <= index) {
       this.bytes -= this.#ring[this.#start * 2 + 1]!;
       this.count--;
+      if (this.receivedCount > 0) this.receivedCount--;
       if (++this.#start === this.#capacity) this.#start = 0;
     }
     if (this.count === 0) this.#start = 0;
   }
 
+  /** Records that the follower has received every message whose last index is at most `index`. */
+  receivedUpTo(index: number): void {
+    while (this.receivedCount < this.count && this.#indexAt(this.receivedCount) <= index) {
+      this.receivedCount++;
+    }
+  }
+
   clear(): void {
     this.count = 0;
+    this.receivedCount = 0;
     this.bytes = 0;
     this.#start = 0;
   }
 
   /** Returns the last index of each in-flight message, oldest first. Used by checks and tests. */
   indexes(): number[] {
-    const result: number[] = [];
-    for (let i = 0; i < this.count; i++) {
-      result.push(this.#ring[((this.#start + i) % this.#capacity) * 2]!);
-    }
-    return result;
+    return Array.from({ length: this.count }, (_, position) => this.#indexAt(position));
+  }
+
+  #indexAt(position: number): number {
+    return this.#ring[((this.#start + position) % this.#capacity) * 2]!;
   }
 
   clone(): Inflights {
     const copy = new Inflights(this);
     copy.count = this.count;
+    copy.receivedCount = this.receivedCount;
     copy.bytes = this.bytes;
     copy.#ring = this.#ring.slice();
     copy.#capacity = this.#capacity;
@@ -77,8 +91,7 @@ export class Inflights {
   }
 
   #grow(): void {
-    const wanted = this.#capacity === 0 ? FIRST_CAPACITY : this.#capacity * 2;
-    const capacity = Math.min(wanted, this.maxMessages);
+    const capacity = this.#capacity === 0 ? FIRST_CAPACITY : this.#capacity * 2;
     const ring: number[] = [];
     for (let i = 0; i < this.count; i++) {
       const slot = (this.#start + i) % this.#capacity;
