@@ -45,6 +45,12 @@ groups:
           severity: warning
         annotations:
           summary: "Writes on {{ $labels.instance }} are rejected or time out."
+      - alert: KvorumDiskStalled
+        expr: max_over_time(kvorum_wal_sync_age_seconds[5m]) >= 5
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has stalled. During a stall, this member does not count toward the quorum."
       - alert: EtcdSlowWalFsync
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

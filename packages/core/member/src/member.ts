@@ -284,6 +284,16 @@ export class Member {
     return this.disk.wal.synced.lastEntry;
   }
 
+  /** See `EffectLoop.syncAgeMs`. */
+  get syncAgeMs(): number {
+    return this.#parts.loop.syncAgeMs;
+  }
+
+  /** Whether a WAL sync is so old that this member is unhealthy, even if it still serves clients. */
+  get isDiskStalled(): boolean {
+    return this.#parts.links.isStalled(this.id);
+  }
+
   /** See `CommitHistory.committedAfterMs`. */
   committedAfterMs(index: number): number {
     const { clock, leadership, loop } = this.#parts;

@@ -67,6 +67,9 @@ export interface PeerTransport {
    */
   activeSinceMs(id: bigint): number | null;
 
+  /** Returns the age of the member's WAL sync if it has reported a slow one, and otherwise 0. */
+  syncAgeMsOf(id: bigint): number;
+
   /**
    * Closes all streams and queues, and resolves once all sockets are closed. Nothing is reported
    * afterwards.
@@ -125,6 +128,8 @@ export interface PeerReceiver {
    * streams to and from the peer are closed, and that each of its URLs has refused a connection.
    */
   reportDown(id: bigint): void;
+  /** The age of the local WAL sync in progress, or 0. Peers receive it in response to their probes. */
+  syncAgeMs?(): number;
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void;
   /** Called when a peer reports that this member has been permanently removed. */
   removedFromCluster(): void;

@@ -74,6 +74,7 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.isLeader.readFrom(() => (member.isLeader ? 1 : 0));
   metrics.isLearner.readFrom(() => (member.isLearner ? 1 : 0));
   metrics.learnerLag.readFrom(() => Math.round(member.replica.learnerLagMs) / 1000);
+  metrics.walSyncAge.readFrom(() => Math.round(member.replica.syncAgeMs) / 1000);
   metrics.lastIndex.readFrom(() => member.replica.lastEntry.index);
   metrics.lastTerm.readFrom(() => member.replica.lastEntry.term);
   metrics.proposalsCommitted.readFrom(() => member.status().committedIndex);

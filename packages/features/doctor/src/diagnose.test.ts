@@ -157,6 +157,7 @@ const cases: readonly (readonly [expected: string, change: Change])[] = [
   ["critical The disk of m1 is slow", { before: { "commit:0.256": 1_000_000 }, after: { "commit:0.016": 1_000_000, "commit:0.256": 1_000_000 } }],
   ["warning m1 is near its quota", { before: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB, keys: 1e6 } }],
   ["warning m1 is approaching its quota", { before: { dbBytes: GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.01 * GIB, dbInUseBytes: 1.01 * GIB, keys: 1e6 } }],
+  ["critical The disk of m1 is stalled", { after: readMetrics("kvorum_wal_sync_age_seconds 5").values }],
   ["warning The disk of m1 is nearly full", { after: { availableBytes: 0.2 * GIB } }],
   ["warning Compaction is far behind", { after: { dbBytes: GIB, dbInUseBytes: GIB }, before: { dbBytes: GIB } }],
   ['warning The prefix "logs/" causes most of the growth', { cluster: { writes: { seconds: 10, writes: 100, bytes: 1e8, key: null, prefix } } }],

@@ -87,3 +87,7 @@ test("an unhealthy voter blocks defragmentation, unless it is urgent", () => {
     assert.equal(clearance(2, members, { learnerId: 3 }), "proceed");
   }
 });
+
+test("a voter with a stalled disk postpones a defragmentation", () => {
+  assert.equal(clearance(2, ["idle", "queued", { isDiskStalled: true }]), "unhealthy");
+});

@@ -42,6 +42,7 @@ export function defragClearance(
 /** A Go member publishes no status, so it is treated as healthy if it responds. */
 function isVoterHealthy(report: MemberReport, local: PublishedStatus): boolean {
   if (report.state !== "reported") return report.state === "unsupported";
-  const { appliedIndex, isServing, leaderId } = report.status;
+  const { appliedIndex, isDiskStalled, isServing, leaderId } = report.status;
+  if (isDiskStalled === true) return false;
   return isServing && leaderId !== "0" && local.committedIndex - appliedIndex <= MAX_LAG_ENTRIES;
 }

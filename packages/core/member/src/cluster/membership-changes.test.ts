@@ -36,7 +36,11 @@ function changes() {
     isStrict: true,
     members,
     ids: new RequestIds(1n, 0),
-    links: { isActive: () => true, isActiveSince: (_id, sinceMs) => sinceMs === 5000 },
+    links: {
+      isStalled: () => false,
+      isActive: () => true,
+      isActiveSince: (_id, sinceMs) => sinceMs === 5000,
+    },
     clock: { monotonicMs: () => 10_000, wallMs: () => 0 },
     reads: { afterReadIndex: (reader) => void readers.push(reader) },
     absentVoter: {

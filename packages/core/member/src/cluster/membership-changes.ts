@@ -38,7 +38,7 @@ export interface MembershipChangesOptions {
     EffectLoop,
     "proposeConfChange" | "syncCommitIndex" | "hasStopped" | "changesCount"
   >;
-  readonly links: Pick<PeerLinks, "isActive" | "isActiveSince">;
+  readonly links: Pick<PeerLinks, "isActive" | "isActiveSince" | "isStalled">;
   readonly clock: Clock;
   readonly reads: Pick<Reading, "afterReadIndex">;
   readonly absentVoter: Pick<AbsentVoter, "is" | "excludeVoter">;
@@ -83,6 +83,7 @@ export class MembershipChanges implements Membership {
       localId,
       isActive: (id) => links.isActiveSince(id, sinceMs),
       isConnected: (id) => links.isActive(id),
+      isStalled: (id) => links.isStalled(id),
     };
   }
 

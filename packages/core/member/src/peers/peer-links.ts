@@ -8,6 +8,7 @@ import type { PeerTransport } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
+import { STALLED_SYNC_MS } from "../common/limits.ts";
 import type { BootstrapMember } from "../common/member-options.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
@@ -17,9 +18,10 @@ import type { PeerGate } from "./peer-gate.ts";
 export interface PeerLinksOptions {
   readonly localId: bigint;
   readonly store: Store;
+  readonly loop: { readonly syncAgeMs: number };
   readonly transport: Pick<
     PeerTransport,
-    "addPeer" | "removePeer" | "activeSinceMs" | "proposalCapacityOf"
+    "addPeer" | "removePeer" | "activeSinceMs" | "proposalCapacityOf" | "syncAgeMsOf"
   >;
   readonly gate: Pick<PeerGate, "send">;
   readonly outgoing: Pick<OutgoingSnapshots, "add" | "removed">;
@@ -108,6 +110,12 @@ export class PeerLinks {
     return activeSinceMs !== null && activeSinceMs <= sinceMs;
   }
 
+  /** Whether the disk of a peer or of the local member is stalled. Go members do not report it. */
+  isStalled(id: bigint): boolean {
+    const { localId, loop, transport } = this.#options;
+    return (id === localId ? loop.syncAgeMs : transport.syncAgeMsOf(id)) >= STALLED_SYNC_MS;
+  }
+
   /** Whether a majority of the voters has been connected since `sinceMs` or earlier. */
   hasQuorumSince(sinceMs: number): boolean {
     const voters = this.#options.store.members.list.filter(({ isLearner }) => !isLearner);
@@ -115,13 +123,13 @@ export class PeerLinks {
     return connected > Math.floor(voters.length / 2);
   }
 
-  /** The other voter that has been connected the longest; null if none is connected. */
+  /** The other voter that has been connected the longest and is not stalled, or null. */
   get longestActiveVoter(): bigint | null {
     const { localId, store } = this.#options;
     let longest: bigint | null = null;
     let leastMs = Number.POSITIVE_INFINITY;
     for (const { id, isLearner } of store.members.list) {
-      if (isLearner || id === localId) continue;
+      if (isLearner || id === localId || this.isStalled(id)) continue;
       const sinceMs = this.#options.transport.activeSinceMs(id);
       if (sinceMs !== null && sinceMs < leastMs) {
         leastMs = sinceMs;

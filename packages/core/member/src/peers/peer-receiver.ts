@@ -38,6 +38,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
     },
     reportConnected: parts.peerConnected,
     reportDown: parts.peerDown,
+    syncAgeMs: () => loop.syncAgeMs,
     reportSnapshot: (id, outcome) => outgoing.ended(id, outcome),
     // A peer reported that this member has been removed from the cluster.
     removedFromCluster: () => selfRemoval.leave(0),

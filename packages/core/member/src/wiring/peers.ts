@@ -69,7 +69,16 @@ export function createPeers(context: MemberContext, log: LogParts) {
     new PeerGate({ ...context, transport, receiver, releases, members }),
   );
   outgoing.attach(gate);
-  const links = new PeerLinks({ localId, store, transport, gate, outgoing, appends, notices });
+  const links = new PeerLinks({
+    localId,
+    store,
+    loop,
+    transport,
+    gate,
+    outgoing,
+    appends,
+    notices,
+  });
   const failover = stops.tasks.use(new FastFailover({ ...context, node, loop, links }));
   later.resolve({ releases, links, failover });
 

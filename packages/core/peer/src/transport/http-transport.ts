@@ -131,6 +131,10 @@ export class HttpTransport implements PeerTransport {
     return this.#peers.get(id)?.status.activeSinceMs ?? null;
   }
 
+  syncAgeMsOf(id: bigint): number {
+    return this.#peers.get(id)?.syncAgeMs ?? 0;
+  }
+
   stop(): Promise<void> {
     for (const peer of this.#peers.values()) peer.stop();
     for (const remote of this.#remotes.values()) remote.stop();

@@ -1,6 +1,7 @@
 /**
- * Probes a peer every four seconds for liveness, round-trip time and clock drift. The results are
- * used only for logs and metrics. See docs/spec/peer-protocol.md 8.7.
+ * Probes a peer every four seconds for liveness, round-trip time and clock drift. These are used
+ * only for logs and metrics. A Kvorum member also reports a slow WAL sync. See
+ * docs/spec/peer-protocol.md 8.7.
  */
 
 import { messageOf, type TimerHandle } from "@kvorum/base";
@@ -18,8 +19,12 @@ const HEALTHY_REPORT_MS = 30_000;
 const UNHEALTHY_REPORT_MS = 5_000;
 /** Clock drift above this is logged. */
 const MAX_DRIFT_MS = 1_000;
+/** The interval between probes while the peer reports a slow sync. */
+const SLOW_SYNC_PROBE_MS = 250;
 
 export class Prober {
+  /** See `PeerTransport.syncAgeMsOf`. */
+  syncAgeMs = 0;
   readonly #context: TransportContext;
   readonly #peerId: bigint;
   readonly #client: PeerClient;
@@ -50,8 +55,8 @@ export class Prober {
     this.#client.close();
   }
 
-  #armProbe(): TimerHandle {
-    return this.#context.timers.after(this.#context.limits.probeIntervalMs, () => {
+  #armProbe(delayMs = this.#context.limits.probeIntervalMs): TimerHandle {
+    return this.#context.timers.after(delayMs, () => {
       if (this.#isStopped || this.#context.isStopped) return;
       this.#probeTimer = this.#armProbe();
       if (!this.#isProbing) void this.#probe();
@@ -79,21 +84,26 @@ export class Prober {
       this.#failure = messageOf(error);
     }
     this.#isProbing = false;
+    if (this.#failure !== null) this.syncAgeMs = 0;
+    if (this.syncAgeMs === 0 || this.#isStopped) return;
+    this.#probeTimer.cancel();
+    this.#probeTimer = this.#armProbe(SLOW_SYNC_PROBE_MS);
   }
 
   #onResponse(response: PeerResponse, roundTripMs: number): void {
-    const remoteMs = response.status === 200 ? remoteTime(response.text) : null;
-    if (remoteMs === null) {
+    const remote = response.status === 200 ? parseResponse(response.text) : null;
+    if (remote === null) {
       this.#failure = `status ${response.status} ${response.text.trim().slice(0, 200)}`;
       return;
     }
     this.#failure = null;
+    this.syncAgeMs = remote.syncAgeMs;
     this.#smoothedMs =
       this.#smoothedMs === null
         ? roundTripMs
         : this.#smoothedMs * (1 - SMOOTHING) + roundTripMs * SMOOTHING;
     // The peer read its clock at some time during the round trip, so only the excess is drift.
-    const ageMs = this.#context.clock.wallMs() - remoteMs;
+    const ageMs = this.#context.clock.wallMs() - remote.timeMs;
     this.#driftMs = ageMs < 0 ? ageMs : Math.max(0, ageMs - roundTripMs);
   }
 
@@ -120,10 +130,8 @@ function milliseconds(value: number): string {
   return `${value.toFixed(3)}ms`;
 }
 
-/**
- * Returns the wall-clock time from a probe response, or null if the response does not report OK.
- */
-function remoteTime(text: string): number | null {
+/** Returns null if the response does not report OK. */
+function parseResponse(text: string): { timeMs: number; syncAgeMs: number } | null {
   let response: unknown;
   try {
     response = JSON.parse(text);
@@ -131,9 +139,10 @@ function remoteTime(text: string): number | null {
     return null;
   }
   if (typeof response !== "object" || response === null) return null;
-  const { OK, Now } = response as { readonly OK?: unknown; readonly Now?: unknown };
+  const { OK, Now, SyncAgeMs } = response as Readonly<Record<string, unknown>>;
   if (OK !== true || typeof Now !== "string") return null;
   // Truncate Go's nanoseconds, since Node parses at most milliseconds.
-  const time = Date.parse(Now.replace(/(\.[0-9]{3})[0-9]+/, "$1"));
-  return Number.isNaN(time) ? null : time;
+  const timeMs = Date.parse(Now.replace(/(\.[0-9]{3})[0-9]+/, "$1"));
+  if (Number.isNaN(timeMs)) return null;
+  return { timeMs, syncAgeMs: typeof SyncAgeMs === "number" ? SyncAgeMs : 0 };
 }

@@ -31,6 +31,8 @@ const SNAPSHOT_PATH = "/raft/snapshot";
 const STREAM_PREFIX = "/raft/stream/";
 
 const MAX_FAILING_SENDERS = 64;
+/** A probe reports a sync of this age, so that every peer knows of it before it is five seconds old. */
+const REPORTED_SYNC_MS = 500;
 
 /** The part of the transport that the handler uses. */
 export interface PeerDirectory {
@@ -74,7 +76,9 @@ export class RaftHandler {
   #probing(response: ServerResponse): void {
     const now = new Date(this.#context.clock.wallMs()).toISOString();
     response.setHeader("Content-Type", "text/plain; charset=utf-8");
-    response.end(`{"OK":true,"Now":"${now}"}\n`);
+    const ageMs = Math.round(this.#context.receiver.syncAgeMs?.() ?? 0);
+    const slowSync = ageMs < REPORTED_SYNC_MS ? "" : `,"SyncAgeMs":${ageMs}`;
+    response.end(`{"OK":true,"Now":"${now}"${slowSync}}\n`);
   }
 
   /** Checks the method, cluster ID and version. Returns false if it has rejected the request. */

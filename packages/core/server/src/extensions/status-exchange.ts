@@ -37,6 +37,8 @@ export interface PublishedStatus {
   readonly lastTerm?: number;
   /** A learner's lag. Absent on a voter, and if the lag is unknown. */
   readonly learnerLagMs?: number;
+  /** Whether a WAL sync is at least five seconds old. Releases before 0.9.0 do not report it. */
+  readonly isDiskStalled?: boolean;
   /**
    * The sections, keyed by extension name. Validate a section before use, because it may come from
    * a member that runs a different Kvorum version.
@@ -76,6 +78,7 @@ const FIELD_TYPES: Readonly<Record<keyof PublishedStatus, string>> = {
   lastIndex: "number | undefined",
   lastTerm: "number | undefined",
   learnerLagMs: "number | undefined",
+  isDiskStalled: "boolean | undefined",
   sections: "object",
 };
 
@@ -109,6 +112,7 @@ export class StatusExchange {
       quotaBytes: member.quotaBackendBytes,
       lastIndex: lastEntry.index,
       lastTerm: lastEntry.term,
+      isDiskStalled: member.replica.isDiskStalled,
       ...(member.isLearner && Number.isFinite(learnerLagMs) ? { learnerLagMs } : {}),
       sections: this.isServing ? this.#readSections() : {},
     };

@@ -16,7 +16,8 @@ export interface MemberProbe {
   isAuthEnabled(): boolean;
   /**
    * Performs a keys-only read of one key as root. Resolves on success, or rejects with a
-   * RequestError no later than the request timeout.
+   * RequestError no later than the request timeout. A linearizable read also fails while the disk is
+   * stalled, as it does in etcd.
    */
   read(consistency: "serializable" | "linearizable"): Promise<void>;
   raftStatus(): RaftStatus;

@@ -30,6 +30,15 @@ export function memberProbe(member: GrpcMember): MemberProbe {
     isAuthEnabled: () => store.auth.isEnabled,
     read: (consistency) =>
       new Promise((resolve, reject) => {
+        const { isDiskStalled, syncAgeMs } = member.replica;
+        if (consistency === "linearizable" && isDiskStalled) {
+          reject(
+            new Error(
+              `the disk is stalled: a WAL sync started ${Math.floor(syncAgeMs / 1000)}s ago`,
+            ),
+          );
+          return;
+        }
         const read = (): void => {
           store.range(request);
           resolve();

@@ -147,6 +147,7 @@ export const families = {
   compactionLag: gauge("kvorum_compaction_lag_revisions", "Revisions between the last finished compaction and the last requested one."),
   diskAvailable: gauge("kvorum_disk_available_bytes", "Free space on the file system of the store; +Inf if it is unknown."),
   learnerLag: gauge("kvorum_learner_lag_seconds", "Time since this learner is known to have held every write; +Inf if it is unknown, 0 on a voter."),
+  walSyncAge: gauge("kvorum_wal_sync_age_seconds", "Age of the WAL sync in progress, or 0."),
   lastIndex: gauge("kvorum_log_last_index", "Index of the last synced log entry, committed or not."),
   peerDialUrl: gauge("kvorum_peer_dial_url", "1 for each URL in --peer-dial-urls, by member name or ID.", "member", "url"),
   lastTerm: gauge("kvorum_log_last_term", "Term of the last synced log entry."),

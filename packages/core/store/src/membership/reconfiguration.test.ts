@@ -15,6 +15,7 @@ import {
  * - S: started and active
  * - R: started and only recently connected
  * - D: started but down
+ * - T: started and active, but its disk is stalled
  * - N: never started but connected
  * - X: neither started nor connected
  * - L: learner
@@ -22,14 +23,15 @@ import {
 function view(letters: string): ReconfigurationView {
   const members: Member[] = [...letters].map((letter, i) => ({
     id: BigInt(i + 1),
-    name: "SRD".includes(letter) ? `m${i}` : "",
+    name: "SRDT".includes(letter) ? `m${i}` : "",
     peerUrls: [`http://m${i}:1`],
     clientUrls: [],
     isLearner: letter === "L",
   }));
-  const isActive = (id: bigint) => "SN".includes(letters[Number(id) - 1]!);
-  const isConnected = (id: bigint) => "SRN".includes(letters[Number(id) - 1]!);
-  return { members, localId: 1n, isActive, isConnected };
+  const isActive = (id: bigint) => "SNT".includes(letters[Number(id) - 1]!);
+  const isConnected = (id: bigint) => "SRNT".includes(letters[Number(id) - 1]!);
+  const isStalled = (id: bigint) => letters[Number(id) - 1] === "T";
+  return { members, localId: 1n, isActive, isConnected, isStalled };
 }
 
 function code(error: RequestError | null): string {
@@ -101,5 +103,16 @@ test("checkPromoteMember() counts the learner as a started voter", () => {
   ];
   for (const [letters, id, verdict] of rows) {
     assert.equal(code(checkPromoteMember(view(letters), id)), verdict, letters);
+  }
+});
+
+test("a voter with a stalled disk is unhealthy, but can be removed", () => {
+  for (const [letters, stalledId] of [
+    ["TSS", 1n],
+    ["STS", 2n],
+  ] as const) {
+    assert.equal(code(checkAddMember(view(letters), { isLearner: false })), "Unhealthy");
+    assert.equal(code(checkRemoveMember(view(letters), 3n)), "Unhealthy");
+    assert.equal(code(checkRemoveMember(view(letters), stalledId)), "ok");
   }
 });

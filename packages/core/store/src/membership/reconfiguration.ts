@@ -12,12 +12,13 @@ export interface ReconfigurationView {
   readonly members: readonly Member[];
   readonly localId: bigint;
   /**
-   * Whether a peer has been connected continuously for 5 s. Not called for the local member, which
-   * is always active.
+   * Whether a peer has been connected continuously for 5 s. Not called for the local member.
    */
   readonly isActive: (id: bigint) => boolean;
   /** Whether a peer is currently connected, for any length of time. */
   readonly isConnected: (id: bigint) => boolean;
+  /** Whether the disk of a peer or of the local member is stalled, so that it acknowledges nothing. */
+  readonly isStalled: (id: bigint) => boolean;
 }
 
 /** Checks the addition of a voter or learner. Returns null if the change may be proposed. */
@@ -47,9 +48,9 @@ export function checkRemoveMember(view: ReconfigurationView, id: bigint): Reques
   if (remaining.filter(isStarted).length < quorum(remaining.length)) {
     return new RequestError("NotEnoughStarted");
   }
-  // Removing a disconnected member cannot reduce the active quorum. A member that has just
-  // reconnected is treated as part of that quorum.
-  if (id !== view.localId && !view.isConnected(id)) return null;
+  // Removing a disconnected or stalled member cannot reduce the active quorum. A member that has
+  // just reconnected is treated as part of that quorum.
+  if (view.isStalled(id) || (id !== view.localId && !view.isConnected(id))) return null;
   const active = voters.filter((member) => isActive(view, member)).length;
   const enough = 1 + Math.floor((voters.length - 1) / 2);
   return active - 1 < enough ? new RequestError("Unhealthy") : null;
@@ -77,6 +78,7 @@ function isStarted(member: Member): boolean {
 }
 
 function isActive(view: ReconfigurationView, member: Member): boolean {
+  if (view.isStalled(member.id)) return false;
   return member.id === view.localId || view.isActive(member.id);
 }
 

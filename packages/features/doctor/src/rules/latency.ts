@@ -83,11 +83,32 @@ function hasSlowDisk(evidence: Evidence, member: Reached): boolean {
   return diskLatencies(evidence, member).some(({ isSlow }) => isSlow);
 }
 
+/** The age of a sync at which a member reports that it is not ready. */
+const STALLED_SECONDS = 5;
+
+/** A sync that has not finished is missing from the histogram. */
+function checkStall(report: Report, member: Reached): boolean {
+  const seconds = member.after["syncAgeSeconds"] ?? 0;
+  if (seconds < STALLED_SECONDS) return false;
+  report.examined();
+  report.find({
+    severity: "critical",
+    summary: `The disk of ${member.name} is stalled`,
+    evidence: `A WAL sync has been running for ${timeText(seconds)}. The member does not count toward the quorum, even if it still serves clients.`,
+    cause: "The volume is throttled, detached or failing.",
+    advice:
+      "Do not restart or remove any other member. If the disk does not recover, replace this member.",
+    commands: ["iostat -x 1", "dmesg | tail"],
+  });
+  return true;
+}
+
 export const slowDisk: Rule = {
   id: "disk",
   title: "Disk latency",
   run(evidence, report) {
     for (const member of reached(evidence)) {
+      if (checkStall(report, member)) continue;
       const latencies = diskLatencies(evidence, member);
       if (latencies.length === 0) report.skip(`${member.name}: too few samples`);
       else report.examined();

@@ -55,6 +55,7 @@ const NAMES: { readonly [metric: string]: string | ((label: Label) => readonly s
     label("cause") === "no_processor" ? ["starvedSeconds"] : [],
   kvorum_extension_stopped: (label) => [`stopped:${label("extension")}`],
   kvorum_heap_rejections_total: "heapRejections",
+  kvorum_wal_sync_age_seconds: "syncAgeSeconds",
   kvorum_learner_lag_seconds: "learnerLagSeconds",
   kvorum_limits_file_invalid: "limitsFileInvalid",
   kvorum_log_last_index: "lastIndex",

@@ -77,6 +77,20 @@ describe("alerts fire", { skip, concurrency: 3 }, () => {
     });
   });
 
+  test("on a stalled disk", async () => {
+    await withCluster(
+      { programs: clusterPrograms(["kvorum", "kvorum", "kvorum"]) },
+      async (cluster) => {
+        const member = cluster.members[0]!;
+        const probe = await AlertProbe.start(member.clientUrl);
+        const plan = { calls: "fdatasync", effect: "delay_enter=20s" };
+        await using _stall = await SystemCallFaults.attach(member.pid!, plan);
+        await (await member.control()).invoke("KV/Put", { key: Buffer.from("k") });
+        await probe.fires("KvorumDiskStalled");
+      },
+    );
+  });
+
   test("on a slow link and different settings", async () => {
     await withCluster({ programs: pair(), peerLink: {} }, async (cluster) => {
       const [first, second] = [cluster.members[0]!, cluster.members[1]!];

@@ -135,6 +135,11 @@ export class SimulatedTransport implements PeerTransport {
     return Number.POSITIVE_INFINITY;
   }
 
+  syncAgeMsOf(id: bigint): number {
+    if (this.activeSinceMs(id) === null) return 0;
+    return this.#peers.get(id)!.station!.receiver.syncAgeMs?.() ?? 0;
+  }
+
   activeSinceMs(id: bigint): number | null {
     const peer = this.#peers.get(id);
     if (peer === undefined || this.#hasStopped) return null;
