@@ -87,4 +87,5 @@ export type { LogContents, SnapshotMarker } from "./wal/log-reader.ts";
 export { type LogRetention, purgeSegments } from "./wal/purge-segments.ts";
 export type { Repair } from "./wal/repair.ts";
 export { replaceLog } from "./wal/replace-log.ts";
+export { SyncProgress } from "./wal/sync-progress.ts";
 export { Wal } from "./wal/wal.ts";

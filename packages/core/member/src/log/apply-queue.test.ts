@@ -46,6 +46,7 @@ function make(
       } as WatchHub,
     },
     node: {
+      storedIndex: Number.POSITIVE_INFINITY,
       step: ({ index }) => {
         log.push(`raft hears of ${index}`);
         return null;

@@ -37,7 +37,7 @@ export interface ApplyEvents {
 }
 
 export interface ApplyQueueOptions {
-  readonly node: Pick<RawNode, "step" | "applyConfChange">;
+  readonly node: Pick<RawNode, "step" | "applyConfChange" | "storedIndex">;
   readonly store: Pick<Store, "startApply" | "resumeApply" | "setConfState" | "watchHub">;
   readonly proposals: Pick<PendingRequests, "take">;
   readonly clock: Clock;
@@ -211,6 +211,7 @@ export class ApplyQueue implements ApplyBacklog {
     this.queuedBytes -= entry.Data?.length ?? 0;
     this.#appliedIndex = entry.Index;
     if (outcome.confChange !== null) {
+      assert(entry.Index <= node.storedIndex, "a membership change is applied before its sync");
       this.#changesCount++;
       store.setConfState(node.applyConfChange(outcome.confChange));
     }

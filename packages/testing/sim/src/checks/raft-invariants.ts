@@ -218,6 +218,16 @@ export class RaftInvariants {
   }
 }
 
+/** Checks that a reopened store ends at an entry of the log, and not at one that replaced it in memory. */
+export function checkStoreAgainstLog(
+  { core }: RawNode,
+  { appliedIndex, appliedTerm }: { readonly appliedIndex: number; readonly appliedTerm: number },
+): void {
+  const term = core.log.term(appliedIndex);
+  if (term === appliedTerm) return;
+  fail("G3", `${hex(core.id)} stores ${appliedIndex}/${appliedTerm}, but its log has term ${term}`);
+}
+
 function hashOf(entry: Entry): number {
   let hash = entry.Type + 1;
   const { Data: data } = entry;

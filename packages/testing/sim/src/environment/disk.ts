@@ -61,6 +61,10 @@ export class MemberDisk {
   faultsCount = 0;
   /** Whether the disk is full. If so, every write fails. */
   isFull = false;
+  /** No sync that starts before this true time completes before it. */
+  stalledUntilMs = 0;
+  /** Whether a stall also delays the store's commits. */
+  stallsStore = true;
   readonly damage = new DiskDamage();
   /** How often each crash point was reached. */
   readonly pointsPassed = new Map<string, number>();
@@ -89,6 +93,7 @@ export class MemberDisk {
   crash(kind: CrashKind): void {
     this.#process = null;
     this.armed.length = 0;
+    this.stalledUntilMs = 0;
     if (kind === "exit") this.files.processExit();
     else {
       // Vary the surviving share of unsynced data, from none to all.
@@ -97,16 +102,21 @@ export class MemberDisk {
     }
   }
 
+  get #stallMs(): number {
+    return Math.max(0, this.stalledUntilMs - (this.#process?.nowMs ?? Number.POSITIVE_INFINITY));
+  }
+
   syncMs(): number {
     const { meanSyncMs, slowSyncEvery, slowSyncMs } = this.settings;
     if (slowSyncEvery > 0 && this.random.below(slowSyncEvery) === 0) {
-      return slowSyncMs * (0.5 + this.random.below(1000) / 1000);
+      return this.#stallMs + slowSyncMs * (0.5 + this.random.below(1000) / 1000);
     }
-    return meanSyncMs * (0.5 + this.random.below(1000) / 1000);
+    return this.#stallMs + meanSyncMs * (0.5 + this.random.below(1000) / 1000);
   }
 
   commitMs(): number {
-    return this.settings.meanCommitMs * (0.2 + (1.6 * this.random.below(1000)) / 1000);
+    const stallMs = this.stallsStore ? this.#stallMs : 0;
+    return stallMs + this.settings.meanCommitMs * (0.2 + (1.6 * this.random.below(1000)) / 1000);
   }
 
   /** @internal Passes a crash point, at which `process` may crash. */

@@ -7,9 +7,9 @@
 
 import { bytesToLatin1 } from "@kvorum/base";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
-import { RawNode } from "@kvorum/raft";
+import { type Message, MessageType, RawNode } from "@kvorum/raft";
 import { Member } from "@kvorum/server-core/member";
-import { type AppliedMarker, systemCodeOf, Wal } from "@kvorum/storage";
+import { type AppliedMarker, SyncProgress, systemCodeOf, Wal } from "@kvorum/storage";
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";
 import { SimulatedCluster } from "../cluster/cluster.ts";
@@ -124,6 +124,26 @@ function rewriteStream(rewrite: (message: Uint8Array) => Uint8Array): () => void
   );
 }
 
+/** Delivers the selected responses immediately, instead of after the sync that they depend on. */
+function respondBeforeSync(isSelected: (response: Message) => boolean): () => void {
+  return patch(
+    RawNode.prototype,
+    "ready",
+    (original) =>
+      function ready(this: RawNode) {
+        const result = original.call(this);
+        const early = result.storageAppend?.responses.filter(isSelected) ?? [];
+        for (const response of early) if (response.to === this.id) this.step(response);
+        return {
+          ...result,
+          messages: [...result.messages, ...early.filter(({ to }) => to !== this.id)],
+        };
+      },
+  );
+}
+
+const stalls = shaped({ kinds: ["stall", "stall", "partition"], members: 3 });
+
 const withAuth = (): Partial<Plan> => ({
   auth: { hasSignedTokens: false, isOnFromStart: true },
 });
@@ -174,6 +194,29 @@ export const plantedBugs: readonly PlantedBug[] = [
             },
         ),
       ),
+  },
+  {
+    name: "store commit before the WAL sync",
+    shape: stalls,
+    plant: () => patch(SyncProgress.prototype, "wait", () => (waiter) => waiter(true)),
+  },
+  {
+    name: "acknowledgement before the sync",
+    shape: stalls,
+    plant: () =>
+      respondBeforeSync(({ type, from, to }) => type === MessageType.MsgAppResp && from !== to),
+  },
+  {
+    name: "vote before the sync",
+    shape: stalls,
+    plant: () =>
+      respondBeforeSync(({ type, from, to }) => type === MessageType.MsgVoteResp && from !== to),
+  },
+  {
+    name: "leader counts itself before its sync",
+    shape: stalls,
+    plant: () =>
+      respondBeforeSync(({ type, from, to }) => type === MessageType.MsgAppResp && from === to),
   },
   {
     name: "vote not on disk",

@@ -14,6 +14,7 @@ import type { Plan } from "./plan.ts";
 import type { PlannedFault } from "./planned-fault.ts";
 import type { Releases } from "./releases.ts";
 import type { Replacements } from "./replacements.ts";
+import { MIN_STALL_MS } from "./stall-plan.ts";
 import { Storms } from "./storms.ts";
 
 const YEARS_MS = 365 * 24 * 3_600_000;
@@ -82,6 +83,9 @@ export class Faults {
         break;
       case "disk":
         this.#disk(random);
+        break;
+      case "stall":
+        this.#stall(random);
         break;
       case "membership":
         this.#membership(random);
@@ -270,6 +274,29 @@ export class Faults {
       disk.faultsCount++;
     }
     this.#note(`${victim.name}'s disk will fail: ${form} ${path}`);
+  }
+
+  /** Stalls one or two disks. Before the stall is over, those members or all of them may lose power. */
+  #stall(random: SeededRandom): void {
+    const { cluster, plan, scheduler } = this.#options;
+    const picked = Array.from({ length: random.pick([1, 1, 2]) }, () => this.#victim(random));
+    const victims = picked.filter((victim) => victim !== null);
+    const leftMs = Math.max(0, plan.durationMs - scheduler.nowMs);
+    const durationMs = Math.min(leftMs, MIN_STALL_MS + random.below(random.pick([500, 3000])));
+    // A WAL on a dedicated disk stalls alone, so that only the log gate holds the store back.
+    const stallsStore = random.chance(1, 2);
+    for (const { disk, name } of victims) {
+      disk.stalledUntilMs = scheduler.nowMs + durationMs;
+      disk.stallsStore = stallsStore;
+      this.#note(`${name}'s ${stallsStore ? "disk" : "WAL"} stalls for ${durationMs} ms`);
+    }
+    const crashed = random.pick([[], [], victims, cluster.members]);
+    this.#after(0.9 * durationMs, () => {
+      for (const member of new Set(crashed.filter(({ isUp }) => isUp))) {
+        cluster.crash(member, "power");
+        this.#restartLater(member, random);
+      }
+    });
   }
 
   // Operators --------------------------------------------------------------------------------

@@ -15,6 +15,7 @@ import type { NetworkSettings } from "../environment/network.ts";
 import { type AuthPlan, planAuth } from "./auth-operator.ts";
 import { faultClasses, type PlannedFault } from "./planned-fault.ts";
 import { planReleases } from "./releases.ts";
+import { drawStalls } from "./stall-plan.ts";
 import { drawStorms } from "./storm-plan.ts";
 
 export interface Plan {
@@ -81,6 +82,8 @@ const tinyFlow: Pick<Plan["settings"], "flowLimits"> = {
     pendingBackendBytes: 5000,
     uncommittedBytes: 2000,
     applyingBytes: 300,
+    earlyEntries: 10,
+    earlyBytes: 500,
     inflightBytes: 600,
     messageBytes: 200,
   },
@@ -198,7 +201,13 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     ...plan,
     auth,
     releases: initialReleases,
-    faults: [...faults, ...storms, ...versionFaults, ...authFaults].sort((a, b) => a.atMs - b.atMs),
+    faults: [
+      ...faults,
+      ...storms,
+      ...drawStalls(seed, durationMs),
+      ...versionFaults,
+      ...authFaults,
+    ].sort((a, b) => a.atMs - b.atMs),
   };
 }
 

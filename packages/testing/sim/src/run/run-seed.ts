@@ -13,7 +13,7 @@ import { AuthStates } from "../checks/auth-states.ts";
 import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
-import { RaftInvariants } from "../checks/raft-invariants.ts";
+import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
 import { SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
@@ -555,6 +555,7 @@ class Run {
     const { store } = member.member!;
     try {
       this.#invariants.reopened(member.life!.node!);
+      checkStoreAgainstLog(member.life!.node!, store);
     } catch (error) {
       this.#violate(String(error));
     }

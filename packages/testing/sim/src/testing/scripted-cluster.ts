@@ -55,7 +55,11 @@ export async function start(membersCount = 3, changes = {}) {
   };
   const reportLeaderDown = (observer: typeof leader) =>
     network.reportDown(observer.host, leader.host.station!);
+  const stall = (member: typeof leader, durationMs: number) => {
+    member.disk.stalledUntilMs = scheduler.nowMs + durationMs;
+  };
   return {
+    stall,
     cluster,
     network,
     leader,
