@@ -33,6 +33,7 @@ import { mutualTlsScenarios } from "./mutual-tls.ts";
 import { plainApiScenarios } from "./plain-api.ts";
 import type { Scenario } from "./scenario.ts";
 import { slowDiskScenarios } from "./slow-disk.ts";
+import { stalledDiskScenarios } from "./stalled-disk.ts";
 import { startScenario } from "./start.ts";
 import { stormRecoveryScenarios } from "./storm-recovery.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
@@ -46,6 +47,7 @@ export const allScenarios: readonly Scenario[] = [
   ...catchUpScenarios,
   memoryScenario,
   ...slowDiskScenarios,
+  ...stalledDiskScenarios,
   ...everydayDiskScenarios,
   ...backgroundDiskScenarios,
   ...memberCountScenarios,
