@@ -53,6 +53,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
       run: (change) => change(),
       confirmLeader() {},
       isVoting: false,
+      syncAgeMs: 0,
       get leaderId() {
         return site.leaderId;
       },

@@ -18,6 +18,7 @@ function links(ids: readonly bigint[]) {
     notices: { sift: (messages) => [...messages], forget: () => {} },
     gate: { send: () => {} },
     localId: 1n,
+    loop: { syncAgeMs: 0 },
     store: { members } as unknown as Store,
     transport: {
       addPeer: (id: bigint) => void calls.push(`add ${id}`),

@@ -266,7 +266,7 @@ test("after a busy year the table is small, exact for three hours, and dates the
 test("the table is saved only after the WAL has synced its revisions", async () => {
   const fixture = new Fixture();
   await settled();
-  let finishSync;
+  let finishSync = (_isSynced: boolean) => {};
   fixture.logSynced = new Promise((resolve) => (finishSync = resolve));
   fixture.write();
   const files = () => fixture.fileSystem.list("/member").length;

@@ -523,15 +523,13 @@ test("Leader transfers leadership when its disk hangs, and renewed leases do not
       return outcome;
     };
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
-    // The WAL detects the slow disk and switches to syncing off the event loop.
-    for (let i = 0; i < 50; i++) await call(leader, "KV/Put", put);
     const ID = 7n;
     const grant = etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 8 });
     assert.ok((await call(follower, "Lease/LeaseGrant", grant)).hasResponded);
 
-    setDisk(leader, 30_000);
+    setDisk(leader, 200_000);
     await call(follower, "KV/Put", put);
-    for (let seconds = 0; seconds < 40; seconds++) {
+    for (let seconds = 0; seconds < 70; seconds++) {
       follower.member!.leases.renew(ID, () => true).catch(() => {});
       await scheduler.run(scheduler.nowMs + 1000);
     }
@@ -567,7 +565,7 @@ test("Leader with a hung disk picks another transferee if the first one's disk h
     const others = cluster.members.filter((member) => member !== leader);
     const [first] = others.sort((a, b) => (a.member!.id < b.member!.id ? -1 : 1));
     first!.disk.settings = hung;
-    await scheduler.run(scheduler.nowMs + 20_000);
+    await scheduler.run(scheduler.nowMs + 70_000);
     assert.ok(others.slice(1).includes(cluster.leader()!));
     assert.deepEqual(cluster.violations, []);
   } finally {

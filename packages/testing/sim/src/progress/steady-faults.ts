@@ -39,11 +39,10 @@ export const STEADY_FAULTS: readonly SteadyFault[] = [
   {
     name: "a stalled disk",
     ability: "reaches the leader",
-    async inject({ victim: { disk }, run }) {
-      // A sync that stalls without warning blocks the event loop, like a frozen process.
-      disk.settings = { ...disk.settings, slowSyncEvery: 1, slowSyncMs: 200 };
-      await run(1000);
-      disk.settings = { ...disk.settings, slowSyncMs: 25_000 };
+    inject({ victim: { disk, life } }) {
+      // The member has reached its limit on unsynced entries, so it cannot hide the stall.
+      Object.assign(life!.node!.core.config, { maxEarlyEntries: 0 });
+      disk.settings = { ...disk.settings, slowSyncEvery: 1, slowSyncMs: 25_000 };
     },
   },
   {

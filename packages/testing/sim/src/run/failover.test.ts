@@ -266,10 +266,11 @@ test("a partitioned leader's own writes fail once it follows the next leader", a
 
 for (const slowCount of [1, 3]) {
   const outcome = slowCount === 1 ? "moves to a healthy member" : "stays";
-  test(`leadership ${outcome} if ${slowCount} of 3 disks take 2.5 s per sync`, async () => {
-    const { cluster, leader, followers, run, term, put } = await start();
+  test(`leadership ${outcome} if ${slowCount} of 3 disks take 2.5 s per sync, and applying waits`, async () => {
+    const { cluster, leader, followers, run, term, put } = await start(3, {
+      flowLimits: { earlyEntries: 0 },
+    });
     const slow = [leader, ...followers].slice(0, slowCount);
-    // Degrade gradually, so that syncs move off the main thread and heartbeats continue.
     for (const slowSyncMs of [100, 2500]) {
       for (const { disk } of slow)
         disk.settings = { ...disk.settings, slowSyncEvery: 1, slowSyncMs };

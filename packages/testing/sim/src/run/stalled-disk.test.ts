@@ -10,7 +10,8 @@ after(setWalDefaults(65_536));
 
 async function setUp(role: string, flowLimits = {}) {
   const fixture = await start(3, { flowLimits, strictReconfigCheck: true, quotaBackendBytes: 0 });
-  const { cluster, leader, followers, put, run } = fixture;
+  const { cluster, leader, followers, network, put, run } = fixture;
+  network.settings = { ...network.settings, meanDelayMs: 0.1 };
   const sick = role === "leader" ? leader : followers[0]!;
   const [healthy, other] = cluster.members.filter((member) => member !== sick);
   /** Returns the number of puts that failed, or took longer than `intervalMs`. */
