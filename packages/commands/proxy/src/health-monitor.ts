@@ -32,7 +32,8 @@ export function healthMonitor<Member>(options: {
       try {
         const response = await client.send(endpoint, {
           isIdempotent: true,
-          path: "/health?exclude=NOSPACE",
+          // A member that can no longer hide a stalled disk fails the read of this check.
+          path: "/health?exclude=NOSPACE&exclude=DISK_STALLED",
           signal: AbortSignal.timeout(timeoutMs),
         });
         backoffs.delete(endpoint);

@@ -20,6 +20,9 @@ export interface HealthCheck {
   readonly run: (probe: MemberProbe) => string | null | Promise<string | null>;
 }
 
+/** A reason of /health. A load balancer excludes it to keep using a member that hides its stall. */
+const DISK_STALLED = "DISK_STALLED";
+
 const serializableRead: HealthCheck = {
   name: "serializable_read",
   run: (probe) => readFailure(probe, "serializable"),
@@ -33,7 +36,12 @@ const readyzChecks: readonly HealthCheck[] = [
     run: (probe) => (probe.alarms().includes("CORRUPT") ? "alarm activated: CORRUPT" : null),
   },
   serializableRead,
-  { name: "linearizable_read", run: (probe) => readFailure(probe, "linearizable") },
+  {
+    // In etcd, this is the check that a stalled disk fails.
+    name: "linearizable_read",
+    run: (probe) =>
+      probe.isDiskStalled() ? "the disk is stalled" : readFailure(probe, "linearizable"),
+  },
   {
     name: "non_learner",
     run: (probe) => (probe.isLearner() ? "not supported for learner" : null),
@@ -142,6 +150,8 @@ export class HealthEndpoints {
     const alarm = probe.alarms().find((kind) => !excluded.includes(kind));
     if (alarm !== undefined) return alarmReason(alarm);
     if (!isSerializable && !probe.hasLeader()) return "RAFT NO LEADER";
+    if (!isSerializable && probe.isDiskStalled() && !excluded.includes(DISK_STALLED))
+      return DISK_STALLED;
     const failure = await readFailure(probe, isSerializable ? "serializable" : "linearizable");
     return failure === null ? null : `RANGE ERROR:${failure}`;
   }

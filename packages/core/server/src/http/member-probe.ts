@@ -13,11 +13,12 @@ export interface MemberProbe {
   alarms(): readonly AlarmKind[];
   hasLeader(): boolean;
   isLearner(): boolean;
+  /** Whether a WAL sync is overdue. Reads may still succeed. */
+  isDiskStalled(): boolean;
   isAuthEnabled(): boolean;
   /**
    * Performs a keys-only read of one key as root. Resolves on success, or rejects with a
-   * RequestError no later than the request timeout. A linearizable read also fails while the disk is
-   * stalled, as it does in etcd.
+   * RequestError no later than the request timeout.
    */
   read(consistency: "serializable" | "linearizable"): Promise<void>;
   raftStatus(): RaftStatus;

@@ -27,18 +27,10 @@ export function memberProbe(member: GrpcMember): MemberProbe {
     hasLeader: () => member.expectsLeader,
     // A joining member does not know its role until it has applied the entry that added it.
     isLearner: () => member.isLearner || store.members.get(member.id) === undefined,
+    isDiskStalled: () => member.replica.isDiskStalled,
     isAuthEnabled: () => store.auth.isEnabled,
     read: (consistency) =>
       new Promise((resolve, reject) => {
-        const { isDiskStalled, syncAgeMs } = member.replica;
-        if (consistency === "linearizable" && isDiskStalled) {
-          reject(
-            new Error(
-              `the disk is stalled: a WAL sync started ${Math.floor(syncAgeMs / 1000)}s ago`,
-            ),
-          );
-          return;
-        }
         const read = (): void => {
           store.range(request);
           resolve();

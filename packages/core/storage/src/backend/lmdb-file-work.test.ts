@@ -89,7 +89,11 @@ test("a copy of a sparse store reads the live file if a compact copy could fill 
   });
   const directory = join(root, "crowded");
   fs.mkdirSync(directory);
-  const backend = crowded.open({ directory, onFailure: (error) => assert.fail(String(error)) });
+  const backend = crowded.open({
+    logGate: OFFLINE_GATE,
+    directory,
+    onFailure: (error) => assert.fail(String(error)),
+  });
   await fill(backend, "sparse");
   deleteMost(backend);
   await flushed(backend);
@@ -216,7 +220,11 @@ test("a partly free store is copied compactly if its live file could grow past t
   ] as const) {
     const limited = lmdbEngine({ nowMs: () => 0, ...ports, expectedBytes });
     const directory = fs.mkdtempSync(join(root, "quota-"));
-    const backend = limited.open({ directory, onFailure: (error) => assert.fail(String(error)) });
+    const backend = limited.open({
+      logGate: OFFLINE_GATE,
+      directory,
+      onFailure: (error) => assert.fail(String(error)),
+    });
     await fill(backend, "text");
     for (let main = 2; main < RECORDS / 3; main++) {
       backend.delete("key", revisionKey({ main, sub: 0, tombstone: false }));

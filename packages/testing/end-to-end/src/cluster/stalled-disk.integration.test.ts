@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { IS_DRILL, seedSetting, testSeed } from "@kvorum/base/testing";
+import type { etcdserverpb as pb } from "@kvorum/proto";
 import {
   buildRelease,
   type Cluster,
@@ -44,8 +45,9 @@ async function write(member: ClusterMember, count: number): Promise<number> {
   const client = await member.control();
   let revision = 0;
   for (let i = 0; i < count; i++) {
-    revision = (await client.invoke("KV/Put", { key: Buffer.from(`k${i}`) }, patient)).header!
-      .revision;
+    revision = (
+      await client.invoke<pb.PutResponse>("KV/Put", { key: Buffer.from(`k${i}`) }, patient)
+    ).header!.revision;
   }
   return revision;
 }
@@ -74,8 +76,14 @@ test("a stalled follower serves writes and logins, and reports the stall to oper
       await using _stall = await stall(sick);
       await write(sick, 600);
       await until(() => sick.output.includes("disk is stalled"), { what: "the warning" });
-      const probes = ["/readyz", "/health", "/health?serializable=true", "/livez"];
-      assert.deepEqual(await Promise.all(probes.map(get)), [503, 503, 200, 200]);
+      const probes = [
+        "/readyz",
+        "/health",
+        "/health?exclude=DISK_STALLED",
+        "/health?serializable=true",
+        "/livez",
+      ];
+      assert.deepEqual(await Promise.all(probes.map(get)), [503, 503, 200, 200, 200]);
       const age = async () => (await scrape(sick.clientUrl)).get("kvorum_wal_sync_age_seconds")!;
       // By then, the restarted member has been connected for long enough to count as active.
       await until(async () => (await age()) > 7, { what: "an old sync", intervalMs: 200 });
@@ -89,7 +97,10 @@ test("a stalled follower serves writes and logins, and reports the stall to oper
       await client.invoke("Auth/UserAdd", root, patient);
       await client.invoke("Auth/UserGrantRole", { user: "root", role: "root" }, patient);
       await client.invoke("Auth/AuthEnable", {}, patient);
-      assert.notEqual((await client.invoke("Auth/Authenticate", root, patient)).token, "");
+      assert.notEqual(
+        (await client.invoke<pb.AuthenticateResponse>("Auth/Authenticate", root, patient)).token,
+        "",
+      );
       // Older releases of libuv do not name their threads.
       const tasks = `/proc/${sick.pid}/task`;
       const pool = readdirSync(tasks).filter(
