@@ -69,6 +69,9 @@ export class FakeProbe implements MemberProbe {
   hasLeader(): boolean {
     return this.leader;
   }
+  isDiskStalled(): boolean {
+    return false;
+  }
   isLearner(): boolean {
     return this.learner;
   }
