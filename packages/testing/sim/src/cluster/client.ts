@@ -36,10 +36,14 @@ export interface ClientOptions {
   readonly trace: Trace;
   readonly random: SeededRandom;
   readonly recorder: HistoryRecorder;
-  readonly workload: WorkloadClient;
+  readonly workload: Pick<WorkloadClient, "next" | "ended">;
   readonly meanThinkMs: number;
   /** Returns whether this client may use `member`. */
   readonly mayUse: (member: SimulatedMember) => boolean;
+  /** Selects the members that get most requests. If set, each request chooses its member again. */
+  readonly prefer?: (members: readonly SimulatedMember[]) => readonly SimulatedMember[];
+  /** Each call picks one of these timeouts. */
+  readonly timeoutsMs: readonly number[];
   /** Null if the client does not authenticate. */
   readonly credentials: Credentials | null;
   /** Credentials for the client's watches. The permission checker ignores watches. */
@@ -97,8 +101,8 @@ export class SimulatedClient {
 
   #next(): void {
     if (this.#hasStopped) return;
-    const { random, workload } = this.#options;
-    if (random.below(25) === 0) this.#connection = null;
+    const { random, workload, prefer } = this.#options;
+    if (prefer !== undefined || random.below(25) === 0) this.#connection = null;
     const connection = this.#connected();
     if (connection === null) {
       this.#later(RETRY_MS);
@@ -138,8 +142,10 @@ export class SimulatedClient {
   }
 
   #pickMember(): SimulatedMember | null {
-    const { cluster, random, mayUse } = this.#options;
+    const { cluster, random, mayUse, prefer } = this.#options;
     const members = cluster.serving().filter(mayUse);
+    const preferred = prefer?.(members) ?? [];
+    if (preferred.length > 0 && random.chance(3, 4)) return random.pick(preferred);
     return members.length === 0 ? null : random.pick(members);
   }
 
@@ -178,7 +184,7 @@ export class SimulatedClient {
       if (next === null) this.#later(this.#thinkMs());
       else this.#call(call, next);
     };
-    const timeoutMs = random.pick([50, 300, 1000, 3000, 8000]);
+    const timeoutMs = random.pick(this.#options.timeoutsMs);
     const timer = scheduler.after(timeoutMs, () => {
       end((nowMs) => recorder.unknown(operation, "client timed out", nowMs));
       cancel();

@@ -3,6 +3,9 @@
  * duplication and reordering. A link can also be clogged, which delays all messages, or cut, which
  * drops all messages. Messages are serialized, so members never share an object.
  *
+ * As in the real transport, a link has one stream for entries and one for all other messages. Each
+ * has a limited bandwidth, and drops messages while its send queue is full.
+ *
  * With some seeds, a message that is in flight while its target restarts is delivered to the new
  * incarnation. This cannot happen with TCP, but Raft must tolerate it.
  */
@@ -13,6 +16,7 @@ import { raftpb } from "@kvorum/proto";
 import { MessageType, messageTypeName } from "@kvorum/raft";
 import { type Process, SimulatedCrash } from "./process.ts";
 import type { Scheduler } from "./scheduler.ts";
+import { SendQueue } from "./send-queue.ts";
 import type { Trace } from "./trace.ts";
 
 /** Network behavior. Probabilities are per thousand. */
@@ -26,6 +30,8 @@ export interface NetworkSettings {
   readonly deliversToLaterLife: boolean;
   /** Snapshot transfer rate, in bytes per millisecond. */
   readonly snapshotBytesPerMs: number;
+  readonly streamBytesPerMs: number;
+  readonly streamQueueBytes: number;
 }
 
 export const calmNetwork: NetworkSettings = {
@@ -35,6 +41,8 @@ export const calmNetwork: NetworkSettings = {
   reorders: false,
   deliversToLaterLife: false,
   snapshotBytesPerMs: 10_000,
+  streamBytesPerMs: 1_000_000,
+  streamQueueBytes: 16 << 20,
 };
 
 /** A running member as seen by the network. */
@@ -63,6 +71,8 @@ export class Host {
 }
 
 class Link {
+  readonly appendQueue = new SendQueue();
+  readonly messageQueue = new SendQueue();
   isCut = false;
   cloggedUntilMs = 0;
   appendDelayMs = 0;
@@ -75,7 +85,14 @@ export class Network {
   settings: NetworkSettings = calmNetwork;
   /** Members that were notified of their removal. The notifying peer may have gone down since. */
   readonly rejectedIds = new Set<bigint>();
-  readonly counts = { delivered: 0, lost: 0, doubled: 0, snapshots: 0, snapshotsCut: 0 };
+  readonly counts = {
+    delivered: 0,
+    lost: 0,
+    overflowed: 0,
+    doubled: 0,
+    snapshots: 0,
+    snapshotsCut: 0,
+  };
   /** Probability, per thousand, that a snapshot transfer is interrupted. */
   snapshotCutPermille = 0;
   /** Whether the connection of the next non-Raft request stalls, as TCP does under packet loss. */
@@ -204,8 +221,14 @@ export class Network {
     return meanDelayMs * (0.1 + 1.8 * spread) * tail;
   }
 
+  /** See `PeerTransport.proposalCapacityOf`. */
+  proposalCapacity(from: Host, to: Host, nowMs: number): number {
+    const { messageQueue } = this.#link(from.name, to.name);
+    return this.settings.streamQueueBytes / 2 - messageQueue.bytesAt(nowMs);
+  }
+
   /** Sends messages from one member to another, in order. */
-  send(from: Host, to: Host, messages: readonly raftpb.Message[], sentMs: number): void {
+  send(from: Host, to: Host, messages: readonly raftpb.Message[], nowMs: number): void {
     const link = this.#link(from.name, to.name);
     const { settings } = this;
     for (const message of messages) this.onSend(message);
@@ -214,16 +237,28 @@ export class Network {
       return;
     }
     const group: Uint8Array[] = [];
+    let groupSentMs = nowMs;
     for (const message of messages) {
       if (this.#happens(settings.lossPermille)) {
         this.counts.lost++;
         continue;
       }
       const bytes = raftpb.encodeMessage(message);
-      if (link.appendDelayMs > 0 && message.type === MessageType.MsgApp) {
+      const isAppend = message.type === MessageType.MsgApp;
+      const queue = isAppend ? link.appendQueue : link.messageQueue;
+      if (queue.bytesAt(nowMs) >= settings.streamQueueBytes) {
+        this.#overflow(from, message.to);
+        continue;
+      }
+      const earliestMs = Math.max(nowMs, link.cloggedUntilMs);
+      const sentMs = queue.add(bytes.length, earliestMs, settings.streamBytesPerMs);
+      if (link.appendDelayMs > 0 && isAppend) {
         this.#deliver(from, to, [bytes], sentMs + link.appendDelayMs, null);
       } else if (settings.reorders) this.#deliver(from, to, [bytes], sentMs + this.delayMs(), null);
-      else group.push(bytes);
+      else {
+        group.push(bytes);
+        groupSentMs = Math.max(groupSentMs, sentMs);
+      }
       // A transport must never duplicate a proposal, because the proposal would be applied twice.
       // The same is true in etcd.
       const mayDouble = message.type !== MessageType.MsgProp;
@@ -232,7 +267,12 @@ export class Network {
         this.#deliver(from, to, [bytes], sentMs + this.delayMs() * 3, null);
       }
     }
-    if (group.length > 0) this.#deliver(from, to, group, sentMs + this.delayMs(), link);
+    if (group.length > 0) this.#deliver(from, to, group, groupSentMs + this.delayMs(), link);
+  }
+
+  #overflow({ station }: Host, targetId: bigint): void {
+    this.counts.overflowed++;
+    station?.process.complete(0, () => station.receiver.reportUnreachable(targetId));
   }
 
   /**
@@ -240,7 +280,7 @@ export class Network {
    */
   #deliver(from: Host, to: Host, group: Uint8Array[], atMs: number, ordered: Link | null): void {
     const link = this.#link(from.name, to.name);
-    let timeMs = Math.max(atMs, link.cloggedUntilMs);
+    let timeMs = atMs;
     if (ordered !== null) {
       timeMs = Math.max(timeMs, ordered.lastDeliveryMs);
       ordered.lastDeliveryMs = timeMs;

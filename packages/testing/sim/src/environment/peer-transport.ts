@@ -130,9 +130,10 @@ export class SimulatedTransport implements PeerTransport {
     return { server, isKvorum: true, appliesV2: true, claimsLockKeys: true };
   }
 
-  /** The simulated network has no send queue. */
-  proposalCapacityOf(): number {
-    return Number.POSITIVE_INFINITY;
+  proposalCapacityOf(id: bigint): number {
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return Number.POSITIVE_INFINITY;
+    return this.#network.proposalCapacity(this.#host, peer, this.#process.nowMs);
   }
 
   syncAgeMsOf(id: bigint): number {

@@ -15,13 +15,13 @@ before(() => {
 });
 after(() => thread.terminate());
 
-for (const { name } of plantedBugs) {
+for (const { name, minSeeds = 1 } of plantedBugs) {
   test(`the simulator finds the planted bug: ${name}`, async (t) => {
     let finding: Finding;
     // Tests may be filtered out, but the search reports every bug.
     do [finding] = (await findings.next()).value;
     while (finding.name !== name);
-    assert.ok(finding.violation !== null, `not found in ${MAX_SEEDS} seeds`);
+    assert.ok(finding.violation !== null, `not found by ${minSeeds} of ${MAX_SEEDS} seeds`);
     t.diagnostic(finding.violation);
   });
 }

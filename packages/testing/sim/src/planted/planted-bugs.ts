@@ -13,13 +13,14 @@ import { type AppliedMarker, SyncProgress, systemCodeOf, Wal } from "@kvorum/sto
 import { Store, WatchHub } from "@kvorum/store";
 import { ClientConnection, ServerStream } from "../cluster/calls.ts";
 import { SimulatedCluster } from "../cluster/cluster.ts";
+import { codecs } from "../cluster/rpc.ts";
 import { ProcessFile, ProcessFileSystem } from "../environment/disk.ts";
 import { DiskDamage } from "../environment/disk-corruption.ts";
 import { ProcessBackend } from "../environment/engine.ts";
 import { Network } from "../environment/network.ts";
 import { SimulatedPeerRequests } from "../environment/peer-requests.ts";
 import { Process } from "../environment/process.ts";
-import type { Plan } from "../run/plan.ts";
+import { makePlan, type Plan, TEST_DURATION_MS } from "../run/plan.ts";
 import { NEW_RELEASE, OLD_RELEASE } from "../run/releases.ts";
 
 export interface PlantedBug {
@@ -33,6 +34,8 @@ export interface PlantedBug {
    * 1.
    */
   readonly firstSeed?: number;
+  /** How many of the searched seeds must expose the bug. Defaults to 1. */
+  readonly minSeeds?: number;
 }
 
 // Patching -----------------------------------------------------------------------------------
@@ -91,6 +94,7 @@ function shaped(
     durationMs: 4000,
     membersCount: members ?? Math.max(3, plan.membersCount),
     clientsCount: Math.max(3, plan.clientsCount),
+    readersCount: 0,
     meanThinkMs: 10,
     faults: faultsOf({ ...plan, durationMs: 4000 }, kinds, count),
     ...(profile === undefined ? {} : { profiles: [profile] }),
@@ -277,7 +281,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "read index without asking a quorum",
-    firstSeed: 7,
+    firstSeed: 13,
     shape: shaped({ kinds: ["partition"], count: 14, profile: "plain" }, (plan) => ({
       clientsCount: 8,
       settings: {
@@ -311,6 +315,20 @@ export const plantedBugs: readonly PlantedBug[] = [
         if (path !== RANGE) return request;
         const decoded = etcdserverpb.decodeRangeRequest(request);
         return etcdserverpb.encodeRangeRequest({ ...decoded, serializable: true });
+      }),
+  },
+  {
+    name: "read-only transactions served from the local store",
+    // One ordinary seed in five.
+    minSeeds: 12,
+    shape: ({ seed }) => makePlan(seed, TEST_DURATION_MS),
+    plant: () =>
+      rewriteUnary((path, request) => {
+        if (path !== codecs.Txn.path) return request;
+        const txn = etcdserverpb.decodeTxnRequest(request);
+        for (const { requestRange } of [...txn.success, ...txn.failure])
+          if (requestRange) requestRange.serializable = true;
+        return etcdserverpb.encodeTxnRequest(txn);
       }),
   },
   {

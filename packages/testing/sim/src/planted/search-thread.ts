@@ -24,12 +24,19 @@ export function startSearch(): Worker {
   return new Worker(fileURLToPath(import.meta.url));
 }
 
-async function search({ plant, shape, firstSeed = 1 }: PlantedBug): Promise<string | null> {
+async function search({
+  plant,
+  shape,
+  firstSeed = 1,
+  minSeeds = 1,
+}: PlantedBug): Promise<string | null> {
   const restore = plant();
+  let count = 0;
   try {
     for (let seed = firstSeed; seed <= MAX_SEEDS; seed++) {
       const { violations } = await runSeed(shape(makePlan(seed)));
-      if (violations.length > 0) return `seed ${seed}: ${violations[0]!.slice(0, 200)}`;
+      if (violations.length > 0 && ++count === minSeeds)
+        return `seed ${seed}: ${violations[0]!.slice(0, 200)}`;
     }
     return null;
   } finally {

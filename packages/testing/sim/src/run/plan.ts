@@ -22,6 +22,8 @@ export interface Plan {
   readonly seed: number;
   readonly membersCount: number;
   readonly clientsCount: number;
+  /** Further clients that only read, preferably from members that are cut off or behind. */
+  readonly readersCount: number;
   readonly profiles: readonly WorkloadProfile[];
   /** Mean delay between a client's requests. */
   readonly meanThinkMs: number;
@@ -91,11 +93,21 @@ const tinyFlow: Pick<Plan["settings"], "flowLimits"> = {
 
 const MIB = 1 << 20;
 
+/** The workload fills the first queue with a burst, and the second while its link is clogged. */
+const linkCapacities = [
+  { streamBytesPerMs: 50, streamQueueBytes: 1000 },
+  { streamBytesPerMs: 1000, streamQueueBytes: 4000 },
+  { streamBytesPerMs: 100_000, streamQueueBytes: MIB },
+];
+
 /** Settings that make a small store compact, checkpoint and catch up like a large one. */
 const largeStore: Pick<Plan["settings"], "catchUpLogBytes" | "largeStoreBytes"> = {
   catchUpLogBytes: MIB,
   largeStoreBytes: 0,
 };
+
+/** A fault phase that finds most of the bugs that longer ones find, and keeps the tests short. */
+export const TEST_DURATION_MS = 3000;
 
 export function makePlan(seed: number, durationMs = 6000): Plan {
   const random = new SeededRandom(seed);
@@ -148,6 +160,7 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     reorders: isNetworkBad && !off(),
     deliversToLaterLife: isNetworkBad && !off(),
     snapshotBytesPerMs: random.pick([20, 200, 10_000]),
+    ...new SeededRandom(seed + 0x11c).pick(linkCapacities),
   };
   const isDiskSlow = !off();
   const disk: DiskSettings = {
@@ -177,6 +190,7 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     seed,
     membersCount,
     clientsCount,
+    readersCount: membersCount === 1 ? 1 : 3,
     profiles,
     meanThinkMs: random.pick([10, 30, 80]),
     leaseTtlSeconds: 1 + (seed % 3),
@@ -219,6 +233,7 @@ export function takeShares(plan: Plan, shares: PlanShares): Plan {
     ...plan,
     durationMs,
     clientsCount,
+    readersCount: Math.floor(plan.readersCount * (shares.clients ?? 1)),
     faults: plan.faults.filter(
       ({ atMs }, i) => atMs < durationMs && shares.withoutFaults?.has(i) !== true,
     ),

@@ -14,9 +14,10 @@ import { checkClientPermissions } from "../checks/client-permissions.ts";
 import { ClusterVersions } from "../checks/cluster-versions.ts";
 import { LeaseDeadlines } from "../checks/lease-deadlines.ts";
 import { checkStoreAgainstLog, RaftInvariants } from "../checks/raft-invariants.ts";
-import { SimulatedClient } from "../cluster/client.ts";
+import { type ClientOptions, SimulatedClient } from "../cluster/client.ts";
 import { SimulatedCluster, type SimulatedMember } from "../cluster/cluster.ts";
 import { LeaseHolder } from "../cluster/lease-holder.ts";
+import { laggingMembers, readWorkload } from "../cluster/readers.ts";
 import { calmDisk } from "../environment/disk.ts";
 import { calmNetwork, Network } from "../environment/network.ts";
 import { SimulatedCrash } from "../environment/process.ts";
@@ -212,14 +213,31 @@ class Run {
       ttlSeconds: plan.leaseTtlSeconds,
       acknowledged: (renewal) => this.#leaseDeadlines.acknowledged(renewal),
     });
+    for (let count = 0; count < plan.readersCount; count++) {
+      this.#clients.push(this.#reader(this.#clients.length, random()));
+    }
   }
 
-  #client(number: number, random: SeededRandom): SimulatedClient {
-    const { profiles, meanThinkMs, leaseTtlSeconds } = this.#plan;
+  #reader(number: number, random: SeededRandom): SimulatedClient {
+    return this.#client(number, random, {
+      workload: readWorkload(random),
+      prefer: (members) => laggingMembers(members, this.#network),
+      meanThinkMs: 15,
+      timeoutsMs: [50, 300, 1000],
+    });
+  }
+
+  #client(
+    number: number,
+    random: SeededRandom,
+    overrides: Partial<ClientOptions> = {},
+  ): SimulatedClient {
+    const { clientsCount, profiles, meanThinkMs, leaseTtlSeconds } = this.#plan;
     return new SimulatedClient({
       number,
       random,
       meanThinkMs,
+      timeoutsMs: [50, 300, 1000, 3000, 8000],
       cluster: this.#cluster,
       scheduler: this.#scheduler,
       trace: this.#trace,
@@ -230,9 +248,11 @@ class Run {
         client: number,
         leaseTtlSeconds,
       }),
-      credentials: this.#plan.auth === null ? null : this.#auth.credentials(number),
+      // Readers share the users of the other clients.
+      credentials: this.#plan.auth === null ? null : this.#auth.credentials(number % clientsCount),
       watchCredentials: this.#plan.auth === null ? null : this.#auth.root,
       mayUse: (member) => this.#usable === null || this.#usable.has(member),
+      ...overrides,
     });
   }
 
@@ -618,7 +638,7 @@ class Run {
     }
     if (this.#authStates !== null) {
       const userOf = (client: number): string | null =>
-        client === PROBE_CLIENT ? null : AuthOperator.userOf(client);
+        client === PROBE_CLIENT ? null : AuthOperator.userOf(client % plan.clientsCount);
       violations.push(
         ...checkClientPermissions(history.operations, this.#authStates.states, userOf),
       );
@@ -648,6 +668,7 @@ class Run {
         failures: counts.failures,
         messages: this.#network.counts.delivered,
         lost: this.#network.counts.lost,
+        overflowed: this.#network.counts.overflowed,
         snapshots: this.#network.counts.snapshots,
         snapshotsCut: this.#network.counts.snapshotsCut,
         membersAdded: this.#administrator.counts.added,
