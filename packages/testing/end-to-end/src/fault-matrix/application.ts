@@ -2,21 +2,26 @@
 
 import assert from "node:assert/strict";
 import { type Etcd, type Lease, Mutex } from "@kvorum/library";
-import { messageOf, pause, until } from "@kvorum/testkit";
+import { HANG_LIMIT_MS, messageOf, pause, until } from "@kvorum/testkit";
 import type { MatrixClient } from "./client.ts";
+import { eventually } from "./eventually.ts";
 
 /** The key that is written regularly through a healthy member. */
 export const TICK_KEY = "tick";
 export const LOCK_TTL_SECONDS = 600;
-const LEASES_COUNT = 3;
+export const LEASES_COUNT = 3;
 const LEASE_TTL_SECONDS = 10;
+/** The time that the key of a failed or canceled wait has to disappear, before it counts as blocked. */
+const WITHDRAWAL_MS = 6000;
 
 export const METRICS = [
   "failed calls",
+  // From the start of the fault to the start of the last call that failed.
+  "outage seconds",
   "expired leases",
   "silent watch seconds",
+  // After healing, but before the application has cleaned up.
   "blocked locks",
-  "doubly held locks",
 ] as const;
 export type Metric = (typeof METRICS)[number];
 
@@ -45,6 +50,8 @@ export class Application {
   readonly #failures: Outcome["failures"] = [];
   readonly #versions: number[] = [];
   #silentMs = 0;
+  #pendingWaits = 0;
+  #watchState = "open";
 
   constructor(name: string, admin: Etcd, caller: MatrixClient, subscriber: MatrixClient) {
     this.name = name;
@@ -55,15 +62,17 @@ export class Application {
 
   /** @param holder - the lease that holds the locks first. */
   async start(holder: Lease): Promise<void> {
-    // A closed watch shows as a silent one.
-    void Promise.allSettled([
-      this.#subscriber.watch(TICK_KEY, (version) => this.#versions.push(version)),
-    ]);
+    void this.#subscriber
+      .watch(TICK_KEY, (version) => this.#versions.push(version))
+      .then(() => "closed", messageOf)
+      .then((state) => (this.#watchState = state));
     await this.#caller.lease(`session/${this.name}`, LOCK_TTL_SECONDS);
     for (const lock of LOCKS) {
       await new Mutex(this.#admin, this.#nameOf(lock)).acquire({ lease: holder });
+      this.#pendingWaits++;
       void this.#wait(lock).then(async () => {
         if (lock === "retried" && !this.#held.has(lock)) await this.#wait(lock);
+        this.#pendingWaits--;
       });
     }
     await until(
@@ -99,32 +108,74 @@ export class Application {
     this.#waits.get(lock)!.abort();
   }
 
-  /** Rejects if the watch has had a gap or a repeated event. */
-  async outcome(): Promise<Outcome> {
-    await Promise.all(this.#calls);
+  /** Call while the first holder still has the locks. */
+  assertHoldsNoLock(): void {
+    assert.deepEqual([...this.#held], [], `${this.name}: a lock had two holders`);
+  }
+
+  /**
+   * Call after healing. Rejects on a safety violation, and unless the client can write, receive
+   * `tickVersion` and clear its locks.
+   */
+  async recover(tickVersion: number): Promise<Outcome> {
+    const { name } = this;
     const versions = this.#versions;
+    await Promise.all(this.#calls);
+    await eventually(`a write of ${name}`, () => this.#caller.put(`healed/${name}`));
+    await eventually(`the watch of ${name}`, () =>
+      assert.ok(versions.at(-1)! >= tickVersion, `at ${versions.at(-1)}: ${this.#watchState}`),
+    );
+    const blockedCount = await this.#clearLocks();
     assert.deepEqual(
       versions,
       versions.map((_, index) => versions[0]! + index),
-      `the events of ${this.name}`,
+      `${name}: the watch had a gap or a repeated event`,
     );
-    let [blocked, doublyHeld] = [0, 0];
-    for (const lock of LOCKS) {
-      const hasKey = (await this.#count(this.#nameOf(lock))) > 0;
-      if (hasKey && !this.#held.has(lock)) blocked++;
-      // Without the holder's key, the next client would also acquire the lock.
-      if (!hasKey && this.#held.has(lock)) doublyHeld++;
-    }
     return {
-      failures: [...this.#failures],
+      failures: this.#failures,
       counts: {
         "failed calls": this.#failures.length,
-        "expired leases": LEASES_COUNT - (await this.#count(`lease/${this.name}`)),
+        "outage seconds": Math.ceil(Math.max(0, ...this.#failures.map(({ atMs }) => atMs)) / 1000),
+        "expired leases": LEASES_COUNT - (await this.#count(`lease/${name}`)),
         "silent watch seconds": Math.round(this.#silentMs / 1000),
-        "blocked locks": blocked,
-        "doubly held locks": doublyHeld,
+        "blocked locks": blockedCount,
       },
     };
+  }
+
+  /** Retries the failed waits and withdraws the canceled one. Returns how many locks were blocked. */
+  async #clearLocks(): Promise<number> {
+    const options = { what: `the locks of ${this.name}`, intervalMs: 250 };
+    await until(() => this.#pendingWaits === 0, options);
+    const deadlineMs = performance.now() + WITHDRAWAL_MS;
+    let blockedCount = await this.#countBlocked();
+    while (blockedCount > 0 && performance.now() < deadlineMs) {
+      await pause(1000);
+      blockedCount = await this.#countBlocked();
+    }
+    for (const lock of LOCKS.filter((one) => !this.#held.has(one))) {
+      const name = this.#nameOf(lock);
+      await eventually(name, async () => {
+        if (lock === "canceled") await this.#caller.withdraw?.(name);
+        else {
+          await this.#caller.lock(name, AbortSignal.timeout(HANG_LIMIT_MS));
+          this.#held.add(lock);
+        }
+      });
+    }
+    await until(async () => (await this.#countBlocked()) === 0, options);
+    return blockedCount;
+  }
+
+  /** Rejects if a held lock has no key, because the next client would also acquire it. */
+  async #countBlocked(): Promise<number> {
+    let count = 0;
+    for (const lock of LOCKS) {
+      const hasKey = (await this.#count(this.#nameOf(lock))) > 0;
+      if (this.#held.has(lock)) assert.ok(hasKey, `${this.#nameOf(lock)} is held without a key`);
+      else if (hasKey) count++;
+    }
+    return count;
   }
 
   async #wait(lock: Lock): Promise<void> {

@@ -13,6 +13,8 @@ export interface MatrixClient {
   lease(key: string, ttlSeconds: number): Promise<unknown>;
   /** Waits for a lock with the last lease. */
   lock(name: string, signal: AbortSignal): Promise<unknown>;
+  /** Cleans up after a canceled `lock`, if the manual requires that of this client's users. */
+  withdraw?(name: string): Promise<unknown>;
   /**
    * Starts using all endpoints. Until then, a client uses only the impaired member if it can, so that
    * its streams meet the fault in every run.

@@ -1,5 +1,6 @@
 /** Three members in network namespaces, HAProxy, and one application for each kind of client. */
 
+import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd, type Lease } from "@kvorum/library";
@@ -42,6 +43,7 @@ export async function deploy(
   const flags = [
     "--bcrypt-cost=4",
     ...(server.isKvorum ? ["--nice=0"] : []),
+    ...(fault.needsSignedTokens ? [signedTokensFlag(defer)] : []),
     ...(fault.flags ?? []),
   ];
   const cluster = await Cluster.start({ programs: [server, server, server], network, flags });
@@ -92,6 +94,14 @@ export async function deploy(
   const holder = await admin.lease(LOCK_TTL_SECONDS);
   await Promise.all(applications.map((application) => application.start(holder)));
   return { ...target, applications, holder, tickTimes };
+}
+
+function signedTokensFlag(defer: Defer): string {
+  const directory = TemporaryDirectory.create({ name: "token-key" });
+  defer(() => directory.remove());
+  const path = join(directory.path, "key");
+  writeFileSync(path, randomUUID());
+  return `--auth-token=jwt,sign-method=HS256,priv-key=${path},ttl=1h`;
 }
 
 /** Returns a token of the user root. */

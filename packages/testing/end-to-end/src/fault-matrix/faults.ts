@@ -34,6 +34,8 @@ export interface FaultTarget {
 export interface Fault {
   readonly name: string;
   readonly flags?: readonly string[];
+  /** A restart invalidates simple tokens, and a client with a fixed token cannot log in again. */
+  readonly needsSignedTokens?: boolean;
   /** Runs before the clients start. */
   prepare?(target: FaultTarget): Promise<void>;
   run(target: FaultTarget): Promise<void>;
@@ -48,6 +50,7 @@ export interface Cell {
 const FAULTS: readonly Fault[] = [
   {
     name: "killed",
+    needsSignedTokens: true,
     async run({ victim }) {
       await victim.kill();
       await pause(FAULT_MS);

@@ -46,6 +46,7 @@ export class GoDriver {
       watch: (key, onVersion) => request("watch", { key }, { onVersion }),
       lease: (key, ttl) => request("lease", { key, ttl }),
       lock: (key, signal) => request("lock", { key }, { signal }),
+      withdraw: (key) => request("unlock", { key, timeoutMs: CALL_TIMEOUT_MS }),
       spread: () => request("endpoints", { endpoints }),
     };
   }

@@ -1,19 +1,18 @@
 /** Runs a fault on one deployment while its applications work. */
 
 import assert from "node:assert/strict";
-import { messageOf, pause, until } from "@kvorum/testkit";
-import type { Outcome, Outcomes } from "./application.ts";
+import { pause } from "@kvorum/testkit";
+import { type Outcomes, TICK_KEY } from "./application.ts";
 import type { Deployment } from "./deployment.ts";
+import { eventually } from "./eventually.ts";
 import type { Cell } from "./faults.ts";
 
 const CALL_INTERVAL_MS = 500;
 /** A watch is silent while it lacks an event of this age. */
 const SILENCE_MS = 5000;
-/** How long blocked locks get to clear after the impaired member has recovered. */
-const SETTLE_MS = 8000;
 const LOG_TAIL_LENGTH = 8000;
 
-/** Rejects if a write was applied twice, or if a watch had a gap or a repeated event. */
+/** Rejects on a safety violation, and if a client does not recover after healing. */
 export async function measure({ fault }: Cell, deployment: Deployment): Promise<Outcomes> {
   const { admin, applications, tickTimes, victim } = deployment;
   await Promise.all(applications.map((application) => application.startLeases()));
@@ -35,15 +34,11 @@ export async function measure({ fault }: Cell, deployment: Deployment): Promise<
     throw error;
   });
 
-  const untilMs = performance.now() + SETTLE_MS;
-  const outcomes = new Map<string, Outcome>();
-  do {
-    await pause(2000);
-    for (const application of applications)
-      outcomes.set(application.name, await application.outcome());
-  } while (
-    performance.now() < untilMs &&
-    [...outcomes.values()].some(({ counts }) => counts["blocked locks"] > 0)
+  const { version: tickVersion } = (await admin.getAll({ prefix: TICK_KEY }))[0]!;
+  const outcomes = new Map(
+    await Promise.all(
+      applications.map(async (one) => [one.name, await one.recover(tickVersion)] as const),
+    ),
   );
   for (const { key, version } of await admin.getAll({ prefix: "put/" }))
     assert.equal(version, 1, `${key} was written twice`);
@@ -57,20 +52,6 @@ async function releaseLocks({ applications, holder }: Deployment): Promise<void>
   await pause(2500);
   for (const application of applications) application.cancel("canceled");
   await pause(500);
+  for (const application of applications) application.assertHoldsNoLock();
   await eventually("the release of the locks", () => holder.release());
-}
-
-async function eventually(what: string, attempt: () => Promise<unknown>): Promise<void> {
-  let cause: unknown;
-  const succeeds = () =>
-    attempt().then(
-      () => true,
-      (error) => {
-        cause = error;
-        return false;
-      },
-    );
-  await until(succeeds, { what, intervalMs: 250 }).catch((error) => {
-    throw new Error(messageOf(error), { cause });
-  });
 }

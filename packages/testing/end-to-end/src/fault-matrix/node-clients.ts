@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { Etcd, type Lease, Mutex } from "@kvorum/library";
+import { pause } from "@kvorum/testkit";
 import { CALL_TIMEOUT_MS, type MatrixClient, PASSWORD } from "./client.ts";
 
 export function libraryClient(endpoints: string[]): MatrixClient {
@@ -54,10 +55,18 @@ export function gatewayClient(url: string, retryUrl: string, token: string): Mat
     put: (key) => call("kv/put", { key: btoa(key) }),
     get: (key) => call("kv/range", { key: btoa(key) }),
     async watch(key, onVersion) {
-      const { body } = await post("watch", { create_request: { key: btoa(key) } }, closing.signal);
-      for await (const line of createInterface(Readable.from(body!))) {
-        for (const { kv } of JSON.parse(line).result.events ?? []) onVersion(Number(kv.version));
-      }
+      const request = { key: btoa(key), start_revision: 0 };
+      const follow = async () => {
+        const { body } = await post("watch", { create_request: request }, closing.signal);
+        for await (const line of createInterface(Readable.from(body!))) {
+          for (const { kv } of JSON.parse(line).result.events ?? []) {
+            request.start_revision = Number(kv.mod_revision) + 1;
+            onVersion(Number(kv.version));
+          }
+        }
+      };
+      // A watch that cannot be resumed shows as a silent one.
+      while (!closing.signal.aborted) await Promise.allSettled([follow(), pause(1000)]);
     },
     async lease(key, TTL) {
       const { ID } = (await call("lease/grant", { TTL })) as { ID: string };
@@ -74,6 +83,10 @@ export function gatewayClient(url: string, retryUrl: string, token: string): Mat
       const base = requestedLocks.has(name) ? retryUrl : url;
       requestedLocks.add(name);
       return call("lock/lock", { name: btoa(name), lease }, signal, base);
+    },
+    async withdraw(name) {
+      const { key } = (await call("lock/lock", { name: btoa(name), lease })) as { key: string };
+      await call("lock/unlock", { key });
     },
     close: () => closing.abort(),
   };

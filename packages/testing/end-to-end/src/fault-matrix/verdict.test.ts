@@ -1,52 +1,52 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { METRICS, type Metric, type Outcomes } from "./application.ts";
-import { checkCell, formatVerdict } from "./verdict.ts";
+import { missesOf } from "./expectations.ts";
+import { CELLS } from "./faults.ts";
+import type { RunResult } from "./run-cells.ts";
+import { checkCells, formatVerdict } from "./verdict.ts";
 
-type Counts = Partial<Record<Metric, number>>;
-
-function outcomes(given: Counts): Outcomes {
+function outcomes(given: Partial<Record<Metric, number>>, client = "Go, all endpoints"): Outcomes {
   const counts = Object.fromEntries(METRICS.map((name) => [name, given[name] ?? 0]));
-  return new Map([["client", { counts: counts as Record<Metric, number>, failures: [] }]]);
+  return new Map([[client, { counts: counts as Record<Metric, number>, failures: [] }]]);
 }
 
-/** Returns the summary of a cell whose tested build has these counts in successive runs. */
-async function summary(runs: Counts[], peer: Counts = {}): Promise<string[]> {
-  const run = async (number: number) => [outcomes(runs[number - 1]!), outcomes(peer)];
-  const verdict = await checkCell(run, ["new", "old"], 3);
-  return formatVerdict("cell", verdict).map((line) => line.replace(/ +/g, " ").trim());
+const GOOD = outcomes({});
+const EXPIRED = outcomes({ "expired leases": 1 });
+const LATE = outcomes({ "outage seconds": 6 });
+const VIOLATION = new Error("put/a was written twice");
+
+/** Returns the summary of a cell with these results, and asserts that it used all of them. */
+async function summary(...results: RunResult[]): Promise<string> {
+  const [verdict] = await checkCells(CELLS.slice(0, 1), 3, async () => [results.shift()!]);
+  assert.deepEqual(results, []);
+  return formatVerdict(verdict!);
 }
 
-const TWO_HOLDERS = { "doubly held locks": 1 };
-const EXPIRED = { "expired leases": 1 };
-const MORE_EXPIRED = "client: more expired leases than on old";
-
-test("two holders of a lock fail a cell without a retry, whatever the other builds do", async () => {
-  const failure = ["FAIL cell", "client: a lock had two holders"];
-  assert.deepEqual(await summary([TWO_HOLDERS, {}, {}]), failure);
-  assert.deepEqual(await summary([TWO_HOLDERS, {}, {}], TWO_HOLDERS), failure);
+test("a safety violation fails a cell without a retry", async () => {
+  assert.match(await summary(VIOLATION), /^FAIL.*\n +run 1: put\/a was written twice$/);
+  assert.match(await summary(EXPIRED, VIOLATION), /^FAIL/);
 });
 
-test("two holders fail a cell in a run that retries another count", async () => {
-  const lines = await summary([EXPIRED, TWO_HOLDERS, {}]);
-  assert.deepEqual(lines.slice(0, 2), ["FAIL cell (2 runs)", "client: a lock had two holders"]);
+test("a miss is rerun twice, and two misses of three fail", async () => {
+  assert.equal(await summary(GOOD), "ok    follower: killed");
+  assert.match(await summary(EXPIRED, GOOD, GOOD), /^ok.*3 runs.*\n +run 1: .*1 expired leases/);
+  assert.match(await summary(EXPIRED, GOOD, LATE), /^FAIL.*run 3: .*6 outage seconds, limit 5/s);
+  assert.match(await summary(LATE, LATE), /^FAIL/);
 });
 
-test("a noisy count is retried, and the summary shows each run", async () => {
-  assert.deepEqual(await summary([{}]), ["ok cell"]);
-  assert.deepEqual(await summary([EXPIRED, {}]), [
-    "ok cell (2 runs)",
-    `run 1: ${MORE_EXPIRED}`,
-    "run 2: not worse",
-  ]);
-  const lines = await summary([EXPIRED, EXPIRED, EXPIRED]);
-  assert.deepEqual(lines.slice(0, 2), ["FAIL cell (3 runs)", MORE_EXPIRED]);
-});
-
-test("a run that fails, as after a write that was applied twice, is not retried", async () => {
-  const run = () => Promise.reject(new Error("put/a was written twice"));
-  assert.deepEqual(await checkCell(run, ["new"], 3), {
-    problems: ["put/a was written twice"],
-    worseByRun: [],
+test("a rerun shares its batch with the next cells", async () => {
+  const batches: number[][] = [];
+  await checkCells(CELLS.slice(0, 3), 2, async (batch) => {
+    batches.push(batch.map((cell) => CELLS.indexOf(cell)));
+    return batches.length === 1 ? [GOOD, LATE] : [GOOD, GOOD];
   });
+  assert.deepEqual(batches, [[0, 1], [1, 2], [1]]);
+});
+
+test("a ceiling applies only to its cells and clients", () => {
+  assert.equal(missesOf("leader: frozen", EXPIRED).length, 0);
+  assert.equal(missesOf("leader: cut off", EXPIRED).length, 1);
+  assert.equal(missesOf("leader: frozen", outcomes({ "failed calls": 25 })).length, 1);
+  assert.equal(missesOf("leader: frozen", outcomes({ "expired leases": 3 }, "library")).length, 1);
 });

@@ -1,56 +1,47 @@
 /** Decides whether a cell passes, and whether it gets another run. */
 
-import { messageOf } from "@kvorum/testkit";
-import type { Outcomes } from "./application.ts";
-import { worseResults } from "./comparison.ts";
+import { missesOf } from "./expectations.ts";
+import type { Cell } from "./faults.ts";
+import type { RunResult } from "./run-cells.ts";
 
 export interface Verdict {
-  /** Empty if the cell has passed. */
-  readonly problems: readonly string[];
-  /** The results that were worse than on another build, for each run that completed. */
-  readonly worseByRun: readonly (readonly string[])[];
+  readonly cell: Cell;
+  state: "undecided" | "passed" | "failed";
+  /** The missed expectations of each run, or its error. */
+  readonly runs: (readonly string[])[];
 }
 
 /**
- * Runs a cell up to `maxRuns` times. A safety violation or an error fails it immediately. Any other
- * count is noisy, and fails it only if it is worse than on another build in every run.
- * @param run - returns the outcomes of each build, starting with the tested one.
+ * Runs the cells in batches of `jobs`. An error, such as a safety violation, fails a cell
+ * immediately. Counts are noisy, so a cell that misses an expectation must pass two further runs.
  */
-export async function checkCell(
-  run: (number: number) => Promise<readonly Outcomes[]>,
-  labels: readonly string[],
-  maxRuns: number,
-): Promise<Verdict> {
-  const worseByRun: string[][] = [];
-  let problems: string[];
-  do {
-    let builds: readonly Outcomes[];
-    try {
-      builds = await run(worseByRun.length + 1);
-    } catch (error) {
-      return { problems: [messageOf(error)], worseByRun };
-    }
-    worseByRun.push(worseResults(builds, labels));
-    const violations = safetyViolations(builds[0]!);
-    if (violations.length > 0) return { problems: violations, worseByRun };
-    problems = worseByRun.reduce((always, worse) => always.filter((one) => worse.includes(one)));
-  } while (problems.length > 0 && worseByRun.length < maxRuns);
-  return { problems, worseByRun };
+export async function checkCells(
+  cells: readonly Cell[],
+  jobs: number,
+  run: (batch: readonly Cell[]) => Promise<readonly RunResult[]>,
+): Promise<Verdict[]> {
+  const verdicts = cells.map((cell): Verdict => ({ cell, state: "undecided", runs: [] }));
+  for (;;) {
+    const batch = verdicts.filter(({ state }) => state === "undecided").slice(0, jobs);
+    if (batch.length === 0) return verdicts;
+    const results = await run(batch.map(({ cell }) => cell));
+    for (const [index, verdict] of batch.entries()) record(verdict, results[index]!);
+  }
 }
 
-/** A violation counts even if another build has it too. */
-function safetyViolations(outcomes: Outcomes): string[] {
-  return [...outcomes]
-    .filter(([, { counts }]) => counts["doubly held locks"] > 0)
-    .map(([client]) => `${client}: a lock had two holders`);
+function record(verdict: Verdict, result: RunResult): void {
+  const { cell, runs } = verdict;
+  runs.push(result instanceof Error ? [result.message] : missesOf(cell.name, result));
+  const missedCount = runs.filter((misses) => misses.length > 0).length;
+  if (result instanceof Error || missedCount === 2) verdict.state = "failed";
+  else if (missedCount === 0 || runs.length === 3) verdict.state = "passed";
 }
 
-/** Formats the lines of one cell in the summary. They show every run of a cell that was retried. */
-export function formatVerdict(name: string, { problems, worseByRun }: Verdict): string[] {
-  const isRetried = worseByRun.length > 1;
-  const runs = worseByRun.map((worse, at) => `run ${at + 1}: ${worse.join("; ") || "not worse"}`);
+/** Formats a cell for the summary, with the misses of all its runs. */
+export function formatVerdict({ cell, state, runs }: Verdict): string {
+  const suffix = runs.length > 1 ? ` (${runs.length} runs)` : "";
   return [
-    `${problems.length > 0 ? "FAIL" : "ok  "}  ${name}${isRetried ? ` (${runs.length} runs)` : ""}`,
-    ...[...problems, ...(isRetried ? runs : [])].map((line) => `        ${line}`),
-  ];
+    `${state === "passed" ? "ok  " : "FAIL"}  ${cell.name}${suffix}`,
+    ...runs.flatMap((misses, index) => misses.map((miss) => `        run ${index + 1}: ${miss}`)),
+  ].join("\n");
 }

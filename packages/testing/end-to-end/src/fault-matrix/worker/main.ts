@@ -1,10 +1,10 @@
 /**
- * Runs one cell on one build, for run-cell.ts. It sends a message when it is ready, receives a
- * start delay, and then sends the outcomes. It cleans up and exits when the parent disconnects.
+ * Runs one cell on one build, for run-cells.ts. It sends a message when it is ready, receives a
+ * start delay, and then sends the outcomes or an error. It cleans up and exits when the parent disconnects.
  */
 
 import { once } from "node:events";
-import { pause } from "@kvorum/testkit";
+import { messageOf, pause } from "@kvorum/testkit";
 import { deploy } from "../deployment.ts";
 import { CELLS } from "../faults.ts";
 import { measure } from "../measure.ts";
@@ -24,6 +24,9 @@ async function run(): Promise<void> {
 // Ctrl-C stops the parent, and this process then cleans up.
 process.on("SIGINT", () => {});
 const disconnected = once(process, "disconnect");
-await Promise.race([disconnected, run().then(() => disconnected)]).catch(console.error);
+run().catch((error) => {
+  if (process.connected) process.send!(new Error(messageOf(error)));
+});
+await disconnected;
 for (const cleanup of cleanups.reverse()) await cleanup();
 process.exit();

@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -15,6 +16,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 )
 
 type request struct {
@@ -31,8 +34,8 @@ type response struct {
 }
 
 var (
-	clients, sessions, cancels sync.Map
-	output                     = make(chan response)
+	clients, sessions, mutexes, cancels sync.Map
+	output                              = make(chan response)
 )
 
 func main() {
@@ -81,6 +84,10 @@ func start(r request) {
 func run(ctx context.Context, r request) (err error) {
 	if r.Op == "connect" {
 		config := clientv3.Config{Endpoints: r.Endpoints, Token: r.Token, Logger: zap.NewNop()}
+		// With the default limit of two minutes, the backoff would decide when a client recovers.
+		params := grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: 20 * time.Second}
+		params.Backoff.MaxDelay = time.Second
+		config.DialOptions = []grpc.DialOption{grpc.WithConnectParams(params)}
 		if r.Password != "" {
 			config.Username, config.Password = "root", r.Password
 		}
@@ -105,7 +112,14 @@ func run(ctx context.Context, r request) (err error) {
 		}
 	case "lock":
 		session, _ := sessions.Load(r.Client)
-		err = concurrency.NewMutex(session.(*concurrency.Session), r.Key).Lock(ctx)
+		mutex := concurrency.NewMutex(session.(*concurrency.Session), r.Key)
+		mutexes.Store(r.Key, mutex)
+		err = mutex.Lock(ctx)
+	case "unlock":
+		mutex, _ := mutexes.Load(r.Key)
+		if err = mutex.(*concurrency.Mutex).Unlock(ctx); errors.Is(err, concurrency.ErrLockReleased) {
+			err = nil
+		}
 	case "watch":
 		for events := range client.Watch(ctx, r.Key) {
 			err = events.Err()
