@@ -19,6 +19,7 @@ Without arguments, runs the unit tests and the smoke tests.
   --all           also the drills, and the long form of every other test
   --changed       only the packages that unpushed or uncommitted changes affect
   --skip-checks   skip npm run check, which otherwise runs first with the last three options
+  --omit TARGET   without this package, directory or file; may be repeated
   --name PATTERN  only the tests whose names match this regular expression`;
 
 class SelectionError extends Error {}
@@ -47,6 +48,7 @@ function parse(args) {
     integration: { type: "boolean" },
     unit: { type: "boolean" },
     "skip-checks": { type: "boolean" },
+    omit: { type: "string", multiple: true, default: [] },
     name: { type: "string" },
     help: { type: "boolean", short: "h" },
   };
@@ -106,6 +108,9 @@ export function selectTests(args, { cwd = root, listChanges = changedFiles } = {
       : tests.filter((file) => isWithin(tier, file));
   if (values.unit) files = files.filter((file) => tierOf(file) === "unit");
   if (files.length === 0) throw new SelectionError("--unit excludes every selected test");
+  const omitted = values.omit.flatMap((target) => matching(tests, target, { cwd, tier }));
+  files = files.filter((file) => !omitted.includes(file));
+  if (files.length === 0) throw new SelectionError("--omit excludes every selected test");
   if (values.changed) files = affectedTests(files, listChanges(), wantsMore);
   return {
     files: files.sort(),

@@ -1,5 +1,6 @@
 // npm run release:check: runs the checks that precede a release, on the release's Node.js.
-// A check that has passed on the current commit is not repeated, so an interrupted run can resume.
+// A check that has passed on the same code is not repeated, so an interrupted run can resume, and a
+// change to the manual repeats only the checks that read it.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -7,49 +8,18 @@ import { delimiter, join } from "node:path";
 import { nodeDirectory } from "../node-runtimes.mjs";
 import { install, output } from "../setup.mjs";
 import { root } from "../workspaces.mjs";
+import { releaseChecks } from "./check-list.mjs";
+import { treeKey } from "./tree-key.mjs";
 
-/** Runs the long form of test files. Their names have no suffix, so a file may change its tier. */
-const tests = (...names) => ["test", "--", "--all", ...names];
-
-/** The arguments of `npm run` for each check, and its additional environment variables. */
-const CHECKS = {
-  // Every test, including the drills and the rolling upgrade. With CI set, a skip is a failure.
-  drills: { args: tests(), variables: { CI: "true" } },
-  // The drills run these tests with fewer repetitions.
-  soak: {
-    args: tests(
-      "testing/sim/src/run/many-seeds",
-      "features/repair/src/drill",
-      "testing/end-to-end/src/durability/durability",
-    ),
-    variables: { KVORUM_SEEDS: "500", KVORUM_CRASH_CYCLES: "200" },
-  },
-  overlap: { args: ["soak", "--", "--overlap-minutes=20"] },
-  space: {
-    args: tests("features/space/src/space-recovery"),
-    variables: { KVORUM_SPACE_SOAK: "1" },
-  },
-  // The drills build a Git URL only with the newest npm.
-  install: {
-    args: tests(
-      "testing/end-to-end/src/release/npm-package",
-      "testing/end-to-end/src/release/npm-versions",
-    ),
-    variables: { KVORUM_SLOW_PEERS: "1" },
-  },
-  compat: { args: ["compat", "--", "--all"] },
-  capacity: { args: ["compat", "--", "capacity"] },
-  // A fixed baseline as well, so that small losses cannot add up over several releases.
-  "capacity-0.4.0": { args: ["compat", "--", "capacity", "--baseline=0.4.0"] },
-  faults: { args: ["faults"] },
-  vm: { args: ["test:vm"] },
-};
+const key = treeKey();
+const CHECKS = releaseChecks(key);
 const names = Object.keys(CHECKS);
 
 const USAGE = `Usage: npm run release:check -- [${names.join("|")}]...
 
-Runs the named checks, or all checks that have not passed on this commit. Needs root, QEMU, the
-programs that .ci/run installs, and an idle host. Exits with 0 only if every check has passed.`;
+Runs the named checks. By default, runs those that have not passed on this code, and those that read
+the manual. Needs root, QEMU, the programs that .ci/run installs, and an idle host. Exits with 0
+only if every check has passed.`;
 
 function fail(message) {
   console.error(`release:check: ${message}`);
@@ -74,14 +44,33 @@ if (unknown !== undefined) fail(`unknown check ${unknown}\n\n${USAGE}`);
 
 install();
 const commit = cleanCommit();
-const results = join(root, ".release-checks", commit);
+const results = join(root, ".release-checks");
 mkdirSync(results, { recursive: true });
-const resultOf = (name) =>
-  existsSync(join(results, name)) ? readFileSync(join(results, name), "utf8") : "not run";
-const isPending = (name) => resultOf(name) !== "passed";
+
+function pathOf(name) {
+  const { always, pages } = CHECKS[name];
+  return join(results, `${always ? commit : treeKey(pages)}-${name}.json`);
+}
+
+function resultOf(name) {
+  const path = pathOf(name);
+  return existsSync(path)
+    ? JSON.parse(readFileSync(path, "utf8"))
+    : { state: "not run", seconds: 0 };
+}
+
+function print(name, { state, seconds }) {
+  console.log(
+    `  ${name.padEnd(15)} ${state.padEnd(7)} ${(seconds / 60).toFixed(1).padStart(6)} min`,
+  );
+}
+
+const isPending = (name) => resultOf(name).state !== "passed";
+const isDue = (name) => CHECKS[name].always || isPending(name);
 const env = { ...process.env, PATH: `${nodeDirectory("release")}${delimiter}${process.env.PATH}` };
 
-for (const name of args.length > 0 ? args : names.filter(isPending)) {
+for (const name of args.length > 0 ? args : names.filter(isDue)) {
+  const startMs = performance.now();
   const { status, error } = spawnSync("npm", ["run", ...CHECKS[name].args], {
     cwd: root,
     env: { ...env, ...CHECKS[name].variables },
@@ -89,9 +78,16 @@ for (const name of args.length > 0 ? args : names.filter(isPending)) {
   });
   if (error !== undefined) fail(error.message);
   if (cleanCommit() !== commit) fail(`the commit changed during the check ${name}`);
-  writeFileSync(join(results, name), status === 0 ? "passed" : "failed");
+  const seconds = Math.round((performance.now() - startMs) / 1000);
+  const result = { state: status === 0 ? "passed" : "failed", seconds };
+  writeFileSync(pathOf(name), JSON.stringify(result));
+  print(name, result);
 }
 
-console.log(`\nRelease checks of ${commit}`);
-for (const name of names) console.log(`  ${name.padEnd(15)} ${resultOf(name)}`);
+console.log(`\nRelease checks of ${commit}, with the key ${key}`);
+for (const name of names) print(name, resultOf(name));
+print("total", {
+  state: "",
+  seconds: names.reduce((sum, name) => sum + resultOf(name).seconds, 0),
+});
 process.exitCode = names.some(isPending) ? 1 : 0;

@@ -1,4 +1,4 @@
-/** The release checks run this test for 20 minutes, with `main.js --overlap-minutes`. */
+/** The release checks and the nightly job run longer seeds, with `main.js --overlap-minutes`. */
 
 import { test } from "node:test";
 import { testSeeds } from "@kvorum/base/testing";

@@ -14,6 +14,7 @@ test("npm test fails if an argument selects no test", () => {
     ["nosuchpackage"],
     ["base", "packages/core/base/src/none.test.ts"],
     ["--nope"],
+    ["base", "--omit=base"],
   ]) {
     const { status, stderr } = spawnSync(process.execPath, [script("test.mjs"), ...args]);
     assert.equal(status, 2, args.join(" "));
