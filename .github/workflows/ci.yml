@@ -31,6 +31,14 @@ jobs:
           # The compatibility gate and the rolling upgrade build earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          repository: etcd-io/raft
+          ref: cdfbeed3149e6dd1c7881853d8ed5993ffcd6be2
+          path: raft-testdata
+          persist-credentials: false
+      # The tests of the Raft core replay these scripts. The action cannot write outside the workspace.
+      - run: mkdir -p ../shared && mv raft-testdata ../shared/
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -3,7 +3,7 @@
  * and commit. Per-role message handling is in step.ts and the files that it calls. Those files all
  * operate on this object, which is private to the package. docs/spec/raft.md 4, 6.3, 10.6 and 10.7.
  *
- * Invariants (checked by testing/invariants.ts after every step of every test):
+ * Invariants (checked by testing/local-invariants.ts after every step of a test cluster):
  * - A leader has lead = self and vote = self.
  * - A candidate has no known leader.
  * - Messages that require durability are in `messagesAfterAppend`. All other messages are in
