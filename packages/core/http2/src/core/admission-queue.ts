@@ -6,6 +6,7 @@
  * from the shared budget to admit the waiting messages too, until it is empty again.
  */
 
+import { assert } from "@kvorum/base";
 import type { MemoryBudget } from "./memory-account.ts";
 import type { Http2Stream } from "./stream.ts";
 
@@ -59,6 +60,7 @@ export class AdmissionQueue {
     if (this.admitted.size === 0) return false;
     this.#admittedBytes -= this.admitted.get(stream) ?? 0;
     const wasQueued = this.admitted.delete(stream) || this.waiting.delete(stream);
+    assert(this.admitted.size > 0 || this.#admittedBytes === 0, "admitted bytes have leaked");
     if (this.admitted.size + this.waiting.size === 0) this.repay();
     return wasQueued;
   }

@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import { GrpcRoutes, type UnaryCall } from "../grpc/routes.ts";
 import {
@@ -29,6 +28,7 @@ import {
   WINDOW_UPDATE,
   windowUpdate,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, type HarnessOptions, ServerHarness } from "../testing/server-harness.ts";
 import { encodeHeaderBlock } from "./hpack-encoder.ts";
 import { DEFAULT_LIMITS } from "./limits.ts";

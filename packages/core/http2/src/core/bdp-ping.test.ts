@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { frame, GOAWAY, PING } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import { BDP_ACK_BYTES, BDP_PING } from "./bdp-ping.ts";
 import { ErrorCode, FLAG_ACK } from "./protocol.ts";

@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes, SeededRandom } from "@kvorum/base";
 import {
   ascii,
@@ -26,6 +25,7 @@ import {
   settings,
   windowUpdate,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import { encodeHeaderBlock } from "./hpack-encoder.ts";
 

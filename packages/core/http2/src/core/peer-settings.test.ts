@@ -1,9 +1,9 @@
 /** The valid range of each setting is tested in rfc9113-frames.test.ts. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { GrpcRoutes } from "../grpc/routes.ts";
 import { DATA, settings, windowUpdate } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { ServerHarness } from "../testing/server-harness.ts";
 
 test("PeerSettings caps outgoing DATA frames at 64 KiB even if the peer allows more", () => {

@@ -1,7 +1,6 @@
 /** Tests that flow control slows down clients that obey it, and never fails their calls. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
 import type { UnaryCall } from "../grpc/routes.ts";
@@ -16,6 +15,7 @@ import {
   windowUpdate,
 } from "../testing/frames.ts";
 import { InterleavingClient } from "../testing/interleaving-client.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import { DEFAULT_LIMITS } from "./limits.ts";
 
@@ -54,6 +54,7 @@ for (const count of [120, 600]) {
     client.complete(client.start(count, 100_000));
     assert.deepEqual([limitsReached, memory.usedBytes], [[], 0]);
     assert.ok(memory.reserve(memory.limitBytes / 2), "borrowed memory was repaid");
+    memory.reserve(-memory.limitBytes / 2);
   });
 }
 
@@ -142,6 +143,13 @@ test("the initial window is restored as soon as a burst is over, with few SETTIN
   assert.equal(client.initialWindowBytes, 65_535);
 });
 
+test("running handlers do not hold back further uploads", () => {
+  const { client, running } = hanging(100);
+  client.start(30, 500_000, HANG);
+  for (let i = 0; i < 30; i++) client.roundTrip();
+  assert.equal(running.length, 30);
+});
+
 test("requests that wait for a handler hold back further ones, which do not time out", () => {
   const { client, running } = hanging(1, 16 * MIB);
   const calls = client.start(100, 500_000, HANG);
@@ -186,6 +194,7 @@ test("short messages that fit a connection's memory do not stall a proxy", () =>
   for (let i = 0; i < 3; i++) client.complete(client.start(130, 60_000));
   const { memory } = client.harness;
   assert.ok(memory.reserve(memory.limitBytes / 2), "borrowed memory was repaid");
+  memory.reserve(-memory.limitBytes / 2);
 });
 
 test("canceling admitted requests admits the next ones", () => {

@@ -74,6 +74,11 @@ export class ReceiveWindow implements GrowthSink {
     return this.#inboundBytes;
   }
 
+  /** The number of messages that have been admitted and not released. */
+  get admittedCount(): number {
+    return this.#short.admitted.size + this.#long.admitted.size;
+  }
+
   /** The limit on `inboundBytes`. Flow control keeps a correct peer below it. */
   get memoryLimitBytes(): number {
     const initialBytes = this.#sink.streams.size * MIN_STREAM_WINDOW_BYTES;

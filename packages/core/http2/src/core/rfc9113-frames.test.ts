@@ -4,7 +4,6 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import {
   ACK,
@@ -34,6 +33,7 @@ import {
   WINDOW_UPDATE,
   windowUpdate,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, type HarnessOptions, ServerHarness } from "../testing/server-harness.ts";
 import { encodeHeaderBlock } from "./hpack-encoder.ts";
 import { ErrorCode } from "./protocol.ts";

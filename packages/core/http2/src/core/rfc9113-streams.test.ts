@@ -1,7 +1,6 @@
 /** Tests each rule in RFC 9113 sections 5 and 8: stream states and well-formed requests. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import {
   ascii,
@@ -21,6 +20,7 @@ import {
   settings,
   windowUpdate,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, type HarnessOptions, ServerHarness } from "../testing/server-harness.ts";
 import { ErrorCode } from "./protocol.ts";
 

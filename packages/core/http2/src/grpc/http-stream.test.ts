@@ -1,7 +1,6 @@
 /** Tests plain HTTP over HTTP/2: request bodies, responses, and early termination of either. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import {
   ascii,
   DATA,
@@ -12,6 +11,7 @@ import {
   frame,
   headers,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { ServerHarness } from "../testing/server-harness.ts";
 import type { HttpCall } from "./http-stream.ts";
 import { GrpcRoutes } from "./routes.ts";

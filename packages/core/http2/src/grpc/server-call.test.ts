@@ -3,7 +3,6 @@
  */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import type { SlowCall } from "../core/observer.ts";
 import { ErrorCode } from "../core/protocol.ts";
@@ -22,6 +21,7 @@ import {
   settings,
   windowUpdate,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import type { Gzip } from "./compression.ts";
 import { type CallContext, GrpcRoutes, type StreamCall, type UnaryCall } from "./routes.ts";

@@ -1,10 +1,10 @@
 /** Tests the receive windows with a sender that obeys flow control, one round trip at a time. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import type { Http2Limits } from "../core/limits.ts";
 import { IDLE_WINDOW_MS } from "../core/window-growth.ts";
 import { InterleavingClient } from "../testing/interleaving-client.ts";
+import { test } from "../testing/leak-checked-test.ts";
 
 const MIB = 1 << 20;
 

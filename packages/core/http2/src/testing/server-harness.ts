@@ -46,6 +46,8 @@ export interface HarnessOptions {
 }
 
 export class ServerHarness implements ConnectionHost {
+  /** Collects the harnesses of the running test, for leak-checked-test.ts. */
+  static created: ServerHarness[] | null = null;
   readonly time = new FakeTime();
   readonly server: ServerConnection;
   readonly connection: Http2Connection;
@@ -81,6 +83,7 @@ export class ServerHarness implements ConnectionHost {
       onHttpRequest: options.onHttpRequest ?? null,
     });
     this.connection = this.server.http;
+    ServerHarness.created?.push(this);
     if (options.isRaw !== true) {
       this.send(PREFACE, settings());
       this.take();
