@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
@@ -7,7 +7,8 @@ import { MAX_QUEUED_BYTES } from "../common/limits.ts";
 import { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 
-function make() {
+/** After the test, the inbox is drained and must count no bytes. */
+function make(t: TestContext) {
   const node = {
     role: "leader",
     capacityBytes: 0,
@@ -64,6 +65,12 @@ function make() {
       },
     } as unknown as RawNode,
   });
+  const initial = { ...node };
+  t.after(() => {
+    Object.assign(node, initial);
+    queue.propose();
+    assert.equal(queue.queuedBytes, 0);
+  });
   const add = (id: number, isWanted = true, data = Uint8Array.of(id)): void => {
     const failed = (error: Error): void => void outcomes.push(`${id}: ${error.message}`);
     proposals.add(id, { isWanted, settled: () => {}, failed }, id);
@@ -74,10 +81,15 @@ function make() {
 
 const change = { ...raftpb.createConfChange(), nodeId: 9n };
 const wanted = (): boolean => true;
-const forwarded = { ...raftpb.createMessage(), type: raftpb.MessageType.MsgProp, from: 2n };
+const forwarded = {
+  ...raftpb.createMessage(),
+  type: raftpb.MessageType.MsgProp,
+  from: 2n,
+  entries: [{ ...raftpb.createEntry(), Data: Uint8Array.of(1) }],
+};
 
-test("all queued proposals are submitted to raft together", () => {
-  const { queue, taken, add } = make();
+test("all queued proposals are submitted to raft together", (t) => {
+  const { queue, taken, add } = make(t);
   add(1);
   add(2);
   queue.addChange(change, wanted);
@@ -87,9 +99,9 @@ test("all queued proposals are submitted to raft together", () => {
   assert.ok(queue.isEmpty);
 });
 
-test("without a leader or during a leadership transfer, proposals wait until their requests time out", () => {
+test("without a leader or during a leadership transfer, proposals wait until their requests time out", (t) => {
   for (const closed of [{ canReachLead: false }, { leadTransferee: 2n }]) {
-    const { node, proposals, queue, taken, outcomes, add } = make();
+    const { node, proposals, queue, taken, outcomes, add } = make(t);
     Object.assign(node, closed);
     add(1);
     add(5);
@@ -106,8 +118,8 @@ test("without a leader or during a leadership transfer, proposals wait until the
   }
 });
 
-test("proposals wait while the leader is unreachable or unresponsive", () => {
-  const { node, queue, taken, add } = make();
+test("proposals wait while the leader is unreachable or unresponsive", (t) => {
+  const { node, queue, taken, add } = make(t);
   queue.contact.lost(2n);
   add(1);
   queue.propose();
@@ -136,8 +148,8 @@ test("proposals wait while the leader is unreachable or unresponsive", () => {
   assert.equal(taken[2], "entries 4", "proposals resume under a new leader");
 });
 
-test("conf changes wait until the leader has applied the previous one", () => {
-  const { node, queue, taken, add } = make();
+test("conf changes wait until the leader has applied the previous one", (t) => {
+  const { node, queue, taken, add } = make(t);
   const entry = { ...raftpb.createEntry(), Type: raftpb.EntryType.EntryConfChange };
   node.hasPendingChange = true;
   assert.equal(queue.hold(forwarded), false, "other proposals are not held");
@@ -158,8 +170,8 @@ test("conf changes wait until the leader has applied the previous one", () => {
   assert.ok(queue.isEmpty);
 });
 
-test("a follower's conf change is revalidated after waiting for another change", () => {
-  const { node, queue, taken } = make();
+test("a follower's conf change is revalidated after waiting for another change", (t) => {
+  const { node, queue, taken } = make(t);
   node.hasPendingChange = true;
   for (const nodeId of [6n, 7n]) {
     const Data = raftpb.encodeConfChange({ ...change, nodeId });
@@ -171,8 +183,8 @@ test("a follower's conf change is revalidated after waiting for another change",
   assert.deepEqual(taken, ["forwarded by 7"]);
 });
 
-test("a follower is notified when raft has no capacity for its held proposal", () => {
-  const { node, queue, taken } = make();
+test("a follower is notified when raft has no capacity for its held proposal", (t) => {
+  const { node, queue, taken } = make(t);
   node.leadTransferee = 2n;
   queue.hold(forwarded);
   Object.assign(node, { leadTransferee: 0n, isRejecting: true });
@@ -180,8 +192,8 @@ test("a follower is notified when raft has no capacity for its held proposal", (
   assert.deepEqual(taken, ["rejected 2"]);
 });
 
-test("each forwarded proposal is dropped if no leader is elected in time", () => {
-  const { node, queue, taken, clock } = make();
+test("each forwarded proposal is dropped if no leader is elected in time", (t) => {
+  const { node, queue, taken, clock } = make(t);
   node.leadTransferee = 2n;
   queue.hold(forwarded);
   Object.assign(node, { canReachLead: false, leadTransferee: 0n });
@@ -196,8 +208,8 @@ test("each forwarded proposal is dropped if no leader is elected in time", () =>
   assert.deepEqual(taken, ["forwarded by 4"]);
 });
 
-test("proposals that raft rejects fail immediately, and held forwarded proposals are bounded", () => {
-  const { node, queue, outcomes, add } = make();
+test("proposals that raft rejects fail immediately, and held forwarded proposals are bounded", (t) => {
+  const { node, queue, outcomes, add } = make(t);
   node.isRejecting = true;
   add(1);
   queue.propose();
@@ -217,8 +229,8 @@ test("proposals that raft rejects fail immediately, and held forwarded proposals
   assert.equal(held, 3);
 });
 
-test("proposals canceled while waiting are not submitted once there is a leader", () => {
-  const { node, queue, taken, add } = make();
+test("proposals canceled while waiting are not submitted once there is a leader", (t) => {
+  const { node, queue, taken, add } = make(t);
   node.canReachLead = false;
   let isWanted = true;
   add(1);
@@ -232,8 +244,8 @@ test("proposals canceled while waiting are not submitted once there is a leader"
   assert.ok(queue.isEmpty);
 });
 
-test("a follower submits what its link can queue, in order, once, and only if still wanted", () => {
-  const { node, proposals, queue, taken, add } = make();
+test("a follower submits what its link can queue, in order, once, and only if still wanted", (t) => {
+  const { node, proposals, queue, taken, add } = make(t);
   Object.assign(node, { role: "follower", capacityBytes: 2 });
   for (let id = 1; id <= 6; id++) add(id);
   queue.propose();
@@ -248,8 +260,8 @@ test("a follower submits what its link can queue, in order, once, and only if st
   assert.deepEqual(taken, ["entries 1 2", "entries 3 5", "entries 6"]);
 });
 
-test("a former leader forwards held proposals only as far as its link can queue them", () => {
-  const { node, queue, taken } = make();
+test("a former leader forwards held proposals only as far as its link can queue them", (t) => {
+  const { node, queue, taken } = make(t);
   node.leadTransferee = 2n;
   const entries = [{ ...raftpb.createEntry(), Data: new Uint8Array(10) }];
   for (const from of [4n, 5n]) queue.hold({ ...forwarded, from, entries });
@@ -260,8 +272,8 @@ test("a former leader forwards held proposals only as far as its link can queue 
   assert.deepEqual(taken, ["forwarded by 4", "forwarded by 5"]);
 });
 
-test("waiting proposals are bounded in bytes, and submitted or canceled ones free their share", () => {
-  const { node, proposals, queue, outcomes, add } = make();
+test("waiting proposals are bounded in bytes, and submitted or canceled ones free their share", (t) => {
+  const { node, proposals, queue, outcomes, add } = make(t);
   node.role = "follower";
   const quarter = new Uint8Array(MAX_QUEUED_BYTES / 4);
   for (let id = 1; id <= 5; id++) add(id, true, quarter);

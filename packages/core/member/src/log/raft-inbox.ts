@@ -110,6 +110,11 @@ export class RaftInbox {
     );
   }
 
+  /** The size of the queued local and forwarded entries. */
+  get queuedBytes(): number {
+    return this.#entriesBytes + this.#forwardedBytes;
+  }
+
   /** Request IDs of the local entries that have not been passed to raft yet. */
   get queuedIds(): readonly number[] {
     return this.#ids;
@@ -171,6 +176,7 @@ export class RaftInbox {
       this.#proposeEntries(capacityBytes);
       this.#proposeChanges();
     }
+    assert(!this.isEmpty || this.queuedBytes === 0, "an empty inbox counts bytes");
     for (const id of this.#ids) this.#proposals.markDeferred(id);
   }
 

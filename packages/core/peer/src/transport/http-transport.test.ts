@@ -73,6 +73,28 @@ test("HttpTransport sends each message through its stream, in order, both ways",
   assert.deepEqual(a.receiver.unreachable, []);
 });
 
+for (const channel of ["stream", "pipeline", "remote's pipeline"]) {
+  test(`HttpTransport delivers all proposals within the capacity of a ${channel}`, async (t) => {
+    const [a, b] = [await member(t, { id: A }), await member(t, { id: B })];
+    if (channel === "stream") {
+      TestMember.connect(a, b);
+      await streaming(a, b);
+    } else if (channel === "pipeline") a.transport.addPeer(B, [b.url]);
+    else a.transport.addRemote(B, [b.url]);
+    const proposal = { ...append(0, new Uint8Array(1 << 20)), type: raftpb.MessageType.MsgProp };
+    const idleCapacity = a.transport.proposalCapacityOf(B);
+    let count = 0;
+    // The receiver shares this thread, so it reads nothing during the loop.
+    while (a.transport.proposalCapacityOf(B) > 0) {
+      assert.ok(++count < 200, "proposals do not use up the capacity");
+      a.transport.send([proposal]);
+    }
+    assert.ok(count > 1);
+    await b.until("all have arrived", () => b.receiver.messages.length === count);
+    assert.equal(a.transport.proposalCapacityOf(B), idleCapacity);
+  });
+}
+
 test("HttpTransport batches the delivery of messages from one send()", async (t) => {
   const [a, b] = await connected(t);
   a.transport.send(Array.from({ length: 100 }, (_, i) => vote(A, B, i)));

@@ -62,7 +62,7 @@ test("a constantly busy stream drops nothing while its queue is short", () => {
 
 test("proposals within the reported capacity are queued, and leave room for other messages", () => {
   for (const bytes of [1, 1_500_000]) {
-    const { socket, writer, message } = busyWriter();
+    const { limits, socket, writer, message } = busyWriter();
     const entries = [{ ...raftpb.createEntry(), Data: new Uint8Array(bytes) }];
     const proposal = { ...message, type: raftpb.MessageType.MsgProp, entries };
     while (writer.proposalCapacity > 0) {
@@ -72,6 +72,6 @@ test("proposals within the reported capacity are queued, and leave room for othe
     for (let i = 0; i < 1_000; i++) assert.equal(writer.write(message), true);
     writer.flush();
     while (writer.waitingMessages > 0) socket.drain();
-    assert.ok(writer.proposalCapacity > bytes);
+    assert.equal(writer.proposalCapacity, limits.streamQueueBytes / 2);
   }
 });

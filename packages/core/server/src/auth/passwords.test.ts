@@ -28,6 +28,15 @@ function heldAlgorithm() {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
+/** Completes the held operations, and asserts that all bytes and slots are free again. */
+async function assertReleased(passwords: Passwords, running: (() => void)[] = []): Promise<void> {
+  do {
+    running.shift()?.();
+    await settled();
+  } while (running.length > 0);
+  assert.deepEqual(passwords.usage, { bytes: 0, slots: 0 });
+}
+
 test("hash() and verify() run in order with bounded concurrency", async () => {
   const { running, algorithm } = heldAlgorithm();
   const passwords = new Passwords(algorithm, new ManualLoop());
@@ -45,6 +54,7 @@ test("hash() and verify() run in order with bounded concurrency", async () => {
     await settled();
   }
   assert.deepEqual(done, ["hash(a)", "hash(b)", "hash(c)", "hash(d)"]);
+  await assertReleased(passwords, running);
 });
 
 test("a full queue rejects new work, but closed calls take no space in it", async () => {
@@ -65,16 +75,19 @@ test("a full queue rejects new work, but closed calls take no space in it", asyn
   assert.equal(running.length, 1);
   running.shift()!();
   assert.equal(await last, "hash(z)");
+  await assertReleased(passwords, running);
 });
 
 test("the queue is bounded in bytes", async () => {
-  const passwords = new Passwords(heldAlgorithm().algorithm, new ManualLoop());
+  const { running, algorithm } = heldAlgorithm();
+  const passwords = new Passwords(algorithm, new ManualLoop());
   const large = { isOpen: true, heldBytes: MAX_WAITING_PASSWORD_BYTES / 2 - 1 };
   for (let i = 0; i < MAX_CONCURRENT_PASSWORDS + 2; i++) void passwords.verify("x", "h", large);
   await assert.rejects(passwords.verify("x", "h", open), { code: "TooManyRequests" });
   large.isOpen = false;
   void passwords.verify("x", "h", open);
   assert.equal(passwords.queue.length, 1);
+  await assertReleased(passwords, running);
 });
 
 test("verify() takes just as long for a nonexistent user", async () => {
@@ -92,6 +105,7 @@ test("verify() takes just as long for a nonexistent user", async () => {
   assert.equal(running.length, 1, "the decoy hash is cached");
   running.shift()!();
   assert.equal(await again, false);
+  await assertReleased(passwords, running);
 });
 
 test("a failed operation is reported and does not block the next one", async () => {
@@ -102,6 +116,7 @@ test("a failed operation is reported and does not block the next one", async () 
   const passwords = new Passwords(algorithm, new ManualLoop());
   await assert.rejects(passwords.hash("p", open), /no memory/);
   assert.equal(await passwords.verify("p", "h", open), true);
+  await assertReleased(passwords);
 });
 
 test("bcrypt hashes match Go's format, with version 2a and the requested cost", async () => {

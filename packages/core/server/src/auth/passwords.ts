@@ -109,6 +109,11 @@ export class Passwords {
     this.#waiting = new CallerQueue(loop.clock);
   }
 
+  /** The bytes of the waiting work, and the hashing slots in use. */
+  get usage(): { readonly bytes: number; readonly slots: number } {
+    return { bytes: this.#waitingBytes, slots: this.#running };
+  }
+
   get queue(): QueueStatus {
     return this.#waiting;
   }
