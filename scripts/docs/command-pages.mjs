@@ -81,7 +81,7 @@ function v2Page() {
   const root = { name: "etcdctl", subcommands: etcdctlV2.commands.map(commandOf) };
   return toolPage(
     { root, globalFlags: etcdctlV2.globalOptions.map(flagOf) },
-    `\`etcdctl\` uses the [v2 API](../../develop/v2.md) if \`ETCDCTL_API=2\` is set, or if the command exists only on this page. Global
+    `\`etcdctl\` uses the [v2 API](../../develop/v2.md) if \`ETCDCTL_API=2\` is set, or if the command or an option exists only on this page. Global
 flags go before the command.`,
     "etcdctl for the v2 API",
   );

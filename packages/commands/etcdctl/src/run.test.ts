@@ -251,6 +251,18 @@ test("run() honours ETCDCTL_API", async () => {
   assert.equal((await runWords(["mkdir"])).stderr, "Error:  key required\n");
 });
 
+test("an option that only the v2 tool has selects it, unless ETCDCTL_API is set", async () => {
+  for (const line of ["-o json get -h", "--no-sync member list -h", "watch --recursive k -h"]) {
+    const words = line.split(" ");
+    const v2 = await runWords(words, { env: { ETCDCTL_API: "2" } });
+    assert.deepEqual([v2.exit, (await runWords(words)).stdout], [0, v2.stdout], line);
+    assert.match((await runWords(words, { env: { ETCDCTL_API: "3" } })).stderr, /^Error: unknown/);
+  }
+  for (const line of ["--no-sync put k v", "get k -o json", "get --quorum k --prefix"])
+    assert.match((await runWords(line.split(" "))).stderr, /^Error: unknown/, line);
+  assert.match((await runWords(["get", "--user", "--quorum", "-h"])).stdout, /--prefix/);
+});
+
 test("the options command lists the global flags", async () => {
   const { exit, stdout } = await runWords(["options"]);
   assert.equal(exit, 0);

@@ -28,5 +28,9 @@ export async function run(words: readonly string[], terminal: Terminal): Promise
     terminal.writeError(`unsupported API version ${apiVersion}\n`);
     return ExitCode.Error;
   }
-  return await dispatch(etcdctl, words, terminal);
+  return await dispatch(etcdctl, words, terminal, async () => {
+    if (apiVersion !== "") return undefined;
+    const { isV2CommandLine, runV2 } = await import("./v2/run.ts");
+    return isV2CommandLine(words) ? await runV2(words, terminal) : undefined;
+  });
 }

@@ -25,11 +25,16 @@ export interface Tool {
   readonly repeatsUsageErrors?: boolean;
 }
 
-/** Returns the exit code. Never throws for user errors. */
+/**
+ * Returns the exit code. Never throws for user errors.
+ * @param fallback - called before a usage error is printed. It may run the command line in another
+ *   way and return the exit code.
+ */
 export async function dispatch(
   tool: Tool,
   words: readonly string[],
   terminal: Terminal,
+  fallback?: () => Promise<number | undefined>,
 ): Promise<number> {
   const inherited = (path: readonly Command[]) => [
     ...tool.globalFlags,
@@ -45,6 +50,8 @@ export async function dispatch(
   if (path.length === 1 || (tool.rejectsUnknownSubcommands && command.load === undefined)) {
     const at = firstPositional(rest, flagsOf(path));
     if (at >= 0) {
+      const exitCode = await fallback?.();
+      if (exitCode !== undefined) return exitCode;
       writeUsageError(
         unknownCommandText(path, rest[at]!),
         `Run '${pathName(path)} --help' for usage.`,
@@ -53,8 +60,10 @@ export async function dispatch(
     }
   }
   const flags = new FlagSet([...flagsOf(path), ...(command.flags ?? [])]);
+  let isParsed = false;
   try {
     const args = command.takesRawWords === true ? rest : flags.parse(rest);
+    isParsed = true;
     if (flags.bool("help") || command.load === undefined) {
       terminal.writeOut(tool.help(path));
       return ExitCode.Success;
@@ -63,6 +72,8 @@ export async function dispatch(
     return await run({ path, args, flags, inheritedFlags: inherited(path), terminal });
   } catch (error) {
     if (error instanceof FlagError) {
+      const exitCode = isParsed ? undefined : await fallback?.();
+      if (exitCode !== undefined) return exitCode;
       writeUsageError(error.message, usageText(path));
       return tool.flagErrorExitCode;
     }
