@@ -104,3 +104,7 @@ test("decideStart() redacts command-line passwords in the log", () => {
   assert.match(log, /"Running: ".*"http:\/\/joe:\*\*\*@10\.0\.0\.1:2379\/v2\/keys\/found"/);
   assert.equal(log.includes("hunter2"), false, log);
 });
+
+test("decideStart() accepts --discovery-fallback=proxy without discovery", () => {
+  assert.ok(startIn({ ETCD_DISCOVERY_FALLBACK: "proxy" }, "", "linux").config);
+});

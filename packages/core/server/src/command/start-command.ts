@@ -221,11 +221,7 @@ function collectVariables(
     settings.discovery !== "";
   if (discovers && !draft.isSet("initial-cluster")) draft.adjust("initial-cluster", "");
   letSurplusBeProxy(draft);
-  const rejection =
-    settings["discovery-fallback"] === "proxy" && settings.discovery === ""
-      ? 'v2 proxy is deprecated, and --discovery-fallback can\'t be configured as "proxy"'
-      : null;
-  return { draft, fromFile: false, rejection };
+  return { draft, fromFile: false, rejection: null };
 }
 
 /** Defaults --discovery-fallback to "proxy", as in the releases that had --discovery. */

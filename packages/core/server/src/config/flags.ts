@@ -128,7 +128,7 @@ const table = {
   "discovery-password": of("Clustering", "text", "", "Password for discovery."),
   "discovery": of("Clustering", "text", "", "v2 discovery URL used to bootstrap the cluster."),
   "discovery-proxy": of("Clustering", "text", "", "HTTP proxy for requests to the v2 discovery service."),
-  "discovery-fallback": of("Clustering", "fallback", "exit", "Action if the cluster is full: 'exit' or 'proxy'. 'proxy' requires --discovery and is then the default."),
+  "discovery-fallback": of("Clustering", "fallback", "exit", "Action if the cluster is full: 'exit' or 'proxy'. 'proxy' has an effect only with --discovery, and is then the default."),
   "discovery-srv": of("Clustering", "text", "", "DNS domain with the cluster's SRV records."),
   "discovery-srv-name": of("Clustering", "text", "", "Suffix of the SRV service name."),
   "proxy": of("Clustering", "proxyMode", "off", "Run as an HTTP proxy instead of a member: 'off', 'on' or 'readonly'."),
