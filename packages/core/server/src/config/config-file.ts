@@ -46,6 +46,11 @@ export function readConfigFile(
   readFile: ReadFile,
   extensionFlags: FlagTable = {},
 ): SettingsDraft {
+  return parseConfigFile(readConfigText(path, readFile), extensionFlags);
+}
+
+/** @throws ConfigFileError */
+export function readConfigText(path: string, readFile: ReadFile): string {
   let bytes: Uint8Array;
   try {
     bytes = readFile(path);
@@ -55,14 +60,12 @@ export function readConfigFile(
   if (bytes.length > MAX_FILE_BYTES) {
     throw new ConfigFileError(`configuration file ${path} is larger than ${MAX_FILE_BYTES} bytes`);
   }
-  let text: string;
   try {
-    text = decodeTextFile(bytes);
+    return decodeTextFile(bytes);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     throw new ConfigFileError(`configuration file ${path}: ${error.message}`);
   }
-  return parseConfigFile(text, extensionFlags);
 }
 
 /** @throws ConfigFileError */

@@ -67,7 +67,7 @@ export const backupCommand: Command = {
         ...pointFlags,
         text(
           "config-file",
-          "the member's configuration file, for its name, peer URLs and directories",
+          "the member's configuration file, ETCD_* file or Pod manifest, for its name, peer URLs and directories",
         ),
         bool("replace", "move existing data aside once the new data is complete"),
         ...restoreFlags.filter(({ name }) => name !== "skip-hash-check"),

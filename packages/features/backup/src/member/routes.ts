@@ -101,14 +101,20 @@ export function backupFeature(backups: Backups): ApiFeature {
       responses: {
         200: jsonResponse(
           "The chains",
-          schema.object({ chains: schema.array(schema.ref("BackupChain")) }),
+          schema.object({
+            destination: schema.string,
+            chains: schema.array(schema.ref("BackupChain")),
+          }),
         ),
       },
       needsRoot: true,
       isLongLived: () => true,
       audit: () => ({ verb: "read" }),
       handle: async () =>
-        jsonReply(200, { chains: await backups.list().catch(fail("did not happen")) }),
+        jsonReply(200, {
+          destination: backups.status().destination,
+          chains: await backups.list().catch(fail("did not happen")),
+        }),
     }),
     route({
       id: "backUpNow",

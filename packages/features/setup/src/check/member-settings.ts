@@ -2,26 +2,24 @@
 
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { parseEnv } from "node:util";
-import { decodeTextFile, quoteText, ValueError } from "@kvorum/base";
+import { decodeTextFile } from "@kvorum/base";
 import { badArguments, invalidInput, parseOrFail } from "@kvorum/command-kit";
 import {
-  applyEnvironment,
-  ConfigFileError,
-  parseArguments,
-  parseConfigFile,
+  isSettingsError,
+  settingsFormat,
+  settingsOfFlags,
+  settingsOfText,
+} from "@kvorum/feature-kit/member-settings";
+import {
   type ServerConfig,
   SettingsDraft,
   type TlsFiles,
   toServerConfig,
 } from "@kvorum/server-core/settings";
-import { parse, YAMLError } from "yaml";
 import { CONFIG_FILE, INSTALL_DIR, INVENTORY_FILE } from "../cluster/layout.ts";
 import { readBytes, readText } from "../files/pem-files.ts";
 
-const POD = /^kind: Pod\b/m;
 const MEMBER_POD = /etcd|kvorum|-(cert-file|config-file|(client|peer)-urls)\b/i;
-const VARIABLES = /^\s*(export )?ETCD_\w+=/m;
 
 type Note = (line: string) => void;
 
@@ -29,8 +27,10 @@ type Note = (line: string) => void;
 export function readMemberConfig(args: readonly string[], note: Note): ServerConfig {
   const path = args[0]!;
   const firstFlag = args.findIndex((word) => word.startsWith("-"));
+  const reader = { readText, onUnknownFlag: (name: string) => note(`Not checked: --${name}`) };
   try {
-    if (firstFlag >= 0) return toConfig(fromFlags(args.slice(firstFlag), note));
+    if (firstFlag >= 0)
+      return toServerConfig(settingsOfFlags(args.slice(firstFlag), reader).draft.settings);
     if (args.length > 1) throw badArguments("check one member at a time");
     if (existsSync(join(path, INVENTORY_FILE))) {
       throw badArguments(`name the folder of one member in ${path}`);
@@ -38,15 +38,13 @@ export function readMemberConfig(args: readonly string[], note: Note): ServerCon
     const isFolder = statSync(path).isDirectory();
     const file = isFolder ? join(path, CONFIG_FILE) : path;
     if (isFolder && !existsSync(file)) throw unexpected(path, `has no ${CONFIG_FILE}`);
-    const config = toConfig(fromText(settingsText(file), note));
+    const config = toServerConfig(settingsOfText(settingsText(file), reader).draft.settings);
     const folder = dirname(file);
     if (!isFolder && !existsSync(resolve(folder, "..", INVENTORY_FILE))) return config;
     const clientTls = beforeInstallation(config.clientTls, folder);
     return { ...config, clientTls, peerTls: beforeInstallation(config.peerTls, folder) };
   } catch (error) {
-    const isInvalid =
-      error instanceof ConfigFileError || error instanceof ValueError || error instanceof YAMLError;
-    throw isInvalid ? invalidInput(`invalid configuration: ${error.message}`) : error;
+    throw isSettingsError(error) ? invalidInput(`invalid configuration: ${error.message}`) : error;
   }
 }
 
@@ -77,50 +75,11 @@ function settingsText(path: string): string {
   const keys = text.match(/^[a-z]+(?=\s*:)|(?<![\w-])[a-z]+(-[a-z]+)+(?=["']?\s*:)/gm) ?? [];
   const isSetting = (key: string) =>
     key.endsWith("-transport-security") || SettingsDraft.kindOf(key) !== null;
-  const hasSettings = POD.test(text)
-    ? MEMBER_POD.test(text)
-    : VARIABLES.test(text) || keys.some(isSetting);
+  const format = settingsFormat(text);
+  const hasSettings =
+    format === "pod" ? MEMBER_POD.test(text) : format === "variables" || keys.some(isSetting);
   if (hasSettings) return text;
   throw reject("has no settings of a member");
-}
-
-function toConfig(draft: SettingsDraft): ServerConfig {
-  const file = draft.settings["config-file"];
-  const effective = file === "" ? draft : parseConfigFile(readText(file));
-  effective.settle();
-  return toServerConfig(effective.settings);
-}
-
-function fromText(text: string, note: Note): SettingsDraft {
-  if (POD.test(text)) {
-    const container = parse(text)?.spec?.containers?.[0];
-    const words = [container?.command ?? [], container?.args ?? []].flat().map(String);
-    return fromFlags(words[0]?.startsWith("-") ? words : words.slice(1), note);
-  }
-  if (!VARIABLES.test(text)) return parseConfigFile(text);
-  const draft = new SettingsDraft();
-  const { error } = applyEnvironment(draft, { ...parseEnv(text) });
-  if (error !== null) throw new ValueError(error);
-  return draft;
-}
-
-/** Skips the flags that the core does not define. They belong to features, or are typos. */
-function fromFlags(words: readonly string[], note: Note): SettingsDraft {
-  let isKnown = true;
-  const known = words.filter((word) => {
-    const name = /^--?([a-z][^=]*)/.exec(word)?.[1];
-    if (name === undefined) return isKnown;
-    isKnown = SettingsDraft.kindOf(name) !== null;
-    if (!isKnown) note(`Not checked: --${name}`);
-    return isKnown;
-  });
-  const parsed = parseArguments(known);
-  if (parsed.outcome !== "parsed") {
-    throw new ValueError(parsed.outcome === "error" ? parsed.message : "--help is not a setting");
-  }
-  const [stray] = parsed.words;
-  if (stray !== undefined) throw new ValueError(`${quoteText(stray)} is not a valid flag`);
-  return parsed.draft;
 }
 
 /** Maps the paths that the files will have on the member's host to the member's folder. */

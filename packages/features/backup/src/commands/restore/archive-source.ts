@@ -53,6 +53,7 @@ export async function withArchiveSource(
     };
     try {
       await body({
+        kind: "archive",
         description: describeSource(archive, point),
         fields: { chain: chain.name, warning },
         selection: { [stop.kind]: stop.value },

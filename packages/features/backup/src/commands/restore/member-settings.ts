@@ -1,36 +1,64 @@
 /** The member to restore, from the flags and from `--config-file`. */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { isAbsolute, resolve } from "node:path";
+import { defaultRouteAddress } from "@kvorum/base/host";
 import { CommandError, ExitCode, type FlagSet } from "@kvorum/command-kit";
+import {
+  isSettingsError,
+  type MemberSettings,
+  settingsOfText,
+} from "@kvorum/feature-kit/member-settings";
 import { newCluster, parseRelease, type RestoreTarget } from "@kvorum/offline";
-import { ConfigFileError, readConfigFile } from "@kvorum/server-core/settings";
+import { adjustAdvertised, readConfigText } from "@kvorum/server-core/settings";
 import { NodeFileSystem } from "@kvorum/storage";
 import type { Member } from "@kvorum/store";
 
 export type Cluster = RestoreTarget["cluster"];
 export type Destination = Omit<RestoreTarget, "cluster">;
 
-/** Sets the flags that are absent from the command line to the file's values. */
-export function applyConfigFile(flags: FlagSet): void {
-  const path = flags.string("config-file");
+/**
+ * Sets the flags that are absent from the command line to the file's values. Returns the entries of
+ * the file's `initial-cluster`, which may be outdated.
+ */
+export function applyConfigFile(flags: FlagSet, defaultHost = defaultRouteAddress()): string[] {
+  const { draft, isComplete, hostPath } = readSettings(flags.string("config-file"));
+  adjustAdvertised(draft, defaultHost);
+  const { settings } = draft;
+  const problems: string[] = [];
+  const set = (name: string, value: string) =>
+    flags.set(flags.specs.find((one) => one.name === name)!, value);
+  for (const name of ["name", "data-dir", "wal-dir"] as const) {
+    if (flags.isChanged(name) || (name === "wal-dir" && settings[name] === "")) continue;
+    const needsFlag = (reason: string) => problems.push(`${reason}; pass --${name}`);
+    const value = settings[name] || (name === "data-dir" ? `${flags.string("name")}.etcd` : "");
+    const path = hostPath(value);
+    if (!isComplete && !draft.isSet(name)) needsFlag(`the file does not set ${name}`);
+    else if (!isComplete && /[$`]/.test(value)) needsFlag(`${name} ${value} depends on a variable`);
+    else if (name === "name") set(name, value);
+    else if (path === null) needsFlag(`${name} ${value} is not on a hostPath volume`);
+    else if (flags.bool("replace") && !isAbsolute(path) && !existsSync(path))
+      needsFlag(
+        `${name} is relative to the member's working directory, and ${resolve(path)} does not exist`,
+      );
+    else set(name, path);
+  }
+  if (problems.length > 0)
+    throw new CommandError(ExitCode.Error, `--config-file: ${problems.join("\n")}`);
+  const peerUrls = "initial-advertise-peer-urls";
+  if (!flags.isChanged(peerUrls)) set(peerUrls, settings[peerUrls].map(({ text }) => text).join());
+  return settings["initial-cluster"].split(",").map((entry) => entry.trim());
+}
+
+function readSettings(path: string): MemberSettings {
+  const readText = (file: string) => readConfigText(file, readFileSync);
   try {
-    const draft = readConfigFile(path, readFileSync);
-    draft.settle();
-    const { settings } = draft;
-    const values = {
-      name: settings.name,
-      "data-dir": settings["data-dir"],
-      "wal-dir": settings["wal-dir"],
-      "initial-advertise-peer-urls": settings["initial-advertise-peer-urls"]
-        .map(({ text }) => text)
-        .join(),
-    };
-    for (const [name, value] of Object.entries(values)) {
-      if (!flags.isChanged(name)) flags.set(flags.specs.find((one) => one.name === name)!, value);
-    }
+    return settingsOfText(readText(path), { readText });
   } catch (error) {
-    if (!(error instanceof ConfigFileError)) throw error;
-    throw new CommandError(ExitCode.Error, `--config-file: ${error.message}`, error);
+    if (!isSettingsError(error)) throw error;
+    const advice =
+      "Without --config-file, pass --name, --data-dir, --initial-advertise-peer-urls and --initial-cluster.";
+    throw new CommandError(ExitCode.Error, `--config-file: ${error.message}\n${advice}`, error);
   }
 }
 

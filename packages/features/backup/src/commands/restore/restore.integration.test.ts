@@ -108,6 +108,9 @@ test("a restore takes the voters of the newest state, and keeps the old data", a
 
   const fromFile = await restoreBoth(`--from=${path("new.db")}`);
   assert.equal(fromFile.value, "new");
+  assert.equal(fromFile.bumpRevision, 2e9, "clients have read another state at the same revision");
+  const plan = await backup(...a.restore, `--from=${path("new.db")}`, "--replace", "--dry-run");
+  assert.match(plan.stderr, /lists voters that the configuration does not: b=/);
   const other = [...b.restore, "--replace", `--from=${path("old.db")}`];
   const different = await backupJson(...other, `--initial-cluster=${members}`);
   assert.notEqual(different.clusterId, fromFile.clusterId);
@@ -150,4 +153,42 @@ test("a restore omits learners, obeys flags, and resumes after an interruption",
   await backupJson(...a.restore, from, "--replace");
   await a.member.start();
   assert.equal(await a.etcd.get("key"), "new");
+});
+
+test("a second restore stays above the old revision, including writes that only the WAL has", async (t) => {
+  const { a, path, from } = await prepare(t);
+  await backupJson("export", path("early.db"), from);
+  for (let i = 0; i < 3; i++) await a.etcd.put("key", "new");
+  await waitForRevision(a.via, 5);
+  await backupJson("export", path("late.db"), from);
+  await a.member.kill();
+  const words = (file: string) => [...a.restore, "--replace", `--from=${path(file)}`];
+  assert.equal((await backupJson(...words("early.db"))).bumpRevision, 1e9);
+  await a.member.start();
+  await a.member.stop();
+  const store = path("a/member/snap/kvorum.mdb");
+  const beforeWrites = fs.readFileSync(store);
+  await a.member.start();
+  assert.ok((await fetch(`${a.member.clientUrl}/v2/keys/k?value=v`, { method: "PUT" })).ok);
+  for (let i = 0; i < 5; i++) await a.etcd.put("key", "newer");
+  await a.member.stop();
+  assert.match((await backup(...words("late.db"), "--dry-run")).stderr, /has v2 keys/);
+  fs.writeFileSync(store, beforeWrites);
+
+  const second = await backup(...words("late.db"));
+  assert.match(second.stderr, /has v2 keys.*Pass --bump-revision 2000000000 on every other/s);
+  const repeated = await backup(...words("late.db"));
+  assert.match(repeated.stderr, /raised to 2000000005/);
+  assert.doesNotMatch(repeated.stderr, /Warning/);
+  // This is the state after a crash between the two renames.
+  fs.mkdirSync(path("a/replaced-9999999999999"));
+  fs.renameSync(path("a/member"), path("a/replaced-9999999999999/member"));
+  assert.equal((await backupJson(...words("late.db"))).bumpRevision, 2e9);
+
+  const explicit = await backup(...words("late.db"), "--bump-revision=7");
+  assert.match(explicit.stderr, /raised by 7 .*Warning: .* --bump-revision 2000000007/s);
+  fs.writeFileSync(path("a/member/snap/db"), "garbage");
+  const unreadable = await backup(...words("late.db"));
+  assert.equal(unreadable.exit, 0);
+  assert.match(unreadable.stderr, /Warning: cannot read all of the old data/);
 });

@@ -1,7 +1,7 @@
 /** `kvorum backup restore` */
 
 import { statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { BackupError, describePoint, digestOf, withArchive } from "@kvorum/archive";
 import { systemTimers } from "@kvorum/base/system";
 import { badArguments, CommandError, count, ExitCode, type FlagSet } from "@kvorum/command-kit";
@@ -19,10 +19,11 @@ import {
   readCluster,
   readDestination,
 } from "./member-settings.ts";
+import { inspectReplacedData } from "./replaced-data.ts";
 import { Replacement } from "./replacement.ts";
 import { bindToState } from "./restored-cluster.ts";
 import { snapshotPath, withSnapshotSource } from "./snapshot-source.ts";
-import type { Source } from "./source.ts";
+import { REVISION_MARGIN, type Source } from "./source.ts";
 
 interface Request {
   readonly destination: Destination;
@@ -32,6 +33,8 @@ interface Request {
   readonly replacement: Replacement | null;
   /** Null if the amount is derived from the source. */
   readonly bump: number | null;
+  /** The entries of `initial-cluster` in the member's configuration. */
+  readonly configured: readonly string[];
 }
 
 export const run = defineRun(async (session) => {
@@ -40,7 +43,7 @@ export const run = defineRun(async (session) => {
   const bump = readBump(flags);
   const hasConfig = flags.isChanged("config-file");
   try {
-    if (hasConfig) applyConfigFile(flags);
+    const configured = hasConfig ? applyConfigFile(flags) : [];
     const destination = readDestination(flags);
     const replaces = flags.bool("replace");
     using replacement = hasConfig || replaces ? new Replacement(destination, replaces) : null;
@@ -49,7 +52,7 @@ export const run = defineRun(async (session) => {
     else if (!hasConfig || flags.isChanged("initial-cluster")) cluster = await readCluster(flags);
     if (!flags.bool("dry-run")) replacement?.lock();
     const body = (source: Source) =>
-      restoreFrom(session, source, { destination, cluster, replacement, bump });
+      restoreFrom(session, source, { destination, cluster, replacement, bump, configured });
     const path = snapshotPath(session);
     if (path !== null) await withSnapshotSource(session, path, body);
     else await withArchive(session, (archive) => withArchiveSource(session, archive, wanted, body));
@@ -63,12 +66,17 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
   const { flags, progress } = session;
   const { destination, replacement, bump } = request;
   const { dataDirectory: dataDir, release } = destination;
-  const planned = request.cluster ?? (await readVoters(session, source));
+  const planned = request.cluster ?? (await readVoters(session, source, request.configured));
   const members = memberList(planned.members);
-  const raised = bump === null ? `to ${source.newRevision}` : `by ${bump}`;
+  const old = replacement && (await inspectReplacedData(session, destination));
+  if (old?.hasV2Keys && source.kind === "snapshot")
+    session.note("Warning: the old data has v2 keys, which a snapshot file does not restore.");
+  const minRevision = old?.minRevision ?? 0;
+  const newRevision = source.newRevision + marginsToReach(source.newRevision, minRevision);
+  const raised = bump === null ? `to ${newRevision}` : `by ${bump}`;
   const plan = [
     ...source.description,
-    `Restore to: ${dataDir}, as member ${flags.string("name")} of ${members}`,
+    `Restore to: ${resolve(dataDir)}, as member ${flags.string("name")} of ${members}`,
     `Revision:   ${bump === 0 ? "unchanged, with its history" : `raised ${raised} and marked compacted`}`,
   ];
   if (flags.bool("dry-run")) {
@@ -82,7 +90,17 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
 
   const { store, database, sizeInUseBytes } = await source.state();
   const { appliedIndex: index, revision, keysCount: keys } = store;
-  const bumpRevision = bump ?? source.newRevision - revision;
+  const bumpRevision = bump ?? newRevision - revision;
+  const shortfall = marginsToReach(revision + bumpRevision, minRevision);
+  if (bumpRevision > 0 && shortfall > 0) {
+    session.note(
+      `Warning: the old data has already used revision ${revision + bumpRevision}, so watchers can miss writes. To prevent that, restore every host with --bump-revision ${bumpRevision + shortfall}.`,
+    );
+  } else if (bump === null && newRevision > source.newRevision) {
+    session.note(
+      `The old data has already used revision ${source.newRevision}. Pass --bump-revision ${bumpRevision} on every other host.`,
+    );
+  }
   const succeedsSource =
     flags.isChanged("config-file") && !flags.isChanged("initial-cluster-token");
   const cluster = bindToState(
@@ -130,17 +148,33 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
       replaced,
     },
     [
-      `Restored ${describePoint({ index, revision })} with ${count(keys, "key")} to ${dataDir}`,
+      `Restored ${describePoint({ index, revision })} with ${count(keys, "key")} to ${resolve(dataDir)}`,
       ...(replaced.length > 0 ? [`Moved the old data to ${replaced.join(" and ")}`] : []),
       ...(cluster.members.length > 1 ? others : []),
     ],
   );
 }
 
-async function readVoters(session: Session, source: Source) {
+/** Returns the amount to add to `revision`. It is rounded up, so that hosts whose data differs slightly agree. */
+function marginsToReach(revision: number, minRevision: number): number {
+  return Math.max(0, Math.ceil((minRevision - revision) / REVISION_MARGIN)) * REVISION_MARGIN;
+}
+
+async function readVoters(session: Session, source: Source, configured: readonly string[]) {
   const members = await source.newestMembers();
   const voters = members.filter(({ isLearner }) => !isLearner);
   const cluster = await clusterOfVoters(session.flags, voters);
+  const unlisted = voters.filter(
+    ({ name, peerUrls }) =>
+      name !== session.flags.string("name") &&
+      !peerUrls.some((url) => configured.includes(`${name}=${url}`)),
+  );
+  // A snapshot from Go etcd 3.4 can list the members from before an earlier restore.
+  if (source.kind === "snapshot" && unlisted.length > 0) {
+    session.note(
+      `Warning: the snapshot lists voters that the configuration does not: ${memberList(unlisted)}. If they are no longer members, restore every host with the same --initial-cluster.`,
+    );
+  }
   const learners = memberList(members.filter(({ isLearner }) => isLearner));
   if (learners !== "") session.note(`Learners are not restored, and must join again: ${learners}`);
   return cluster;

@@ -55,6 +55,7 @@ export async function withSnapshotSource(
     const database = { view, sizeBytes, omitsAlarms: true };
     const members = store.members.list;
     await body({
+      kind: "snapshot",
       description: [`Snapshot:   ${path}, revision ${store.revision}, ${formatSize(size)}`],
       fields: { snapshot: path },
       selection: { revision: store.revision },

@@ -16,6 +16,7 @@ export interface SourceState {
 }
 
 export interface Source {
+  readonly kind: "archive" | "snapshot";
   /** The lines of the plan that describe the source. */
   readonly description: readonly string[];
   /** The fields of the JSON output that describe the source. */

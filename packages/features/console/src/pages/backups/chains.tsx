@@ -2,6 +2,7 @@
 
 import { Archive, Copy } from "lucide";
 import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
+import { shellWord } from "../../text/shell.ts";
 import { Badge } from "../../ui/badge.tsx";
 import { Button } from "../../ui/button.tsx";
 import { Card } from "../../ui/layout.tsx";
@@ -21,8 +22,8 @@ function Time({ point: { time } }: { point: Pick<Point, "time"> }) {
   );
 }
 
-function CopyCommand({ chain, point }: { chain: Chain; point: Point }) {
-  const command = `kvorum backup restore --chain ${chain.name} --index ${point.index}`;
+function CopyCommand({ url, chain, point }: { url: string; chain: Chain; point: Point }) {
+  const command = `kvorum backup restore --from ${shellWord(url)} --chain ${shellWord(chain.name)} --index ${point.index}`;
   return (
     <Button
       variant="ghost"
@@ -34,7 +35,7 @@ function CopyCommand({ chain, point }: { chain: Chain; point: Point }) {
   );
 }
 
-export function Chains({ chains }: { chains: readonly Chain[] }) {
+export function Chains({ destination, chains }: { destination: string; chains: readonly Chain[] }) {
   const newestFirst = (a: Point, b: Point) => b.time.localeCompare(a.time);
   const ranges = chains.flatMap((chain) => chain.ranges.map((range) => ({ chain, ...range })));
   const fulls = chains.flatMap((chain) => chain.fulls.map((full) => ({ chain, ...full })));
@@ -91,7 +92,7 @@ export function Chains({ chains }: { chains: readonly Chain[] }) {
             {
               header: "Restore",
               isActions: true,
-              cell: ({ chain, to }) => <CopyCommand chain={chain} point={to} />,
+              cell: ({ chain, to }) => <CopyCommand url={destination} chain={chain} point={to} />,
             },
           ]}
           empty={
@@ -121,7 +122,7 @@ export function Chains({ chains }: { chains: readonly Chain[] }) {
               {
                 header: "Restore",
                 isActions: true,
-                cell: (full) => <CopyCommand chain={full.chain} point={full} />,
+                cell: (full) => <CopyCommand url={destination} chain={full.chain} point={full} />,
               },
             ]}
           />

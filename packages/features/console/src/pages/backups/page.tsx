@@ -54,7 +54,11 @@ export function Page() {
 
 function Backups() {
   const status = usePolled<{ members: Member[] }>("backups/status", {}, STATUS_REFRESH_MS);
-  const archive = usePolled<{ chains: Chain[] }>("backups", {}, ARCHIVE_REFRESH_MS);
+  const archive = usePolled<{ destination: string; chains: Chain[] }>(
+    "backups",
+    {},
+    ARCHIVE_REFRESH_MS,
+  );
   const backUp = useAction(() =>
     call<Full>("POST", "backups").then(({ revision }) => {
       toast(`Archived a full snapshot of revision ${revision}`);
@@ -87,7 +91,7 @@ function Backups() {
           );
         }}
       </Loaded>
-      <Loaded resource={archive}>{({ chains }) => <Chains chains={chains} />}</Loaded>
+      <Loaded resource={archive}>{(listing) => <Chains {...listing} />}</Loaded>
     </>
   );
 }

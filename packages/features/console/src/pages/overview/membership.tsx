@@ -4,6 +4,7 @@ import { Copy } from "lucide";
 import { useState } from "preact/hooks";
 import { rpc } from "../../api/client.ts";
 import { formatCount } from "../../text/format.ts";
+import { shellWord } from "../../text/shell.ts";
 import { Button } from "../../ui/button.tsx";
 import { confirmAction, Dialog, FormDialog, openDialog, useClose } from "../../ui/dialog.tsx";
 import { Checkbox, TextField } from "../../ui/fields.tsx";
@@ -28,9 +29,6 @@ function urlsError(text: string): string | null {
   const isValid = splitUrls(text).every((url) => PEER_URL.test(url));
   return isValid ? null : "Use a scheme, a host and a port, such as https://10.0.0.4:2380.";
 }
-
-const shellWord = (text: string): string =>
-  /^[\w.,:/=@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 function Name({ member }: { member: Member }) {
   return (
