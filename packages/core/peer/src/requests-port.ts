@@ -128,6 +128,8 @@ export interface PeerRequests {
    * Go etcd.
    */
   status(urls: readonly string[], options: RequestLimits): Promise<object>;
+  /** Fetches the table of shared auth tokens. Rejects with status 404 if the member shares none. */
+  tokens(urls: readonly string[], options: RequestLimits): Promise<string>;
   /**
    * Runs a maintenance method on the member `id`. Rejects with status 403 unless the connection has
    * a verified certificate, and with 404 if the member runs Go etcd or a release before 0.6.0.

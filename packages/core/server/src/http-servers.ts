@@ -39,6 +39,7 @@ export interface HttpEdgesOptions {
     | "warningUnaryRequestDurationMs"
     | "maxRequestBytes"
     | "enableGrpcGateway"
+    | "grpcGatewayCertAuth"
     | "hostWhitelist"
     | "corsOrigins"
     | "clientTls"
@@ -86,13 +87,17 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   };
   const health = new HealthEndpoints(probe, options.metrics, options.readinessChecks);
   const metrics = new MetricsEndpoint(options.registry);
+  const trustsGatewayCertificates = config.clientTls.clientCertAuth && config.grpcGatewayCertAuth;
   const access: AccessRules = {
     hostWhitelist: config.hostWhitelist,
     corsOrigins: config.corsOrigins,
     rejectsGatewayCertificates: config.clientTls.clientCertAuth && config.enableGrpcGateway,
+    trustsGatewayCertificates,
     isAuthEnabled: () => probe.isAuthEnabled(),
   };
-  const gateway = config.enableGrpcGateway ? createGateway(options) : null;
+  const gateway = config.enableGrpcGateway
+    ? createGateway(options, trustsGatewayCertificates)
+    : null;
   const handleGateway: RouteHandler | null =
     gateway === null ? null : (exchange, path) => gateway.handle(exchange, path);
   const routes = options.httpRoutes;
@@ -130,11 +135,12 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   };
 }
 
-function createGateway(options: HttpEdgesOptions): Gateway {
+function createGateway(options: HttpEdgesOptions, trustsCertificates: boolean): Gateway {
   const { config, routes, clock, timers, log, callEnded } = options;
   const calls = new CallLog(log, clock, config.warningUnaryRequestDurationMs);
   return new Gateway({
     routes,
+    trustsCertificates,
     limits: { maxReceiveMessageBytes: config.maxRequestBytes + REQUEST_OVERHEAD_BYTES },
     clock,
     timers,

@@ -30,6 +30,7 @@ import { checkPromotion } from "./auth/promotion-credentials.ts";
 import { signedTokenOptions, TokenOptionsError } from "./auth/signed-token-options.ts";
 import { noTokens, SignedTokens, type TokenAuthority } from "./auth/signed-tokens.ts";
 import { randomTokenPrefix } from "./auth/token-prefix.ts";
+import { TokenSharing } from "./auth/token-sharing.ts";
 import { enableAuthAtBootstrap, readRootPassword } from "./bootstrap-auth.ts";
 import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
@@ -290,6 +291,14 @@ async function serve(
       report: ended.report,
     });
     longStartup.cancel();
+    const sharing = TokenSharing.open(config.authTokenSharing && tokens === null, {
+      ...ports,
+      config,
+      logger,
+      member: member.replica,
+      requests: peerRequests,
+    });
+    if (sharing !== null) member.callers.sharing = stops.components.use(sharing);
     const passwords = new Passwords(bcryptAlgorithm({ cost: config.bcryptCost }), ports);
     monitorQueues(
       {
@@ -326,6 +335,7 @@ async function serve(
       services: peerServices(member.replica, (token) => checkPromotion(member, token)),
       clusterId: member.clusterId,
       status: () => extensions.status.local(member),
+      tokens: sharing?.table.bind(sharing),
       maintenance: {
         memberId: member.id,
         run: (method, address) => extensions.maintainForPeer(method, address),
@@ -412,6 +422,7 @@ async function serve(
     const started = member.start();
     if (!member.hasLeader) ports.awaitingLeader?.();
     await started;
+    await sharing?.start();
     if (rootPassword !== null) {
       await enableAuthAtBootstrap(member, rootPassword, { routes, logger, timers: ports.timers });
     }

@@ -35,6 +35,8 @@ export interface DataLayout {
   readonly snapDirectory: string;
   readonly walDirectory: string;
   readonly lockFile: string;
+  /** The shared auth tokens, from a shutdown until the next startup. */
+  readonly tokensFile: string;
   readonly lmdbFile: string;
   readonly bboltFile: string;
 }
@@ -49,6 +51,7 @@ export function dataLayout(path: string, separateWal?: string | null): DataLayou
     snapDirectory,
     walDirectory: separateWal || join(memberDirectory, "wal"),
     lockFile: join(memberDirectory, LOCK_FILE),
+    tokensFile: join(memberDirectory, "kvorum.tokens"),
     lmdbFile: join(snapDirectory, LMDB_FILE),
     bboltFile: join(snapDirectory, BBOLT_FILE),
   };

@@ -25,9 +25,9 @@ const echo = (name: string): Server =>
   createServer((incoming, response) => response.end(`${name} ${incoming.url}`));
 
 /** Sends a request with `target` verbatim, and returns the response body. */
-function send(port: number, target: string): Promise<string> {
+function send(port: number, target: string, headers = {}): Promise<string> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: "127.0.0.1", port, path: target }, (response) => {
+    const sent = request({ host: "127.0.0.1", port, path: target, headers }, (response) => {
       text(response).then(resolve, reject);
     });
     sent.on("error", reject);
@@ -71,6 +71,11 @@ test("HttpForwarding contacts only members, whichever host the request target na
     for (const [target, seen] of targets) {
       assert.equal(await send(port, target), `member ${seen}`, target);
     }
+    // Without this header, the member would treat the caller as the user of the proxy's certificate.
+    const callers: unknown[] = [];
+    member.on("request", ({ headers }) => callers.push(headers["x-forwarded-for"]));
+    for (const headers of [{}, { connection: "x-forwarded-for" }]) await send(port, "/", headers);
+    assert.deepEqual(callers, ["127.0.0.1", "127.0.0.1"]);
   } finally {
     endpoints.stop();
     forwarding.close();

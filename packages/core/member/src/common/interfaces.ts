@@ -50,7 +50,8 @@ export interface Waiter {
   /** False once the caller has canceled, in which case the request need not be proposed. */
   readonly isWanted?: boolean;
   readonly origin?: RequestOrigin | undefined;
-  settled(outcome: ApplyOutcome): void;
+  /** @param data - the data of the applied entry. */
+  settled(outcome: ApplyOutcome, data?: Uint8Array | null): void;
   failed(error: RequestError): void;
 }
 

@@ -14,7 +14,7 @@
 
 import { assert, CorruptionError } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
-import { type Backend, fastCrc32c, OFFLINE_GATE, replaceLog } from "@kvorum/storage";
+import { type Backend, dataLayout, fastCrc32c, OFFLINE_GATE, replaceLog } from "@kvorum/storage";
 import {
   encodeConfState,
   encodeSnapshotTree,
@@ -79,6 +79,8 @@ export async function recover(
   const intentFile = new RecoveryIntentFile(fileSystem, directory.snapDirectory);
   const wal = { fileSystem, directory: directory.walDirectory };
   const confState = { ...raftpb.createConfState(), voters: [newMemberId] };
+  // The lost entries may have revoked tokens.
+  fileSystem.remove(dataLayout(directory.path).tokensFile);
 
   // Failures are reported through `flush`.
   const backend = engine.open({

@@ -216,7 +216,7 @@ export class ApplyQueue implements ApplyBacklog {
       store.setConfState(node.applyConfChange(outcome.confChange));
     }
     this.#events.applied(outcome, entry);
-    if (outcome.requestId !== 0n) proposals.take(outcome.requestId)?.settled(outcome);
+    if (outcome.requestId !== 0n) proposals.take(outcome.requestId)?.settled(outcome, entry.Data);
     return true;
   }
 

@@ -67,6 +67,9 @@ export class FakePeerRequests implements PeerRequests {
   status(urls: readonly string[], limits: RequestLimits): Promise<object> {
     return this.#query<object>("status", urls, limits, () => undefined);
   }
+  tokens(): Promise<never> {
+    return Promise.reject(new PeerRequestError("GET /kvorum/tokens: status 404", 404));
+  }
   maintain(): Promise<never> {
     return Promise.reject(new Error("a member does not forward maintenance requests itself"));
   }

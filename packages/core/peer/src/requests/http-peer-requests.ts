@@ -185,6 +185,11 @@ export class HttpPeerRequests implements PeerRequests {
     return this.#request(urls, request, limits, NO_VERDICTS, ({ body }) => readObject(body));
   }
 
+  tokens(urls: readonly string[], limits: RequestLimits): Promise<string> {
+    const request = { ...get("/kvorum/tokens"), headers: this.#clusterHeader() };
+    return this.#request(urls, request, limits, NO_VERDICTS, ({ body }) => bytesToUtf8(body));
+  }
+
   maintain(
     urls: readonly string[],
     { id, method }: { readonly id: bigint; readonly method: PeerMaintenance },

@@ -40,6 +40,8 @@ export interface PeerRequestHandlerOptions {
   readonly clusterId: bigint;
   /** Returns the JSON value for `/kvorum/status`. If absent, the path is not served. */
   readonly status?: () => object;
+  /** Builds the table for `/kvorum/tokens`. If absent, the path is not served. */
+  readonly tokens?: (() => Promise<string>) | undefined;
   /** Runs the methods of `/kvorum/maintenance/`. If absent, the paths are not served. */
   readonly maintenance?: {
     readonly memberId: bigint;
@@ -100,6 +102,10 @@ export class PeerRequestHandler {
         if (this.#options.status === undefined) return false;
         if (allows(exchange, "GET")) this.#status(exchange, this.#options.status);
         return true;
+      case "/kvorum/tokens":
+        if (this.#options.tokens === undefined) return false;
+        if (allows(exchange, "GET")) this.#tokens(exchange, this.#options.tokens);
+        return true;
       case "/kvorum/maintenance/Status":
         return this.#maintain(exchange, "Status");
       case "/kvorum/maintenance/Defragment":
@@ -135,6 +141,18 @@ export class PeerRequestHandler {
     } else {
       reject(response, 412, "cluster ID mismatch");
     }
+  }
+
+  #tokens(exchange: Exchange, build: () => Promise<string>): void {
+    const { request, response } = exchange;
+    if (request.headers["x-etcd-cluster-id"] !== this.#clusterIdText) {
+      reject(response, 412, "cluster ID mismatch");
+      return;
+    }
+    this.#settle(exchange, build(), {
+      respond: (table) => respond(response, 200, "text/plain; charset=utf-8", table),
+      reject: (error) => reject(response, 503, error.message),
+    });
   }
 
   /** The peer has checked that its caller is an administrator, so the peer must be authenticated. */

@@ -12,6 +12,7 @@
 import type { CallContext, Peer } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 import { type Auth, type Caller, tokenIndex } from "@kvorum/store";
+import { GatewayPeer } from "../services/gateway-peer.ts";
 import {
   certificatePrincipal,
   certificateUser,
@@ -43,6 +44,8 @@ export interface CallersOptions {
 }
 
 export class Callers {
+  /** Null without --auth-token-sharing. See `TokenSharing`. */
+  sharing: { readonly catchingUp: Promise<void> | null } | null = null;
   readonly #options: CallersOptions;
   readonly #auth: Auth;
   readonly #tokens: TokenAuthority | null;
@@ -68,11 +71,12 @@ export class Callers {
     return this.#assigned.get(call.peer) === "system";
   }
 
-  /** Whether the call's token may come from an entry that this member has not applied yet. */
+  /** Whether the call's token may come from an entry that this member has not applied yet, or has skipped. */
   isTokenPending(call: CallOrigin): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
+    if (this.sharing?.catchingUp) return true;
     const index = tokenIndex(token);
     // In clusters of version 3.5 or later, a token contains the index of the last log entry before
     // the one that issued the token.
@@ -112,6 +116,19 @@ export class Callers {
     return tokenOf(call) === undefined ? this.#certified(call) : null;
   }
 
+  /**
+   * Checks the call's credentials again, after users or roles have changed since `outdated`. Returns
+   * null if that cannot help: a JWT keeps its auth revision, and only the extension that verified a
+   * password can verify it again.
+   * @throws RequestError InvalidAuthToken.
+   */
+  renewed(call: CallOrigin, outdated: Caller): Caller | null {
+    const assigned = this.#assigned.get(call.peer);
+    if (typeof assigned === "object" && assigned.auth !== "certificate") return null;
+    const caller = this.of(call);
+    return caller !== null && caller.authRevision > outdated.authRevision ? caller : null;
+  }
+
   /** Identifies the sender whether or not auth is enabled. An invalid token is ignored. */
   principalOf(call: CallOrigin): Principal {
     const assigned = this.#assigned.get(call.peer);
@@ -133,7 +150,9 @@ export class Callers {
     const user = certificateUser(call.peer.tlsCommonName, {
       isTrusted: this.#options.trustsCertificates,
       // As in etcd, only a gateway counts: gRPC clients behind a service mesh rely on its certificate.
-      isForwarded: call.metadata("grpcgateway-accept") !== undefined,
+      // The member's own gateway is not a proxy, and has checked the request's headers.
+      isForwarded:
+        call.metadata("grpcgateway-accept") !== undefined && !(call.peer instanceof GatewayPeer),
     });
     return user === null ? null : this.#byName(user);
   }

@@ -87,6 +87,19 @@ export function certificateCredentials(sender: HttpSender, isTrusted: boolean): 
   return user === null ? { kind: "none" } : { kind: "certificate", user };
 }
 
+/** A browser sends its certificate for any page that makes a request or opens a WebSocket. */
+const BROWSER_HEADERS = ["origin", "sec-fetch-site", "sec-websocket-key"];
+
+/**
+ * Returns the user that a certificate authenticates in the JSON gateway, or null.
+ * @param isTrusted - both --client-cert-auth and --grpc-gateway-cert-auth
+ */
+export function gatewayCertificateUser(sender: HttpSender, isTrusted: boolean): string | null {
+  if (!isTrusted || BROWSER_HEADERS.some((name) => sender.header(name) !== undefined)) return null;
+  const credentials = certificateCredentials(sender, isTrusted);
+  return credentials.kind === "certificate" ? credentials.user : null;
+}
+
 /** Returns the credentials in the Authorization header, or else those of the connection. */
 export function httpCredentials(sender: HttpSender, trustsCertificates: boolean): Credentials {
   const header = sender.header("authorization");

@@ -108,3 +108,7 @@ test("decideStart() redacts command-line passwords in the log", () => {
 test("decideStart() accepts --discovery-fallback=proxy without discovery", () => {
   assert.ok(startIn({ ETCD_DISCOVERY_FALLBACK: "proxy" }, "", "linux").config);
 });
+
+test("decideStart() treats --auth-token-ttl=0 as the default", () => {
+  assert.equal(startOn("linux", "--auth-token-ttl=0").config?.authTokenTtlSeconds, 300);
+});

@@ -175,7 +175,9 @@ const table = {
   "auth-token": of("Authentication", "text", "simple", "Auth token type: 'simple', or 'jwt,' followed by options."),
   "bcrypt-cost": of("Authentication", "uint", 10, "bcrypt cost factor for password hashing, 4 to 31."),
   "root-password-file": of("Authentication", "text", "", "Create the user root with the password in this file and enable authentication before serving clients."),
-  "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires."),
+  "auth-token-ttl": of("Authentication", "uint", 300, "Time in seconds after which an unused simple token expires. 0 means 300."),
+  "auth-token-sharing": of("Authentication", "boolean", false, "Keep a simple token that is in use valid on every member, and across restarts."),
+  "grpc-gateway-cert-auth": of("Authentication", "boolean", false, "With --client-cert-auth, let the JSON gateway accept a client certificate's common name as the user."),
 
   "logger": of("Logging", "text", "zap", "Logger to use. Only 'zap' is supported."),
   "log-outputs": of("Logging", "set", ["default"], "'default', 'stderr', 'stdout', or files."),

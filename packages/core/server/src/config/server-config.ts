@@ -8,7 +8,7 @@
  */
 
 import { type FeatureGates, resolveGates } from "./feature-gates.ts";
-import { DEFAULT_NAME, type Settings } from "./flags.ts";
+import { DEFAULT_NAME, initialSettings, type Settings } from "./flags.ts";
 import { type ServerUrl, splitHostPort } from "./server-url.ts";
 
 export interface TlsFiles {
@@ -161,6 +161,8 @@ export interface ServerConfig {
   /** Overrides of the stored peer URLs, in the format of `initialCluster`. */
   readonly peerDialUrls?: string;
   readonly authTokenTtlSeconds: number;
+  readonly authTokenSharing: boolean;
+  readonly grpcGatewayCertAuth: boolean;
 
   readonly logLevel: string;
   readonly enablePprof: boolean;
@@ -327,7 +329,9 @@ export function toServerConfig(
     authToken: settings["auth-token"],
     bcryptCost: bcryptCost >= 4 && bcryptCost <= 31 ? bcryptCost : DEFAULT_BCRYPT_COST,
     rootPasswordFile: settings["root-password-file"],
-    authTokenTtlSeconds: settings["auth-token-ttl"],
+    authTokenTtlSeconds: settings["auth-token-ttl"] || initialSettings()["auth-token-ttl"],
+    authTokenSharing: settings["auth-token-sharing"],
+    grpcGatewayCertAuth: settings["grpc-gateway-cert-auth"],
     logLevel: settings["log-level"],
     enablePprof: settings["enable-pprof"] || settings["log-level"] === "debug",
     extensiveMetrics: settings.metrics === "extensive",

@@ -340,6 +340,7 @@ export class ReplicaView {
     const { callers } = this.#member;
     const context = this.#contextOf(caller);
     const error = callers.isTokenPending(context) ? await this.readIndex() : null;
+    if (callers.isTokenPending(context)) await callers.sharing?.catchingUp;
     try {
       return error ?? callers.current(context)?.username ?? null;
     } catch (cause) {

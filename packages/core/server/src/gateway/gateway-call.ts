@@ -41,6 +41,7 @@ export interface CallOptions {
   readonly route: Route;
   readonly method: MethodDescriptor;
   readonly metadata: ReadonlyMap<string, string>;
+  readonly certificateUser: string | null;
   readonly deadlineMs: number | null;
   readonly limits: GatewayLimits;
   readonly incomplete: IncompleteRequests;
@@ -110,7 +111,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#options = options;
     this.path = route.path;
     this.deadlineMs = deadlineMs;
-    this.peer = new GatewayPeer(exchange.remoteAddress);
+    this.peer = new GatewayPeer(exchange.remoteAddress, options.certificateUser);
     this.#body = new JsonBody(limits.maxJsonValueBytes);
     this.#isUnary = route.isUnary;
     this.#isBidi = route.isBidi;

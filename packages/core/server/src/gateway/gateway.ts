@@ -6,6 +6,7 @@
 import type { Clock, Timers } from "@kvorum/base";
 import { type GrpcRoutes, parseGrpcTimeout } from "@kvorum/http2";
 import { GrpcStatus } from "@kvorum/proto";
+import { gatewayCertificateUser } from "../auth/identity.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { IncompleteRequests } from "../http/incomplete-requests.ts";
 import { callMetadata, MetadataError } from "./call-metadata.ts";
@@ -18,6 +19,8 @@ import { errorBody, httpStatusOf } from "./status-response.ts";
 export interface GatewayOptions {
   readonly routes: Pick<GrpcRoutes, "find" | "unknownPathFailure">;
   readonly limits: Partial<GatewayLimits>;
+  /** Whether a client certificate can authenticate a user. Off by default. */
+  readonly trustsCertificates?: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Receives call completions and failures, for latency metrics and logs. */
@@ -64,7 +67,7 @@ export class Gateway {
       reject(exchange, GrpcStatus.Unimplemented, "Method Not Allowed");
       return;
     }
-    const { routes, clock, timers } = this.#options;
+    const { routes, clock, timers, trustsCertificates = false } = this.#options;
     const route = routes.find(method.path);
     if (route === undefined) {
       const failure = routes.unknownPathFailure(method.path);
@@ -90,6 +93,7 @@ export class Gateway {
       route,
       method,
       metadata,
+      certificateUser: gatewayCertificateUser(exchange, trustsCertificates),
       deadlineMs: timeout === null ? null : Math.min(timeout, MAX_TIMER_MS),
       limits: this.limits,
       incomplete: this.incomplete,

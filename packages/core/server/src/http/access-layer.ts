@@ -4,6 +4,7 @@
  * docs/spec/http.md 2. These steps do not apply to metrics and peer listeners.
  */
 
+import { gatewayCertificateUser } from "../auth/identity.ts";
 import type { HttpExchange } from "./exchange.ts";
 import { plainError } from "./plain-response.ts";
 import type { RouteOptions } from "./route-table.ts";
@@ -15,6 +16,8 @@ export interface AccessRules {
   readonly corsOrigins: readonly string[];
   /** True if both --client-cert-auth and the gateway are enabled. */
   readonly rejectsGatewayCertificates: boolean;
+  /** Exempts the requests whose certificate the gateway accepts as a user. Off by default. */
+  readonly trustsGatewayCertificates?: boolean;
   readonly isAuthEnabled: () => boolean;
 }
 
@@ -26,6 +29,7 @@ export interface Applicant {
   readonly isSecure: boolean;
   /** The Host header. */
   readonly host: string;
+  /** The certificate's common name, if the gateway would ignore it. */
   readonly tlsCommonName: string | null;
 }
 
@@ -75,7 +79,9 @@ export function admit(
   rules: AccessRules,
   reject?: RouteOptions["reject"],
 ): boolean {
-  const { isSecure, tlsCommonName } = exchange;
+  const { isSecure } = exchange;
+  const user = gatewayCertificateUser(exchange, rules.trustsGatewayCertificates ?? false);
+  const tlsCommonName = user === null ? exchange.tlsCommonName : null;
   const host = exchange.header("host") ?? "";
   const rejection = accessDenial({ isSecure, host, tlsCommonName }, path, rules);
   if (rejection?.status === 421 && reject !== undefined) reject(exchange, "host");

@@ -32,6 +32,7 @@ import { RequestTiming } from "../services/request-timing.ts";
 import { ResponseHeaders } from "../services/response-header.ts";
 import type { ServedMember } from "../services/served-member.ts";
 import { Withdrawals } from "../services/withdrawals.ts";
+import { ReproposingWaiter } from "./reproposing-waiter.ts";
 
 export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
@@ -82,6 +83,7 @@ export class GrpcMember implements ServedMember {
   readonly clientRequests: ClientRequests;
   readonly redirects: Redirects;
   readonly withdrawals: Withdrawals;
+  readonly timers: MemberEnvironment["timers"];
   readonly #clock: MemberEnvironment["clock"];
   readonly #wrapWaiter: WrapWaiter | null;
 
@@ -136,6 +138,7 @@ export class GrpcMember implements ServedMember {
       count: (kind) => metrics.redirectedCalls.child(kind).increment(),
     });
     this.withdrawals = new Withdrawals(replica, environment);
+    this.timers = environment.timers;
     this.#clock = clock;
     this.#wrapWaiter = environment.wrapWaiter ?? null;
   }
@@ -161,8 +164,9 @@ export class GrpcMember implements ServedMember {
     const canonical = canonicalRequest(field, request);
     const nowMs = this.#clock.monotonicMs();
     const callWaiter = new CallWaiter(this, call, field, nowMs);
-    const waiter = this.#wrapWaiter?.(call, callWaiter, nowMs) ?? callWaiter;
+    const observed = this.#wrapWaiter?.(call, callWaiter, nowMs) ?? callWaiter;
     const checked = this.callers.ofEntry(call, caller);
+    const waiter = checked === null ? observed : new ReproposingWaiter(this, call, observed, nowMs);
     this.replica.proposals.propose(field, canonical, waiter, nowMs, checked);
   }
 
@@ -192,7 +196,17 @@ export class GrpcMember implements ServedMember {
     request?: Uint8Array,
   ): void {
     if (call !== undefined && this.redirects.takes(call, "read", request)) return;
-    this.replica.reads.afterReadIndex(callback, call);
+    const { sharing } = this.callers;
+    if (sharing === null) {
+      this.replica.reads.afterReadIndex(callback, call);
+      return;
+    }
+    this.replica.reads.afterReadIndex((error) => {
+      // If a snapshot has brought the member to the read index, the caller's token may arrive later.
+      const { catchingUp } = sharing;
+      if (catchingUp === null || (call && !this.callers.isTokenPending(call))) callback(error);
+      else catchingUp.then(() => callback(error)).catch((cause: unknown) => this.fail(cause));
+    }, call);
   }
 
   // Members and leases -----------------------------------------------------------------------

@@ -280,6 +280,7 @@ function authenticate(
               signed === undefined
                 ? response.body
                 : etcdserverpb.encodeAuthenticateResponse({ token: signed });
+            auth.tokens.shared?.handOut(etcdserverpb.decodeAuthenticateResponse(body).token, name);
             call.respondJoined(header, body);
           } else authenticate(member, request, call, options);
         } catch (cause) {

@@ -3,10 +3,11 @@ import type { Peer } from "@kvorum/http2";
 /** The client of a JSON gateway call. Wrappers of a call keep its peer, so handlers can test for it. */
 export class GatewayPeer implements Peer {
   readonly address: string;
-  /** The gateway never authenticates by the certificate's common name. */
-  readonly tlsCommonName = null;
+  /** Null unless the certificate authenticates this request. See `gatewayCertificateUser`. */
+  readonly tlsCommonName: string | null;
 
-  constructor(address: string) {
+  constructor(address: string, certificateUser: string | null = null) {
     this.address = address;
+    this.tlsCommonName = certificateUser;
   }
 }

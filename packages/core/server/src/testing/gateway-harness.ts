@@ -127,6 +127,7 @@ export class Harness {
       maxRequestBytes: 1_572_864,
       warningUnaryRequestDurationMs: 300,
       enableGrpcGateway: true,
+      grpcGatewayCertAuth: false,
       hostWhitelist: ["*"],
       corsOrigins: ["*"],
       clientTls: { clientCertAuth: false } as ServerConfig["clientTls"],

@@ -27,6 +27,8 @@ export interface AuthOptions {
 
 export class Auth implements AuthLayer {
   readonly tokens: SimpleTokens;
+  /** Called after a reload, which may have skipped logins or dropped tokens. */
+  onReload: () => void = () => {};
   readonly #options: AuthOptions;
   #records: AuthRecords;
   #checks: PermissionChecks;
@@ -56,6 +58,7 @@ export class Auth implements AuthLayer {
     this.#checks = parts.checks;
     this.#requests = parts.requests;
     if (this.revision !== revision || !this.isEnabled) this.tokens.dropAll();
+    this.onReload();
   }
 
   #restore(backend: Backend) {

@@ -14,3 +14,12 @@ export const DEFAULT_TOKEN_TTL_MS = 300_000;
  * call for a busy client. As a result, a token may expire early by at most this interval.
  */
 export const TOKEN_EXTENSION_GRAIN_MS = 1000;
+
+/**
+ * Maximum number of shared tokens. At the limit, the quarter that is closest to expiry is no longer
+ * shared. A token takes about 60 bytes in a table, plus its user's name.
+ */
+export const MAX_SHARED_TOKENS = 20_000;
+
+/** The tokens of users with longer names are not shared, which bounds the size of a table. */
+export const MAX_SHARED_NAME_LENGTH = 256;

@@ -1,7 +1,7 @@
 /**
  * Simple tokens: sixteen random letters chosen by the proposer, a dot, and a log index
  * (docs/spec/apply.md 5.6). Tokens are assigned during apply, so every member has them, but only in
- * memory. A restart or a snapshot from the leader drops them.
+ * memory. A restart or a snapshot from the leader drops them, unless they are shared (shared-tokens.ts).
  *
  * A token expires after the TTL, which each use extends. Expiry uses this member's monotonic clock,
  * so members may disagree about old tokens. Callers pass in the time; nothing here is replicated.
@@ -11,6 +11,7 @@
  */
 
 import { MAX_SIMPLE_TOKENS, TOKEN_EXTENSION_GRAIN_MS } from "./limits.ts";
+import type { SharedTokens } from "./shared-tokens.ts";
 
 interface TokenState {
   readonly username: string;
@@ -18,6 +19,8 @@ interface TokenState {
 }
 
 export class SimpleTokens {
+  /** Null without --auth-token-sharing. It receives every extension and revocation. */
+  shared: SharedTokens | null = null;
   readonly #ttlMs: number;
   readonly #tokens = new Map<string, TokenState>();
 
@@ -52,22 +55,25 @@ export class SimpleTokens {
    */
   use(token: string, nowMs: number): string | undefined {
     const state = this.#tokens.get(token);
-    if (state === undefined) return undefined;
-    if (nowMs >= state.endMs) {
+    if (state === undefined || nowMs >= state.endMs) {
       this.#tokens.delete(token);
-      return undefined;
+      const username = this.shared?.use(token);
+      if (username !== undefined) this.assign(token, username, nowMs);
+      return username;
     }
     const endMs = nowMs + this.#ttlMs;
     if (endMs - state.endMs >= TOKEN_EXTENSION_GRAIN_MS) {
       state.endMs = endMs;
       this.#tokens.delete(token);
       this.#tokens.set(token, state);
+      this.shared?.use(token);
     }
     return state.username;
   }
 
   /** Invalidates a user's tokens after a password change or user deletion. */
   dropUser(username: string): void {
+    this.shared?.dropUser(username);
     for (const [token, state] of this.#tokens) {
       if (state.username === username) this.#tokens.delete(token);
     }
@@ -75,6 +81,7 @@ export class SimpleTokens {
 
   dropAll(): void {
     this.#tokens.clear();
+    this.shared?.dropAll();
   }
 
   /** Evicts expired tokens, in time proportional to their number. */

@@ -83,6 +83,9 @@ export function memberConfig(plan: MemberPlan): string {
           "auto-compaction-retention": "8h",
           "auto-defrag": true,
         }),
+    section("Clients stay logged in through restarts and failovers.", {
+      "auth-token-sharing": true,
+    }),
     section("The console and the plain HTTP API.", { "enable-plain-api": true }),
     ...(inventory.backupUrl === ""
       ? []

@@ -53,6 +53,10 @@ export class SimulatedPeerRequests implements PeerRequests {
   }
 
   /** Simulated members run no extensions. */
+  tokens(): Promise<never> {
+    return Promise.reject(new PeerRequestError("GET /kvorum/tokens: status 404", 404));
+  }
+
   status(): Promise<object> {
     return Promise.reject(new PeerRequestError("GET /kvorum/status: status 404", 404));
   }
