@@ -36,6 +36,7 @@ test("the files of etcdctl and Consul are recognized as base64", () => {
   const consul = '[{"key":"a","flags":0,"value":"Yg=="}]';
   assert.deepEqual(imported(consul), [["consul/a", "b"]]);
   assert.deepEqual(imported(consul, "kv.json", { isPlain: true }), [["a", "b"]]);
+  assert.deepEqual(imported(consul.replace("0", '"0"')), [["consul/a", "b"]]);
   assert.throws(() => imported(consul.replace("0", "-1")), /Entry 1 needs an unsigned/);
 });
 

@@ -114,7 +114,7 @@ function jsonItems(text: string): ImportFile {
     throw new Error(`The file is not valid JSON: ${(cause as Error).message}.`, { cause });
   }
   if (Array.isArray(document)) {
-    if (!document.some((item) => typeof item?.flags === "number")) return { items: document };
+    if (!document.some((item) => item?.flags !== undefined)) return { items: document };
     // Quote the flags, because JSON.parse rounds 64-bit numbers.
     const exact = text.replace(JSON_MEMBER, (member, name, literal) =>
       name === '"flags"' && /^\d+$/.test(literal) ? `${name}:"${literal}"` : member,
