@@ -8,6 +8,7 @@ import {
   jsonReply,
   jsonResponse,
   type KeyAndRangeEnd,
+  linearize,
   Problem,
   parseJsonBody,
   route,
@@ -102,6 +103,8 @@ export const transaction = route({
   async handle({ body, calls, output, isReadOnly }) {
     const parsed = parseTransaction(new JsonFields(parseJsonBody(body), ""), 1);
     if (isReadOnly && parsed.writes) throw new Problem("ReadOnly");
+    // KV.Txn evaluates a transaction without operations on the local store, which may be stale.
+    if (!parsed.request.success?.length && !parsed.request.failure?.length) await linearize(calls);
     const run = async () => {
       const response = await calls.call(
         { ...kv.txn, kind: parsed.writes ? "write" : "read" },
