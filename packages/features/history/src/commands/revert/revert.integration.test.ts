@@ -163,6 +163,18 @@ test("a time selects the certain state, also without the root role", async (t) =
   assert.match(stdout, /--revision 2 --plan-revision 5 --apply .*--user=alice\n$/);
 });
 
+for (const kind of ["created", "changed", "deleted"]) {
+  test(`a revert keeps a ${kind} key that is written after the plan`, async (t) => {
+    const { etcd, revert, follow, put, state } = await start(t);
+    const revision = await put(kind === "created" ? "other" : "a", "good");
+    await (kind === "deleted" ? etcd.delete("a") : put("a", "bad"));
+    const plan = await revert("a", `--revision=${revision}`, "--delete-new");
+    await put("a", "newer");
+    assert.notEqual((await follow(plan)).exit, 0);
+    assert.equal((await state())["a"], "newer");
+  });
+}
+
 test("printed commands survive any key, and a compaction points to the backup", async (t) => {
   const { etcd, revert, follow, put, state } = await start(t);
   const key = "-a b'$(c)\n\x1b";
