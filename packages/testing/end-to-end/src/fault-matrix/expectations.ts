@@ -46,10 +46,21 @@ const RULES: readonly Rule[] = [
     limits: { "expired leases": 0 },
     reason: "a member that is behind still forwards renewals",
   },
+  {
+    cells: /stalled disk/,
+    clients: ALL,
+    limits: {
+      "failed calls": 0,
+      "expired leases": 0,
+      "silent watch seconds": 0,
+      "blocked locks": 0,
+    },
+    reason: "a member hides its stalled disk",
+  },
 
   // Ceilings for the cells in which the first rule cannot hold.
   {
-    cells: /frozen|cut off|one-way link|stalled disk|snapshot/,
+    cells: /frozen|cut off|one-way link|snapshot/,
     clients: /HAProxy/,
     limits: UNTIL_HEALED,
     reason: "a TCP proxy keeps established connections on the impaired member",
