@@ -6,7 +6,8 @@
  * change only the cached content until the next successful sync. Directories track unsynced changes
  * to their entries in the same way. powerLoss() lets the caller decide whether each unsynced change
  * survives. For writes, the decision is made per sector, and a lost sector reverts to zeros or to
- * its previous content. processExit() keeps the cache and releases the locks.
+ * its previous content. A sector is written whole, so a surviving one includes the earlier writes to
+ * it. processExit() keeps the cache and releases the locks.
  *
  * Faults are injected by a hook that runs before each operation. As on Linux, unsynced data stays
  * readable after a failed sync, but later syncs do not make it durable. The hook can instead
@@ -291,19 +292,27 @@ export class SimulatedDisk {
       for (const child of node.durable.values()) this.#settle(child, keeps);
       return;
     }
+    /** For each sector of the file, the writes that have not reached the disk. */
+    const dirty = new Map<number, { offset: number; bytes: Uint8Array }[]>();
     for (const change of node.unsynced) {
       if (change.isLost) continue;
       if (change.kind === "truncation") {
         if (keeps(parts(node, change)[0]!)) node.durable.resize(change.length);
+        dirty.clear();
         continue;
       }
       for (const part of parts(node, change)) {
-        if (!keeps(part)) continue;
-        if (part.kind === "length") node.durable.resize(change.length!);
-        else {
-          const { from, to } = sectorRange(change, part.sector);
-          node.durable.overwrite(change.offset + from, change.bytes.subarray(from, to));
+        if (part.kind === "length") {
+          if (keeps(part)) node.durable.resize(change.length!);
+          continue;
         }
+        const { from, to } = sectorRange(change, part.sector);
+        const sector = Math.floor(change.offset / SECTOR_BYTES) + part.sector;
+        const writes = dirty.get(sector) ?? [];
+        writes.push({ offset: change.offset + from, bytes: change.bytes.subarray(from, to) });
+        if (!keeps(part)) dirty.set(sector, writes);
+        else
+          for (const { offset, bytes } of writes.splice(0)) node.durable.overwrite(offset, bytes);
       }
     }
     node.unsynced = [];
