@@ -61,9 +61,11 @@ export function handleHeartbeat(core: Core, message: Message): void {
   core.log.commitTo(message.commit);
   const response = createMessage(MessageType.MsgHeartbeatResp, message.from);
   response.context = message.context;
-  // Report the entries that were applied before they were stored, so that the leader sends more.
-  // This is not an acknowledgement. Go etcd ignores the field.
-  if (core.log.unstable.earlyCount > 0) response.index = core.log.applied;
+  // While entries wait for storage, report how far this member has applied. This is not an
+  // acknowledgement, and only affects flow control. Go etcd ignores the field.
+  if (core.config.maxEarlyEntries > 0 && core.log.unstable.entries.length > 0) {
+    response.index = core.log.applied;
+  }
   core.send(response);
 }
 

@@ -87,7 +87,10 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
 
 export function handleHeartbeatResponse(core: Core, progress: Progress, message: Message): void {
   progress.recentActive = true;
-  progress.isFlowPaused = false;
+  // A follower that waits for its storage cannot respond to a probe yet. Each retry would carry a
+  // full message of entries, once for every read index round.
+  const isProbePending = progress.state === "probe" && message.index > 0;
+  if (!isProbePending) progress.isFlowPaused = false;
   progress.inflights.receivedUpTo(message.index);
   // Send an append even if it is empty. This restarts replication if appends were lost or the
   // in-flight window is full.

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
+import { MessageType } from "@kvorum/raft";
 import { setWalDefaults } from "../environment/wal-settings.ts";
 import { RANGE, start } from "../testing/scripted-cluster.ts";
 
@@ -133,6 +134,21 @@ test("a follower whose messages are lost receives no more than 512 appends", asy
   network.cut(sick.name, leader.name);
   await write(leader, 600, 5);
   assert.ok(replica.store.revision <= 1 + 512);
+});
+
+test("a leader does not repeat its probe of a stalled follower", async () => {
+  const { network, sick, leader, replica, stall, write, run } = await setUp("follower");
+  stall(sick, 3000);
+  await write(leader, 2);
+  leader.life!.node!.reportUnreachable(sick.id);
+  let appends = 0;
+  network.onSend = ({ type, to }) => {
+    if (type === MessageType.MsgApp && to === sick.id) appends++;
+  };
+  await write(leader, 10, 200);
+  assert.equal(appends, 1);
+  await run(2000);
+  assert.equal(replica.store.revision, 13);
 });
 
 test("a stopping leader does not choose a stalled successor", async () => {
