@@ -12,7 +12,7 @@
 import type { CallContext, Peer } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 import { type Auth, type Caller, tokenIndex } from "@kvorum/store";
-import { GatewayPeer } from "../services/gateway-peer.ts";
+import { GatewayPeer } from "./gateway-peer.ts";
 import {
   certificatePrincipal,
   certificateUser,

@@ -108,10 +108,12 @@ export class TokenSharing {
     const done: Promise<void> = new Promise<void>((resolve) => {
       const timer = timers.after(CATCH_UP_MS, resolve);
       // During a reload, the membership may not have been replaced yet.
-      timers.soon(async () => {
-        await Promise.all(this.#peers().map(({ peerURLs }) => fetchUntilAccepted(peerURLs)));
-        timer.cancel();
-        resolve();
+      timers.soon(() => {
+        const fetches = this.#peers().map(({ peerURLs }) => fetchUntilAccepted(peerURLs));
+        void Promise.all(fetches).then(() => {
+          timer.cancel();
+          resolve();
+        });
       });
     }).then(() => {
       if (this.#catchingUp === done) this.#catchingUp = null;

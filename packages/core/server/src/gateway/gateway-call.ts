@@ -21,10 +21,10 @@ import {
 } from "@kvorum/base";
 import type { CancelReason, Peer, Route, SlowCall, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus, type MethodDescriptor } from "@kvorum/proto";
+import { GatewayPeer } from "../auth/gateway-peer.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-requests.ts";
 import { OutputStall } from "../http/output-stall.ts";
-import { GatewayPeer } from "../services/gateway-peer.ts";
 import { ChunkJoiner, type JoinBudget } from "./chunk-joiner.ts";
 import { droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";

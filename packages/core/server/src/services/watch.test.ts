@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import { GatewayPeer } from "../auth/gateway-peer.ts";
 import { type CallRecord, ServedMemberAlone } from "../testing/served-member-alone.ts";
-import { GatewayPeer } from "./gateway-peer.ts";
 
 function watch(
   member: ServedMemberAlone,

@@ -31,8 +31,8 @@ import {
   type WatchSink,
   watchRejection,
 } from "@kvorum/store";
+import { GatewayPeer } from "../auth/gateway-peer.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import { GatewayPeer } from "./gateway-peer.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import { InnerCall } from "./local-calls.ts";
 import type { LongLivedStreams } from "./long-lived-streams.ts";
