@@ -42,7 +42,7 @@ export async function campaign(
   const leader = { name, key: waiter.key, rev: waiter.revision, lease };
   try {
     if (!waiter.isFirst && (await waitForPredecessors(calls, name, waiter)) === null) {
-      throw new RequestError("ElectionNotLeader");
+      throw new RequestError("ElectionNotLeader", { hasStack: true });
     }
     return { leader, header: waiter.header };
   } catch (error) {
@@ -68,7 +68,7 @@ export async function proclaim(
     compare: [isCreatedAt(key, rev)],
     success: [{ requestPut: { key, value, ...bound } }],
   });
-  if (!response.succeeded) throw new RequestError("ElectionNotLeader");
+  if (!response.succeeded) throw new RequestError("ElectionNotLeader", { hasStack: true });
   return response.header;
 }
 
@@ -92,7 +92,7 @@ export interface ObservedLeader {
 /** @throws RequestError ElectionNoLeader, or any error from `calls`. */
 export async function currentLeader(calls: RecipeCalls, name: Uint8Array): Promise<ObservedLeader> {
   const leader = await findWaiter(calls, name);
-  if (leader.kv === null) throw new RequestError("ElectionNoLeader");
+  if (leader.kv === null) throw new RequestError("ElectionNoLeader", { hasStack: true });
   return { header: leader.header, kv: leader.kv };
 }
 

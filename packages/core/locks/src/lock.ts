@@ -30,7 +30,7 @@ export async function acquireLock(calls: RecipeCalls, candidate: Candidate): Pro
   if (waiter.isFirst) return { key: waiter.key, revision: waiter.revision, header: waiter.header };
   try {
     const own = await waitForPredecessors(calls, candidate.name, waiter);
-    if (own === null) throw new RequestError("SessionExpired");
+    if (own === null) throw new RequestError("SessionExpired", { hasStack: true });
     return { key: waiter.key, revision: waiter.revision, header: own.header };
   } catch (error) {
     await leave(calls, waiter);

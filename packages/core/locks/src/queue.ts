@@ -278,7 +278,7 @@ async function waitForDelete(
     if (response.compactRevision !== 0) return;
     if (response.canceled) break;
   }
-  throw new RequestError("LostWatcher");
+  throw new RequestError("LostWatcher", { hasStack: true });
 }
 
 /** Deletes the waiter key, unless another call has claimed it. */

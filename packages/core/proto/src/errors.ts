@@ -480,9 +480,17 @@ export class RequestError extends Error {
   readonly status: number;
   readonly outcome: "did not happen" | "may have happened";
 
-  constructor(code: ErrorCode) {
+  /**
+   * @param options.hasStack - set it if the error can reach an application. By default there is no
+   *   stack trace, because capturing one costs more than serving a request.
+   */
+  constructor(code: ErrorCode, options?: { readonly hasStack: boolean }) {
     const entry = errorTable[code];
+    const limit: unknown = Reflect.get(Error, "stackTraceLimit");
+    // Unlike an assignment, `Reflect.set` does not throw if the intrinsics are frozen.
+    if (options?.hasStack !== true) Reflect.set(Error, "stackTraceLimit", 0);
     super(entry.text);
+    Reflect.set(Error, "stackTraceLimit", limit);
     this.code = code;
     this.status = entry.status;
     this.outcome = entry.outcome;
