@@ -37,6 +37,7 @@ import { stalledDiskScenarios } from "./stalled-disk.ts";
 import { startScenario } from "./start.ts";
 import { stormRecoveryScenarios } from "./storm-recovery.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
+import { writeOverloadScenarios } from "./write-overload.ts";
 
 export const allScenarios: readonly Scenario[] = [
   ...everydayScenarios,
@@ -73,6 +74,7 @@ export const allScenarios: readonly Scenario[] = [
   ...featureOverheadScenarios,
   tlsStormScenario,
   ...stormRecoveryScenarios,
+  ...writeOverloadScenarios,
   kubernetesMixScenario,
   kubeApiserverScenario,
 ];

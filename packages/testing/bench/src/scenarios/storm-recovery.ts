@@ -12,7 +12,7 @@ import { pidsOf, type Scenario } from "./scenario.ts";
 import { startTlsCluster } from "./tls-cluster.ts";
 
 /** `.ci/run` builds it from the test kit's peers/go-client/storm. */
-const CLIENT = "etcd-go-storm";
+export const CLIENT = "etcd-go-storm";
 const CORES = 0.25;
 const TIMEOUT_MS = 2000;
 /** The work of a storm, and the time that it may last, in timeouts. */
@@ -47,7 +47,7 @@ interface Outcome {
   readonly elections: number;
 }
 
-function findMissing(): string | null {
+export function findMissing(): string | null {
   if (cpuLimitsRoot() === null) return "CPU limits (root, and a writable cgroup CPU controller)";
   return openFilesLimit() < MIN_OPEN_FILES ? `ulimit -n of ${MIN_OPEN_FILES}` : null;
 }

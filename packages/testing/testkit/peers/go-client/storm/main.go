@@ -9,6 +9,8 @@
 //	COUNT USERS          Prepares COUNT clients and prints "ready". With -login, they share USERS new
 //	                     users, or the previous round's users if USERS is 0.
 //	TIMEOUT_MS LIMIT_MS  Runs until every client is served or LIMIT_MS have passed, and prints JSON.
+//
+// With -puts, the rounds are those of overload.go.
 package main
 
 import (
@@ -43,6 +45,7 @@ var (
 	logsIn     = flag.Bool("login", false, "enable authentication, and log in with a password")
 	listKeys   = flag.Int("list-keys", 0, "number of keys that each client lists")
 	oneAddress = flag.Bool("one-address", false, "connect from one address, as through a proxy")
+	sendsPuts  = flag.Bool("puts", false, "overload the member with puts")
 	base       = clientv3.Config{Logger: zap.NewNop()}
 )
 
@@ -65,6 +68,10 @@ func main() {
 	pair := must(base.TLS.GetClientCertificate(nil))
 	base.TLS.GetClientCertificate, base.TLS.Certificates = nil, append(base.TLS.Certificates, *pair)
 	admin := setUp()
+	if *sendsPuts {
+		runPutRounds(admin)
+		return
+	}
 
 	var users []string
 	for number := 0; ; number++ {
