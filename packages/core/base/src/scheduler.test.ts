@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BUDGET_MS, type Priority, Scheduler, type Task } from "./scheduler.ts";
+import { BUDGET_MS, type Priority, READ_BUDGET_MS, Scheduler, type Task } from "./scheduler.ts";
 import { ManualLoop } from "./testing/manual-loop.ts";
 import { WorkQueue } from "./work-queue.ts";
 
@@ -200,4 +200,71 @@ test("a backlog in one WorkQueue does not delay another", () => {
   quiet.run();
   loop.iterate();
   assert.equal(log.indexOf("quiet"), 1);
+});
+
+/** Adds `count` connections with an endless backlog. Each of their steps takes 1 ms. */
+function busyReaders({ loop, scheduler }: ReturnType<typeof fixture>, count: number): number[] {
+  const steps: number[] = [];
+  for (let id = 0; id < count; id++) {
+    const read = (): void => {
+      steps.push(id);
+      scheduler.readLater(read);
+      loop.nowMs += 1;
+      scheduler.chargeRead(1);
+    };
+    scheduler.readLater(read);
+  }
+  return steps;
+}
+
+test("applying, events and compaction keep up with reading, in short iterations", () => {
+  const context = fixture();
+  const { loop, scheduler, task, usedMs } = context;
+  const steps = busyReaders(context, 50);
+  for (const name of ["apply", "events", "history"] as const) scheduler.post(name, task(name));
+  for (let i = 0; i < 25; i++) assert.ok(loop.iterate() < 4 * READ_BUDGET_MS);
+  assert.deepEqual(
+    steps,
+    Array.from({ length: 25 * READ_BUDGET_MS }, (_, i) => i % 50),
+  );
+  assert.deepEqual(
+    [usedMs("apply"), usedMs("events"), 4 * usedMs("history")],
+    Array(3).fill(steps.length),
+  );
+});
+
+test("reading beyond the budget is repaid in slices, but only while applying can run", () => {
+  const { loop, scheduler, task } = fixture();
+  const apply = task("apply");
+  const read = (): void => {
+    for (let ms = 0; ms < 3 * READ_BUDGET_MS; ms++) scheduler.chargeRead(1);
+  };
+  scheduler.post("apply", apply);
+  read();
+  for (let i = 0; i < 3; i++) {
+    assert.equal(scheduler.hasReadBudget, false);
+    assert.equal(loop.iterate(), READ_BUDGET_MS);
+  }
+  assert.equal(loop.iterate(), BUDGET_MS);
+  read();
+  scheduler.cancel(apply);
+  loop.iterate();
+  assert.equal(scheduler.hasReadBudget, true);
+});
+
+test("syncs, pauses and a few small reads do not lengthen an apply slice", () => {
+  const { loop, scheduler, task } = fixture();
+  scheduler.post("apply", task("apply"));
+  for (const readMs of [0, 1, 5_000]) {
+    loop.nowMs += 5_000;
+    scheduler.chargeRead(readMs);
+    assert.equal(loop.iterate(), BUDGET_MS);
+  }
+});
+
+test("a busy connection gets one step in each iteration", () => {
+  const context = fixture();
+  const steps = busyReaders(context, 2);
+  context.loop.iterate();
+  assert.deepEqual(steps, [0, 1]);
 });

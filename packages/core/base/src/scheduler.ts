@@ -1,7 +1,8 @@
 /**
  * Time slicing for one event loop. All long-running work shares one budget per event-loop
  * iteration. A small request therefore waits for at most about one budget, no matter how many kinds
- * of work are pending. See docs/decisions/0011-one-scheduler.md.
+ * of work are pending. Under overload, finishing accepted requests gets as much time as reading new
+ * ones. See docs/decisions/0011-one-scheduler.md.
  */
 
 import type { Clock, Timers } from "./ports.ts";
@@ -30,6 +31,15 @@ const MAX_SHARES = {
 
 export type Priority = keyof typeof MAX_SHARES;
 
+/**
+ * Time for reading from clients in one iteration. It is also the longest slice that a priority gets
+ * in return, so an iteration stays well below a heartbeat interval.
+ */
+export const READ_BUDGET_MS = 8;
+
+/** The priorities that finish accepted requests. Their shares also apply to the reading time. */
+const KEEPS_UP: ReadonlySet<string> = new Set<Priority>(["apply", "events", "history"]);
+
 /** The fraction of the budget reserved for each priority that has pending tasks. */
 const MIN_SHARE = 1 / 5;
 
@@ -55,6 +65,8 @@ export interface EventLoop {
 /** The state of one priority. */
 interface Lane {
   readonly maxMs: number;
+  /** The time that the priority may use for each millisecond of reading. */
+  readonly readShare: number;
   /** Pending tasks in round-robin order. */
   readonly tasks: Set<Task>;
   spentMs: number;
@@ -76,6 +88,12 @@ export class Scheduler {
   #isCurrentCanceled = false;
   /** Estimated time that the running step has added with `charge`. */
   #chargedMs = 0;
+  /** Connections with buffered input, in round-robin order. */
+  readonly #readers = new Set<() => void>();
+  /** Time spent reading from clients since the end of the last pass. */
+  #readMs = 0;
+  /** Reading time from earlier iterations that the runnable apply task has not received yet. */
+  #owedMs = 0;
 
   /** Returns the scheduler shared by all components that use this clock and these timers. */
   static of({ clock, timers }: EventLoop): Scheduler {
@@ -96,7 +114,8 @@ export class Scheduler {
     this.#timers = timers;
     this.#budgetMs = budgetMs;
     for (const [priority, share] of Object.entries(MAX_SHARES)) {
-      const lane = { maxMs: share * budgetMs, tasks: new Set<Task>(), spentMs: 0 };
+      const readShare = KEEPS_UP.has(priority) ? share : 0;
+      const lane = { maxMs: share * budgetMs, readShare, tasks: new Set<Task>(), spentMs: 0 };
       this.#laneOf[priority as Priority] = lane;
       this.#lanes.push(lane);
     }
@@ -130,6 +149,34 @@ export class Scheduler {
   /** Charges the running task for work that it caused but that runs only after the task returns. */
   charge(durationMs: number): void {
     this.#chargedMs += durationMs;
+  }
+
+  /** If false, a connection should handle one small request at most, and then call `readLater`. */
+  get hasReadBudget(): boolean {
+    return this.#owedMs + this.#readMs < READ_BUDGET_MS;
+  }
+
+  /** Records the time that one short step of reading from a client took. */
+  chargeRead(durationMs: number): void {
+    // A step that took longer than this included a pause of the process.
+    this.#readMs += Math.min(durationMs, BUDGET_MS);
+    if (this.#readMs > MIN_SHARE * BUDGET_MS) this.#arm();
+  }
+
+  /** Calls `read` once in a later pass. It must report its time with `chargeRead`. */
+  readLater(read: () => void): void {
+    this.#readers.add(read);
+    this.#arm();
+  }
+
+  /** Runs each reader once at most, while the budget lasts. The first reader always runs. */
+  #runReaders(): void {
+    let count = this.#readers.size;
+    for (const read of this.#readers) {
+      this.#readers.delete(read);
+      read();
+      if (--count === 0 || !this.hasReadBudget) break;
+    }
   }
 
   /** Time that a priority may still use in this iteration; negative if it has used too much. */
@@ -186,9 +233,11 @@ export class Scheduler {
   /** Spends the rest of this iteration's budget on the pending tasks, then starts a new budget. */
   readonly #pass = (): void => {
     try {
+      if (this.#readers.size > 0) this.#runReaders();
+      const earnedMs = Math.min(this.#owedMs + this.#readMs, READ_BUDGET_MS);
       for (const lane of this.#lanes) {
         if (lane.tasks.size === 0) continue;
-        let sliceMs = this.#availableMs(lane);
+        let sliceMs = Math.max(this.#availableMs(lane), lane.readShare * earnedMs - lane.spentMs);
         if (lane === this.#laneOf.background) {
           // Limit the slice to the time that other work took, so that a single request on an
           // otherwise idle event loop is barely delayed.
@@ -198,10 +247,14 @@ export class Scheduler {
         this.#runSlice(lane, sliceMs, null);
       }
     } finally {
+      // Nothing is owed to an apply task that has finished or is waiting for the disk.
+      const { tasks, spentMs } = this.#laneOf.apply;
+      this.#owedMs = tasks.size > 0 ? Math.max(0, this.#owedMs + this.#readMs - spentMs) : 0;
+      this.#readMs = 0;
       this.#armedMs = null;
       this.#spentMs = 0;
       for (const lane of this.#lanes) lane.spentMs = 0;
-      if (this.#lanes.some((lane) => lane.tasks.size > 0)) this.#arm();
+      if (this.#readers.size > 0 || this.#lanes.some((lane) => lane.tasks.size > 0)) this.#arm();
     }
   };
 }

@@ -25,6 +25,7 @@ import { HttpEndpoint } from "./http/http-endpoint.ts";
 import { MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
 import type { MemberProbe } from "./http/member-probe.ts";
 import { MetricsEndpoint } from "./http/metrics-endpoint.ts";
+import { chargingReadTime } from "./http/read-time.ts";
 import type { RouteHandler, RouteTable } from "./http/route-table.ts";
 import { respondVersion } from "./http/version-response.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
@@ -118,7 +119,11 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
           }),
         );
   return {
-    client: new HttpEndpoint({ handler: clientHandler, upgrade, handlerFailed }),
+    client: new HttpEndpoint({
+      handler: chargingReadTime(clientHandler, options),
+      upgrade,
+      handlerFailed,
+    }),
     metrics: new HttpEndpoint({
       handler: metricsFrontend({ health, metrics }),
       upgrade: null,

@@ -202,6 +202,12 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     return this.#reader.isPrefaceDone;
   }
 
+  /** Whether the buffered input contains a RST_STREAM for the stream. */
+  isResetAhead(id: number): boolean {
+    const { resetsAhead } = this.#rules;
+    return resetsAhead.size > 0 && resetsAhead.has(id);
+  }
+
   discountFrame(): void {
     this.#reader.discountFrame();
   }
@@ -223,12 +229,12 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
 
   // ---- Input.
 
-  /** Processes bytes from the peer. `chunk` is not retained. */
-  receive(chunk: Uint8Array, nowMs: number): void {
+  /** Processes bytes from the peer. `chunk` is not retained. Frames after `maxFrames` wait. */
+  receive(chunk: Uint8Array, nowMs: number, maxFrames: number = this.limits.framesPerTurn): void {
     if (this.isEnded) return;
     this.setNow(nowMs);
     this.#keepAlive.receivedMs = nowMs;
-    this.#reader.receive(plainView(chunk));
+    this.#reader.receive(plainView(chunk), maxFrames);
     if (this.isEnded) return;
     this.#memory.setInput(this.#inputBytes);
     if (this.#reader.backlogBytes > 0) this.#updateReading();
@@ -550,6 +556,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     }
     this.#role.onEnd();
     this.#reader.release();
+    this.#rules.resetsAhead.clear();
     this.#rules.headerBlock.release();
     this.#memory.close(this.credit.clear() + this.sending.clear());
   }

@@ -2,17 +2,17 @@
  * Splits the byte stream into frames (RFC 9113 sections 3.4 and 4.1). Frames are delivered as
  * ranges of the input chunk and are copied only if they span chunks. Each event-loop iteration
  * handles a limited number of frames and bytes. The remaining input is buffered until `resume` is
- * called.
+ * called. Resets in that backlog are reported early, so that canceled requests need not run.
  *
  * The reader never buffers more than one frame, plus the byte budget of one iteration, plus one
- * chunk.
+ * chunk. The backlog's array may be twice as large as its contents.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { copyBytes, uninitialized } from "./byte-copy.ts";
 import type { Http2Limits } from "./limits.ts";
 import type { BufferPool } from "./output-buffer.ts";
-import { CLIENT_PREFACE, FRAME_HEADER_BYTES } from "./protocol.ts";
+import { CLIENT_PREFACE, FRAME_HEADER_BYTES, FRAME_RST_STREAM } from "./protocol.ts";
 
 export interface FrameSink {
   /** True once the connection has closed. Nothing more is parsed. */
@@ -28,6 +28,8 @@ export interface FrameSink {
     start: number,
     end: number,
   ): void;
+  /** A RST_STREAM has entered the backlog. `onFrame` still receives it in its turn. */
+  onResetAhead(streamId: number): void;
   onBadPreface(): void;
   onFrameTooLarge(length: number): void;
   /**
@@ -51,6 +53,9 @@ export class FrameReader {
   /** Input left over when the per-iteration budget ran out. */
   #backlog: Uint8Array = EMPTY_BYTES;
   #backlogOffset = 0;
+  #backlogEnd = 0;
+  /** The offset of the first frame in the backlog that `#findResets` has not checked. */
+  #scanOffset = 0;
   #framesLeft = 0;
   #mayDiscount = false;
   #turnEnded = false;
@@ -72,7 +77,7 @@ export class FrameReader {
   }
 
   get backlogBytes(): number {
-    return this.#backlog.length - this.#backlogOffset;
+    return this.#backlogEnd - this.#backlogOffset;
   }
 
   /** Bytes of buffer memory retained. */
@@ -81,24 +86,19 @@ export class FrameReader {
   }
 
   /** Processes a chunk without retaining it. */
-  receive(chunk: Uint8Array): void {
-    if (this.backlogBytes > 0) {
-      this.#keepBacklog(chunk, 0);
-      return;
-    }
-    this.#beginTurn();
-    this.#consume(chunk, 0);
+  receive(chunk: Uint8Array, maxFrames: number): void {
+    const offset = this.backlogBytes > 0 ? 0 : this.#consume(chunk, 0, maxFrames);
+    if (offset === chunk.length) return;
+    this.#keepBacklog(chunk.subarray(offset));
+    this.#findResets();
   }
 
   /** Processes input left over from an earlier event-loop iteration. */
   resume(): void {
     if (this.backlogBytes === 0) return;
-    const backlog = this.#backlog;
-    const offset = this.#backlogOffset;
-    this.#backlog = EMPTY_BYTES;
-    this.#backlogOffset = 0;
-    this.#beginTurn();
-    this.#consume(backlog, offset);
+    const backlog = this.#backlog.subarray(0, this.#backlogEnd);
+    this.#backlogOffset = this.#consume(backlog, this.#backlogOffset, this.#limits.framesPerTurn);
+    if (this.#backlogOffset === backlog.length) this.#clearBacklog();
   }
 
   /** Discards all buffered input. */
@@ -106,8 +106,14 @@ export class FrameReader {
     if (this.#tail.length > 0) this.#pool.give(this.#tail);
     this.#tail = EMPTY_BYTES;
     this.#tailLength = 0;
+    this.#clearBacklog();
+  }
+
+  #clearBacklog(): void {
     this.#backlog = EMPTY_BYTES;
     this.#backlogOffset = 0;
+    this.#backlogEnd = 0;
+    this.#scanOffset = 0;
   }
 
   /** Counts the frame that is being processed as a cheap one. */
@@ -116,25 +122,23 @@ export class FrameReader {
     this.#mayDiscount = false;
   }
 
-  #beginTurn(): void {
-    this.#framesLeft = this.#limits.framesPerTurn;
+  /** Processes up to `maxFrames`, and returns the offset of the input that has to wait. */
+  #consume(chunk: Uint8Array, offset: number, maxFrames: number): number {
+    this.#framesLeft = maxFrames;
     this.#turnEnded = false;
-  }
-
-  #consume(chunk: Uint8Array, offset: number): void {
     if (!this.isPrefaceDone) {
       offset = this.#consumePreface(chunk, offset);
-      if (!this.isPrefaceDone || this.#sink.isEnded) return;
+      if (!this.isPrefaceDone || this.#sink.isEnded) return chunk.length;
     }
     if (this.#tailLength > 0) offset = this.#completeTail(chunk, offset);
     offset = this.#parse(chunk, offset);
-    if (this.#sink.isEnded || offset >= chunk.length) return;
+    if (this.#sink.isEnded || offset >= chunk.length) return chunk.length;
     if (this.#turnEnded) {
-      this.#keepBacklog(chunk, offset);
       this.#sink.onTurnEnded();
-    } else {
-      this.#keepTail(chunk, offset);
+      return offset;
     }
+    this.#keepTail(chunk, offset);
+    return chunk.length;
   }
 
   #consumePreface(chunk: Uint8Array, offset: number): number {
@@ -227,13 +231,31 @@ export class FrameReader {
     this.#tail = larger;
   }
 
-  #keepBacklog(chunk: Uint8Array, offset: number): void {
-    const rest = this.backlogBytes;
-    const joined = uninitialized(rest + chunk.length - offset);
-    joined.set(this.#backlog.subarray(this.#backlogOffset));
-    joined.set(chunk.subarray(offset), rest);
-    this.#backlog = joined;
-    this.#backlogOffset = 0;
+  #keepBacklog(bytes: Uint8Array): void {
+    if (this.#backlogEnd + bytes.length > this.#backlog.length) {
+      // The spare capacity equals the bytes that are moved, which keeps the copying linear.
+      const rest = this.#backlog.subarray(this.#backlogOffset, this.#backlogEnd);
+      this.#backlog = uninitialized(2 * rest.length + bytes.length);
+      this.#backlog.set(rest);
+      this.#scanOffset -= this.#backlogOffset;
+      this.#backlogOffset = 0;
+      this.#backlogEnd = rest.length;
+    }
+    this.#backlog.set(bytes, this.#backlogEnd);
+    this.#backlogEnd += bytes.length;
+  }
+
+  /** Checks each complete frame of the backlog once. */
+  #findResets(): void {
+    const bytes = this.#backlog;
+    while (this.#backlogEnd - this.#scanOffset >= FRAME_HEADER_BYTES) {
+      const at = this.#scanOffset;
+      const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
+      const next = at + FRAME_HEADER_BYTES + length;
+      if (next > this.#backlogEnd) return;
+      this.#scanOffset = next;
+      if (bytes[at + 3] === FRAME_RST_STREAM) this.#sink.onResetAhead(readInt31(bytes, at + 5));
+    }
   }
 }
 

@@ -79,6 +79,8 @@ export class FrameRules implements FrameSink {
   readonly peerSettings: PeerSettings;
   /** The header block still waiting for its last frame, if any. */
   readonly headerBlock = new HeaderBlock();
+  /** The streams that are not open yet, and whose RST_STREAM is in the reader's backlog. */
+  readonly resetsAhead = new Set<number>();
 
   readonly #host: FrameHost;
   readonly #role: ConnectionRole;
@@ -130,6 +132,13 @@ export class FrameRules implements FrameSink {
 
   get isEnded(): boolean {
     return this.#host.isEnded;
+  }
+
+  onResetAhead(id: number): void {
+    // A client still needs the response that precedes a reset.
+    if (!this.#role.isServer) return;
+    if (this.#role.isIdle(id)) this.resetsAhead.add(id);
+    else this.#streams.get(id)?.abandon();
   }
 
   onBadPreface(): void {
@@ -242,7 +251,7 @@ export class FrameRules implements FrameSink {
     } else {
       stream.receivedTick = this.#host.nowTick;
       if (endStream) stream.remoteClosed = true;
-      stream.onData(buffer, start, end, endStream);
+      if (!stream.isAbandoned) stream.onData(buffer, start, end, endStream);
     }
     // A discarded frame has used the connection window too.
     if (!this.#host.isEnded) this.#credit.settle(stream?.isGone === false ? stream : null);
@@ -338,9 +347,10 @@ export class FrameRules implements FrameSink {
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       this.#role.onNewStream(id, list, endStream);
+      if (this.resetsAhead.size > 0) this.resetsAhead.delete(id);
     } else if (stream.remoteClosed) {
       this.#host.streamError(stream, ErrorCode.STREAM_CLOSED, "HEADERS after END_STREAM");
-    } else {
+    } else if (!stream.isAbandoned) {
       stream.onHeaderList(list, endStream);
     }
   }

@@ -6,6 +6,7 @@
 
 import type { HeaderList } from "./hpack-decoder.ts";
 import type { Outbox } from "./outbox.ts";
+import { ErrorCode } from "./protocol.ts";
 
 /**
  * Specifies when `requestStallTimeoutMs` applies to a peer that has not closed its side of the
@@ -62,11 +63,24 @@ export abstract class Http2Stream {
   resetsWhenUnread = false;
   /** True for a bidirectional gRPC stream, such as a watch, which the client can resume elsewhere. */
   isResumable = false;
+  /** True after `abandon`. The stream no longer receives its frames. */
+  isAbandoned = false;
 
   constructor(id: number, stallRule: StallRule, nowTick: number) {
     this.id = id;
     this.stallRule = stallRule;
     this.receivedTick = nowTick;
+  }
+
+  /**
+   * Cancels a request whose RST_STREAM has arrived but has not been processed. The stream stays in
+   * the table until then, so that flow control and the limits apply as usual. A bidirectional stream
+   * continues, because a reset is the normal way to close it after its last message.
+   */
+  abandon(): void {
+    if (this.isResumable) return;
+    this.isAbandoned = true;
+    this.onAborted(ErrorCode.CANCEL, null);
   }
 
   /** Receives headers on an open stream: trailers or response headers. */
@@ -76,7 +90,7 @@ export abstract class Http2Stream {
   /**
    * Called after the stream has been aborted and removed from the table. `reason` is null if the
    * peer reset the stream. Otherwise, either the connection closed or we reset the stream because
-   * of a peer error.
+   * of a peer error. `abandon` also calls it, so it must be idempotent on a server.
    */
   abstract onAborted(code: number, reason: string | null): void;
   /** Backpressure has cleared, and the stream may send again. */

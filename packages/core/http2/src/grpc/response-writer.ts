@@ -61,6 +61,36 @@ function buildResponseTail(): Uint8Array {
   return bytes;
 }
 
+interface Failure {
+  readonly status: number;
+  readonly message: string;
+  readonly detail?: string | undefined;
+  readonly headersSent: boolean;
+}
+
+const MAX_CACHED_FAILURES = 16;
+/** Recent failures by message. An overloaded server sends the same few to most of its callers. */
+const cachedFailures = new Map<string, Failure & { readonly block: Uint8Array }>();
+const failureWriter = new HeaderBlockWriter();
+
+/** Returns the header block that reports a failure. It is shared and must not be modified. */
+export function failureBlock(failure: Failure): Uint8Array {
+  const { status, message, detail, headersSent } = failure;
+  const cached = cachedFailures.get(message);
+  if (cached?.status === status && cached.detail === detail && cached.headersSent === headersSent) {
+    return cached.block;
+  }
+  const encode = (text: string): string => encodeGrpcMessage(text.slice(0, MAX_STATUS_TEXT));
+  if (!headersSent) failureWriter.raw(RESPONSE_BLOCK);
+  failureWriter.field("grpc-status", String(status));
+  if (message !== "") failureWriter.field("grpc-message", encode(message));
+  if (detail !== undefined) failureWriter.field("kvorum-error-detail", encode(detail));
+  const block = failureWriter.take();
+  if (cachedFailures.size === MAX_CACHED_FAILURES) cachedFailures.clear();
+  if (block.length < MAX_STATUS_TEXT) cachedFailures.set(message, { ...failure, block });
+  return block;
+}
+
 export class ResponseWriter {
   readonly #http: StreamHost;
   readonly #writer: FrameWriter;
@@ -143,26 +173,9 @@ export class ResponseWriter {
    * Finishes a call with a non-OK status. If no headers were sent yet, this is a single-frame
    * Trailers-Only response.
    */
-  finishFailed(
-    stream: Http2Stream,
-    failure: { status: number; message: string; detail?: string | undefined; headersSent: boolean },
-  ): void {
+  finishFailed(stream: Http2Stream, failure: Failure): void {
     if (this.#http.isEnded || stream.isGone) return;
-    const block = new HeaderBlockWriter();
-    if (!failure.headersSent) {
-      block.field(":status", "200").field("content-type", "application/grpc");
-    }
-    block.field("grpc-status", String(failure.status));
-    if (failure.message !== "") {
-      block.field("grpc-message", encodeGrpcMessage(failure.message.slice(0, MAX_STATUS_TEXT)));
-    }
-    if (failure.detail !== undefined) {
-      block.field(
-        "kvorum-error-detail",
-        encodeGrpcMessage(failure.detail.slice(0, MAX_STATUS_TEXT)),
-      );
-    }
-    this.#http.sending.finish(stream, block.take());
+    this.#http.sending.finish(stream, failureBlock(failure));
   }
 
   /** Responds to a request immediately in one frame, without creating a stream object. */

@@ -152,12 +152,13 @@ export class ServerConnection implements ConnectionRole, CallServer {
       const call = new ServerCall(this, id, head, head.route);
       call.remoteClosed = endStream;
       http.addStream(call, list);
-      call.begin();
+      call.begin(http.isResetAhead(id));
     } else {
       const stream = new HttpStream(this, id, head, this.#onHttpRequest);
       stream.remoteClosed = endStream;
       http.addStream(stream, list);
-      stream.begin();
+      if (http.isResetAhead(id)) stream.abandon();
+      else stream.begin();
     }
     if (http.streams.size >= limits.maxConcurrentStreams && !this.#hasExhaustedStreams) {
       this.#hasExhaustedStreams = true;

@@ -122,6 +122,7 @@ export class GrpcChannel {
       timers,
       pool: new BufferPool(),
       scheduler: Scheduler.of({ clock: this.#clock, timers }),
+      isServer: false,
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: limits.closeTimeoutMs,
       flushLater: (link) => queueMicrotask(() => link.flush()),

@@ -76,6 +76,7 @@ export class Http2Server {
       timers: this.#timers,
       pool: new BufferPool(),
       scheduler,
+      isServer: true,
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: this.limits.closeTimeoutMs,
       flushLater: (link, isResponse) => flushQueue.add(link, isResponse),

@@ -87,6 +87,35 @@ test("large responses to many fast clients are written round-robin and do not de
   }
 });
 
+test("busy connections share one read budget, and a small request does not wait for them", async (context) => {
+  const routes = new GrpcRoutes();
+  let served = 0;
+  routes.unary("/t.S/Small", (_request, call) => {
+    served++;
+    clock.nowMs += 1 / 16;
+    call.respond(new Uint8Array(100));
+  });
+  const server = new Http2Server({ routes, clock });
+  const requests = Array.from({ length: 100 }, (_, i) => [
+    headers(2 * i + 1, grpcFields("/t.S/Small")),
+    frame(DATA, END_STREAM, 2 * i + 1, message(new Uint8Array(0))),
+  ]).flat();
+  let startMs = clock.nowMs;
+  for (let i = 0; i < 30; i++) {
+    const socket = new QuickSocket();
+    context.after(() => socket.destroy());
+    server.accept(socket, concatBytes([PREFACE, settings(), ...requests]));
+  }
+  const before = served;
+  sendRequest(context, server, "/t.S/Small");
+  assert.equal(served, before + 1);
+  while (served <= 3_000) {
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.ok(clock.nowMs - startMs < 20, `an iteration took ${clock.nowMs - startMs} ms`);
+    startMs = clock.nowMs;
+  }
+});
+
 test("reads and writes on a TCP connection bypass the socket's stream", async (context) => {
   const listener = createServer().listen(0, "127.0.0.1");
   await once(listener, "listening");

@@ -23,12 +23,20 @@ import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
  */
 const LONG_WRITE_BYTES = 64 << 10;
 
+/**
+ * The frames that a connection may process when the scheduler's read budget is used up. They are
+ * enough for a new connection's first small request.
+ */
+const SMALL_REQUEST_FRAMES = 6;
+
 /** What a link needs from the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly pool: BufferPool;
   readonly scheduler: Scheduler;
+  /** Whether the input consists of requests, and so counts against the scheduler's read budget. */
+  readonly isServer: boolean;
   /** Shared read buffer. Each read is processed before the next one overwrites it. */
   readonly readBuffer: Uint8Array;
   readonly closeTimeoutMs: number;
@@ -108,15 +116,19 @@ export class SocketLink implements ConnectionHost {
   #received(chunk: Uint8Array): void {
     const connection = this.#connection;
     if (connection.isEnded) return;
+    const { clock, isServer, scheduler } = this.#owner;
+    const startMs = clock.monotonicMs();
+    const isLimited = isServer && !scheduler.hasReadBudget;
     this.#isReading = true;
     try {
-      connection.receive(chunk, this.#owner.clock.monotonicMs());
+      connection.receive(chunk, startMs, isLimited ? SMALL_REQUEST_FRAMES : undefined);
     } catch (error) {
       this.#failed(error);
     }
     this.#isReading = false;
     this.#owner.onReceived?.(this);
     this.flush();
+    if (isServer) scheduler.chargeRead(clock.monotonicMs() - startMs);
   }
 
   /** Runs the connection's once-per-second checks. */
@@ -144,16 +156,22 @@ export class SocketLink implements ConnectionHost {
   }
 
   resumeSoon(): void {
-    this.#owner.timers.soon(() => {
-      this.#isReading = true;
-      try {
-        this.#connection.resume(this.#owner.clock.monotonicMs());
-      } catch (error) {
-        this.#failed(error);
-      }
-      this.#isReading = false;
-      this.flush();
-    });
+    if (this.#owner.isServer) this.#owner.scheduler.readLater(() => this.#resume());
+    else this.#owner.timers.soon(() => this.#resume());
+  }
+
+  #resume(): void {
+    const { clock, isServer, scheduler } = this.#owner;
+    const startMs = clock.monotonicMs();
+    this.#isReading = true;
+    try {
+      this.#connection.resume(startMs);
+    } catch (error) {
+      this.#failed(error);
+    }
+    this.#isReading = false;
+    this.flush();
+    if (isServer) scheduler.chargeRead(clock.monotonicMs() - startMs);
   }
 
   readingChanged(): void {
