@@ -20,10 +20,11 @@ export function startLineClient(site: ScenarioSite, program: string, args: reado
     await closed;
   });
   const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
-  return async (command?: string): Promise<string> => {
+  const send = async (command?: string): Promise<string> => {
     if (command !== undefined) client.stdin.write(`${command}\n`);
     const line = await lines.next();
     if (line.done) throw new LoadError(`${program}: ${await errors}`);
     return line.value;
   };
+  return Object.assign(send, { pid: client.pid! });
 }

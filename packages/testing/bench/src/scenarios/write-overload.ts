@@ -3,9 +3,10 @@
  * The scenario measures how long puts keep failing, and whether a bystander keeps its lease.
  */
 
+import { availableParallelism } from "node:os";
 import { withCpuLimits } from "./cpu-limits.ts";
 import { startLineClient } from "./line-client.ts";
-import { pidsOf, type Scenario } from "./scenario.ts";
+import { type Figure, pidsOf, type Scenario } from "./scenario.ts";
 import { CLIENT, findMissing } from "./storm-recovery.ts";
 import { startTlsCluster } from "./tls-cluster.ts";
 
@@ -38,7 +39,7 @@ export const writeOverloadScenarios: readonly Scenario[] = ["follower", "leader"
       JSON.parse(await send(`${rate} ${site.options.isQuick ? QUICK_MS : durationMs}`)) as Outcome;
 
     await run(0, WARM_UP_MS);
-    return withCpuLimits(pidsOf(cluster), CORES, async () => {
+    const measure = async (): Promise<Figure[]> => {
       const capacity = (await run(0, CAPACITY_MS)).servedPerSecond;
       const outcome = await run(Math.ceil(OVERLOAD_FACTOR * capacity), OVERLOAD_MS);
       return [
@@ -49,6 +50,10 @@ export const writeOverloadScenarios: readonly Scenario[] = ["follower", "leader"
         { name: "lost leases", value: Number(outcome.isLeaseLost), unit: "count", better: "less" },
         { name: "elections", value: outcome.elections, unit: "count", better: "less" },
       ];
-    });
+    };
+    // The client needs the members' CPU weight to keep its rate on a busy host.
+    return withCpuLimits([send.pid], availableParallelism(), () =>
+      withCpuLimits(pidsOf(cluster), CORES, measure),
+    );
   },
 }));
