@@ -119,3 +119,15 @@ test("logSlowCall() logs a truncated request, and omits the request content for 
   const other = logged({ path: "/etcdserverpb.Auth/UserAdd", request: utf8ToBytes("password") });
   assert.deepEqual([other["request count"], other["request content"]], [-1, ""]);
 });
+
+test("a slow call is not formatted if the sampler discards its line", (t) => {
+  const write = t.mock.fn();
+  const sinks = [{ write, flush: () => {}, close: () => {} }];
+  const log = Logger.create({ level: "info", format: "json", sinks, clock });
+  const wallMs = t.mock.fn(clock.wallMs);
+  const sizes = { request: null, requestBytes: 0, response: null, responseBytes: 0 };
+  const call = { path: "/etcdserverpb.KV/Put", address: "", durationMs: 500, ...sizes };
+  for (let i = 0; i < 500; i++) logSlowCall(call, log, { ...clock, wallMs });
+  assert.ok(write.mock.callCount() < 500);
+  assert.equal(wallMs.mock.callCount(), write.mock.callCount());
+});

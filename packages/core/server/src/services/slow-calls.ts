@@ -52,7 +52,8 @@ export function logSlowCall(
   const { path, address, durationMs, request } = call;
   const descriptor = described.get(path);
   const counted = descriptor !== undefined;
-  log[level]("request stats", {
+  // Under overload every call is slow, and the sampler discards most of the lines.
+  log[level]("request stats", () => ({
     "start time": new Date(clock.wallMs() - durationMs).toISOString(),
     "time spent": formatDuration(BigInt(Math.round(durationMs * 1e6))),
     remote: address,
@@ -62,7 +63,7 @@ export function logSlowCall(
     "response count": counted ? keysCount(call) : -1,
     "response size": counted ? call.responseBytes : -1,
     "request content": counted && request !== null ? requestText(descriptor, request) : "",
-  });
+  }));
 }
 
 /**

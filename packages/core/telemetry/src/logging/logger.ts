@@ -66,6 +66,9 @@ interface Core {
   readonly sampler: LogSampler;
 }
 
+/** A function is called only if the line passes the level and the sampler. */
+type LazyFields = LogFields | (() => LogFields);
+
 export class Logger {
   readonly #core: Core;
   readonly #name: string;
@@ -117,7 +120,7 @@ export class Logger {
     return levels.indexOf(level) >= this.#core.threshold;
   }
 
-  debug(message: string, fields?: LogFields): void {
+  debug(message: string, fields?: LazyFields): void {
     if (this.#core.threshold <= DEBUG) this.#write(DEBUG, message, fields, this.debug);
   }
 
@@ -125,7 +128,7 @@ export class Logger {
     if (this.#core.threshold <= INFO) this.#write(INFO, message, fields, this.info);
   }
 
-  warn(message: string, fields?: LogFields): void {
+  warn(message: string, fields?: LazyFields): void {
     if (this.#core.threshold <= WARN) this.#write(WARN, message, fields, this.warn);
   }
 
@@ -147,12 +150,13 @@ export class Logger {
   #write(
     level: number,
     message: string,
-    fields: LogFields | undefined,
+    lazyFields: LazyFields | undefined,
     calledAs: (message: string, fields?: LogFields) => void,
   ): void {
     const core = this.#core;
     const wallMs = core.clock.wallMs();
     if (level !== FATAL && !core.sampler.admits(level, message, wallMs)) return;
+    const fields = typeof lazyFields === "function" ? lazyFields() : lazyFields;
     const time = formatTime(wallMs, core.utcOffsetMinutes(wallMs));
     const stack = captureStack(calledAs, level >= ERROR ? STACK_FRAMES : 1);
     const caller = callerOf(stack);
