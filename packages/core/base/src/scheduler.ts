@@ -75,6 +75,8 @@ interface Lane {
 const shared = new WeakMap<Timers, WeakMap<Clock, Scheduler>>();
 
 export class Scheduler {
+  /** Increases whenever a new budget starts. */
+  passCount = 0;
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #budgetMs: number;
@@ -251,6 +253,7 @@ export class Scheduler {
       const { tasks, spentMs } = this.#laneOf.apply;
       this.#owedMs = tasks.size > 0 ? Math.max(0, this.#owedMs + this.#readMs - spentMs) : 0;
       this.#readMs = 0;
+      this.passCount++;
       this.#armedMs = null;
       this.#spentMs = 0;
       for (const lane of this.#lanes) lane.spentMs = 0;

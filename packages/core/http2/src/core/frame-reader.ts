@@ -124,7 +124,8 @@ export class FrameReader {
 
   /** Processes up to `maxFrames`, and returns the offset of the input that has to wait. */
   #consume(chunk: Uint8Array, offset: number, maxFrames: number): number {
-    this.#framesLeft = maxFrames;
+    // A partial frame is always completed, because the backlog must start at a frame boundary.
+    this.#framesLeft = this.#tailLength > 0 ? Math.max(1, maxFrames) : maxFrames;
     this.#turnEnded = false;
     if (!this.isPrefaceDone) {
       offset = this.#consumePreface(chunk, offset);

@@ -50,6 +50,8 @@ export interface FrameHost {
   readonly nowTick: number;
   /** The frame budget for this event-loop iteration is used up. */
   onTurnEnded(): void;
+  /** Counts the current frame as a fraction of a frame in that budget. */
+  discountFrame(): void;
   /** Counts a reply to a control frame. */
   controlReply(): void;
   closeStream(stream: Http2Stream): void;
@@ -251,7 +253,8 @@ export class FrameRules implements FrameSink {
     } else {
       stream.receivedTick = this.#host.nowTick;
       if (endStream) stream.remoteClosed = true;
-      if (!stream.isAbandoned) stream.onData(buffer, start, end, endStream);
+      if (stream.isAbandoned) this.#host.discountFrame();
+      else stream.onData(buffer, start, end, endStream);
     }
     // A discarded frame has used the connection window too.
     if (!this.#host.isEnded) this.#credit.settle(stream?.isGone === false ? stream : null);
@@ -398,6 +401,7 @@ export class FrameRules implements FrameSink {
       return;
     }
     this.#counters.streamsReset++;
+    if (stream.isAbandoned) this.#host.discountFrame();
     // The peer cannot send more frames on this stream, so the stream does not need to linger.
     stream.remoteClosed = true;
     this.#host.closeStream(stream);

@@ -127,3 +127,11 @@ test("a repeated failure is encoded once", () => {
     assert.notDeepEqual(failureBlock(failure), failureBlock({ ...failure, ...change }));
   }
 });
+
+test("a partial frame is not lost if the rest arrives when no budget is left", () => {
+  const { harness, calls, buffer } = fixture();
+  harness.send(put(1).subarray(0, 20));
+  buffer(put(1).subarray(20), put(3));
+  harness.settle();
+  assert.equal(calls.length, 2);
+});

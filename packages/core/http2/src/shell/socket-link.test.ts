@@ -104,7 +104,9 @@ test("busy connections share one read budget, and a small request does not wait 
   for (let i = 0; i < 30; i++) {
     const socket = new QuickSocket();
     context.after(() => socket.destroy());
-    server.accept(socket, concatBytes([PREFACE, settings(), ...requests]));
+    server.accept(socket, concatBytes([PREFACE, settings()]));
+    // Over TLS, each frame may arrive as a separate chunk.
+    for (const chunk of i % 2 ? requests : [concatBytes(requests)]) socket.emit("data", chunk);
   }
   const before = served;
   sendRequest(context, server, "/t.S/Small");

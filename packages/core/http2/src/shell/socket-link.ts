@@ -24,7 +24,7 @@ import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
 const LONG_WRITE_BYTES = 64 << 10;
 
 /**
- * The frames that a connection may process when the scheduler's read budget is used up. They are
+ * The frames that a connection may process in an iteration whose read budget is used up. They are
  * enough for a new connection's first small request.
  */
 const SMALL_REQUEST_FRAMES = 6;
@@ -68,6 +68,9 @@ export class SocketLink implements ConnectionHost {
   #isWritingSync = false;
   /** Bytes written by the current `flush`. */
   #flushedBytes = 0;
+  /** What is left of `SMALL_REQUEST_FRAMES`, and the scheduler's pass to which that applies. */
+  #spareFrames = 0;
+  #sparePass = -1;
   #closeTimer: TimerHandle | null = null;
   readonly #isRawSocket: boolean;
   readonly #onWriteDone: (error?: Error | null) => void;
@@ -118,10 +121,10 @@ export class SocketLink implements ConnectionHost {
     if (connection.isEnded) return;
     const { clock, isServer, scheduler } = this.#owner;
     const startMs = clock.monotonicMs();
-    const isLimited = isServer && !scheduler.hasReadBudget;
     this.#isReading = true;
     try {
-      connection.receive(chunk, startMs, isLimited ? SMALL_REQUEST_FRAMES : undefined);
+      if (isServer && !scheduler.hasReadBudget) this.#receiveOverBudget(chunk, startMs);
+      else connection.receive(chunk, startMs);
     } catch (error) {
       this.#failed(error);
     }
@@ -129,6 +132,17 @@ export class SocketLink implements ConnectionHost {
     this.#owner.onReceived?.(this);
     this.flush();
     if (isServer) scheduler.chargeRead(clock.monotonicMs() - startMs);
+  }
+
+  /** The limit spans chunks, because TLS delivers each record of one read separately. */
+  #receiveOverBudget(chunk: Uint8Array, nowMs: number): void {
+    const { passCount } = this.#owner.scheduler;
+    if (this.#sparePass !== passCount) this.#spareFrames = SMALL_REQUEST_FRAMES;
+    this.#sparePass = passCount;
+    const { counters } = this.#connection;
+    const before = counters.framesReceived;
+    this.#connection.receive(chunk, nowMs, this.#spareFrames);
+    this.#spareFrames -= counters.framesReceived - before;
   }
 
   /** Runs the connection's once-per-second checks. */
