@@ -53,7 +53,7 @@ export function logSlowCall(
   const descriptor = described.get(path);
   const counted = descriptor !== undefined;
   // Under overload every call is slow, and the sampler discards most of the lines.
-  log[level]("request stats", () => ({
+  log.lazily(level, "request stats", () => ({
     "start time": new Date(clock.wallMs() - durationMs).toISOString(),
     "time spent": formatDuration(BigInt(Math.round(durationMs * 1e6))),
     remote: address,

@@ -66,9 +66,6 @@ interface Core {
   readonly sampler: LogSampler;
 }
 
-/** A function is called only if the line passes the level and the sampler. */
-type LazyFields = LogFields | (() => LogFields);
-
 export class Logger {
   readonly #core: Core;
   readonly #name: string;
@@ -120,7 +117,7 @@ export class Logger {
     return levels.indexOf(level) >= this.#core.threshold;
   }
 
-  debug(message: string, fields?: LazyFields): void {
+  debug(message: string, fields?: LogFields): void {
     if (this.#core.threshold <= DEBUG) this.#write(DEBUG, message, fields, this.debug);
   }
 
@@ -128,12 +125,17 @@ export class Logger {
     if (this.#core.threshold <= INFO) this.#write(INFO, message, fields, this.info);
   }
 
-  warn(message: string, fields?: LazyFields): void {
+  warn(message: string, fields?: LogFields): void {
     if (this.#core.threshold <= WARN) this.#write(WARN, message, fields, this.warn);
   }
 
   error(message: string, fields?: LogFields): void {
     if (this.#core.threshold <= ERROR) this.#write(ERROR, message, fields, this.error);
+  }
+
+  /** Calls `fields` only if the line passes the level and the sampler. */
+  lazily(level: "debug" | "warn", message: string, fields: () => LogFields): void {
+    if (this.isEnabled(level)) this.#write(levels.indexOf(level), message, fields, this.lazily);
   }
 
   /** Logs the final line, then waits a bounded time for the outputs to flush. */
@@ -150,8 +152,8 @@ export class Logger {
   #write(
     level: number,
     message: string,
-    lazyFields: LazyFields | undefined,
-    calledAs: (message: string, fields?: LogFields) => void,
+    lazyFields: LogFields | (() => LogFields) | undefined,
+    calledAs: (...parameters: never[]) => void,
   ): void {
     const core = this.#core;
     const wallMs = core.clock.wallMs();
