@@ -152,7 +152,8 @@ test("a mixed cluster hides a stall under a Go leader, and outlasts a stalled Go
     ] as const) {
       await lead(cluster, leader);
       const faults = await stall(sick);
-      const revision = await write(kvorum, count).finally(() => faults.detach());
+      const revision = await write(kvorum, count);
+      await faults.detach();
       assert.equal((await cluster.agreement()).revision, revision);
     }
   });

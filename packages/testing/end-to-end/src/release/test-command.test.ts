@@ -61,7 +61,8 @@ test("each option adds a tier, and a package excludes its drills", () => {
 test("npm test runs a smoke test of each feature", () => {
   const quick = selected([]);
   const features = readdirSync(join(root, "packages/features"));
-  for (const name of features.filter((one) => !["kit", "registry"].includes(one))) {
+  const libraries = ["kit", "key-formats", "registry"];
+  for (const name of features.filter((one) => !libraries.includes(one))) {
     const pattern = RegExp(`/${name}\\b.*smoke`);
     assert.ok(
       quick.some((file) => pattern.test(file)),
