@@ -6,6 +6,7 @@ import type { CancelReason, StreamCall, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 import { Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
+import { ChunkJoiner } from "./chunk-joiner.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { protoToJson } from "./proto-to-json.ts";
 
@@ -756,4 +757,33 @@ test("a stalled request body closes the connection", async () => {
   harness.timers.fire(30_000);
   await connection.closed;
   assert.equal(connection.text, "");
+});
+
+test("a disconnect releases the memory of a partly joined response", async (t) => {
+  const release = t.mock.method(ChunkJoiner.prototype, "release");
+  const part = etcdserverpb.encodeRangeResponse({ kvs: [{ value: new Uint8Array(1000) }] });
+  const connection = harness.open(`${chunkedHead("/v3/kv/range")}${chunk("{}")}0\r\n\r\n`);
+  await new Promise((resolve) => {
+    onRange = (_request, call) => {
+      call.onCancel(resolve);
+      call.respondInParts(2 * part.length);
+      call.respondPart(part);
+      connection.socket.destroy();
+    };
+  });
+  assert.equal(release.mock.callCount(), 1);
+});
+
+test("after a half-close, pipelined reads are served until one has to wait", async () => {
+  const request = "POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}";
+  let count = 0;
+  const canceled = new Promise((resolve) => {
+    onRange = (_request, call) => (++count <= 10 ? respond(call) : call.onCancel(resolve));
+  });
+  const connection = harness.open(request.repeat(12));
+  connection.socket.end();
+  await connection.closed;
+  assert.equal(connection.text.match(/200 OK/g)?.length, 10);
+  assert.equal(await canceled, "closed");
+  assert.equal(count, 11);
 });

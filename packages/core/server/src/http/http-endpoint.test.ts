@@ -345,3 +345,17 @@ for (const [name, input, ending] of [
     assert.equal(started.length, 2);
   });
 }
+
+test("reading pauses while many requests wait, even if they are tiny", async (t) => {
+  const { socket } = await pipeline(t, REQUEST.repeat(100), 1);
+  await setImmediate();
+  assert.equal(socket.isPaused(), true);
+});
+
+test("a socket error while an upgrade waits closes only that connection", async (t) => {
+  const upgrade = `${POST}Connection: upgrade\r\nUpgrade: websocket\r\n\r\n`;
+  const { socket } = await pipeline(t, REQUEST + upgrade, 1);
+  await setImmediate();
+  socket.emit("error", new Error("write EPIPE"));
+  assert.equal(socket.destroyed, true);
+});

@@ -75,6 +75,8 @@ export class NodeExchange implements HttpExchange {
   }
 
   set respondsAfterHalfClose(isWanted: boolean) {
+    // The endpoint applies the default, after the handler has had a chance to respond.
+    if (isWanted === this.#respondsAfterHalfClose) return;
     this.#respondsAfterHalfClose = isWanted;
     const { socket } = this.#request;
     if (!isWanted && socket.readableEnded) socket.destroy();
