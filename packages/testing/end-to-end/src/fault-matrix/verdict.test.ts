@@ -50,3 +50,12 @@ test("a ceiling applies only to its cells and clients", () => {
   assert.equal(missesOf("leader: frozen", outcomes({ "failed calls": 25 })).length, 1);
   assert.equal(missesOf("leader: frozen", outcomes({ "expired leases": 3 }, "library")).length, 1);
 });
+
+test("each client with a healthy endpoint is served within 5 s and keeps its leases", () => {
+  const within = { "outage seconds": 5, "silent watch seconds": 5 };
+  const beyond = { "outage seconds": 6, "silent watch seconds": 6, "expired leases": 1 };
+  for (const client of ["Go, two endpoints", "Go, HAProxy, password", "library"]) {
+    assert.deepEqual(missesOf("leader: killed", outcomes(within, client)), []);
+    assert.equal(missesOf("leader: killed", outcomes(beyond, client)).length, 3, client);
+  }
+});

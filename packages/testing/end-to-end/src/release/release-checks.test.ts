@@ -35,6 +35,8 @@ test("a release check's key ignores documentation, except the commands that it r
     ["README.md", "Run `npm install`.\n```sh\nls\n```", [false, true]],
     ["docs/images/chart.svg", "", [false, false]],
     ["packages/testing/bench/results.json", "", [false, false]],
+    ["package-lock.json", "", [true, true]],
+    ["packages/features/console/src/shell/logo.svg", "", [true, true]],
     ["docs/examples/lock.sh", "", [true, true]],
     ["docs/examples/lock.sh", "exit", [true, true]],
   ] as const) {
@@ -67,4 +69,8 @@ test("the release checks run each test file once, and always those that read the
     .map(stemOf);
   for (const stem of ["documents", "manual", "readme", "report"])
     assert.ok(repeated.includes(stem), stem);
+});
+
+test("the seeds of the overlapping faults depend on the key", () => {
+  assert.notDeepEqual(releaseChecks("a1").overlap.args, releaseChecks("b2").overlap.args);
 });
