@@ -5,26 +5,30 @@ import { isHeading } from "./sheet.ts";
 
 /** A spreadsheet may save all of its rows, including the empty ones. */
 const MAX_ROWS = 2 ** 20 + 1;
+const MAX_CELLS = 2 ** 25;
+/** The separator is detected in this many characters. */
+const SAMPLE_CHARS = 4 << 20;
 
 /** @throws Error if a quoted cell is malformed. */
 export function parseCsv(file: string): string[][] {
   // Excel's way to declare the separator.
   const [hint = "", declared] = /^sep=([,;\t|])(?:\r\n?|\n)/i.exec(file) ?? [];
   const text = file.slice(hint.length);
-  const separator = declared ?? detectSeparator(text);
+  const separator = declared ?? detectSeparator(text.slice(0, SAMPLE_CHARS));
   const cell = RegExp(
     `(?:"([^"]*(?:""[^"]*)*)"|((?!")[^${separator}\\r\\n]*))([${separator}]|\\r\\n?|\\n|$)`,
     "y",
   );
   const rows: string[][] = [[]];
-  for (;;) {
+  for (let cells = 1; ; cells++) {
     const match = cell.exec(text);
     if (match === null) throw new Error(`Row ${rows.length} has an unclosed or misplaced quote.`);
     const [, quoted, plain, terminator] = match;
-    rows.at(-1)!.push(plain ?? quoted!.replaceAll('""', '"'));
+    // In V8, the result of replaceAll retains 64 bytes for each replacement.
+    rows.at(-1)!.push(plain ?? quoted!.split('""').join('"'));
     if (terminator === "") return rows;
     if (terminator !== separator) rows.push([]);
-    if (rows.length > MAX_ROWS) throw new Error(TOO_MANY_KEYS);
+    if (rows.length > MAX_ROWS || cells > MAX_CELLS) throw new Error(TOO_MANY_KEYS);
   }
 }
 

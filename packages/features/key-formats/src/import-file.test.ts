@@ -129,6 +129,7 @@ test("YAML errors name the line, and no text is dropped silently", () => {
     ["a: 2", /Line 3 repeats/],
     ["b: [1]", /Line 3: .*flat keys/],
     ["b: c: d", /Line 3 is not valid YAML/],
+    ["'b\n c': d", /Line 3 .*single line/],
     ["b: #fff", /Line 3: .*Quote it/],
     ["b: !x", /Quote it/],
     ["b: &x", /Quote it/],
@@ -148,4 +149,17 @@ test("repeated headings need a choice", () => {
 test("too many keys are rejected, in YAML before parsing", () => {
   assert.throws(() => imported("a: [\n".repeat(50_002), "k.yaml"), /limited to 50000 keys/);
   assert.throws(() => imported(`[${"{},".repeat(50_000)}{}]`), /limited to 50000 keys/);
+});
+
+test("tags that keep the text, and flags that are not Consul's, are accepted", () => {
+  const yaml = "a: ! '1'\nb: !!null";
+  assert.equal(imported(yaml, "k.yaml")?.join(" "), "a,1 b,");
+  for (const flags of ["beta", "", null, [1]])
+    assert.deepEqual(imported(JSON.stringify([{ key: "a", value: "true", flags }])), [
+      ["a", "true"],
+    ]);
+});
+
+test("a YAML error does not quote the value", () => {
+  assert.throws(() => imported("password: |hunter", "k.yaml"), /extra characters\.$/);
 });

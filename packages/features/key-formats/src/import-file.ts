@@ -1,12 +1,13 @@
 /** The file formats for import. The console loads this module on first use, because it includes the YAML parser. */
 
-import { isMap, isScalar, LineCounter, parseDocument, type Scalar } from "yaml";
+import { isMap, isScalar, type Scalar } from "yaml";
 import { fromBase64 } from "./bytes.ts";
 import { areValidFlags, CONSUL_PREFIX } from "./consul.ts";
 import { parseCsv } from "./csv.ts";
 import { INCOMPLETE_EXPORT } from "./export-file.ts";
-import { BULK_KEYS, TOO_MANY_KEYS } from "./limits.ts";
+import { BULK_KEYS, MAX_TOKENS, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
 import { layoutOf, type Rows, type SheetLayout, sheetItems } from "./sheet.ts";
+import { parseYaml } from "./yaml.ts";
 
 export interface ImportedEntry {
   readonly key: string;
@@ -44,7 +45,16 @@ const JSON_MEMBER = RegExp(`(${JSON_STRING})\\s*:\\s*(${JSON_STRING}|[^\\s,}]+)`
  * @throws Error if the file is invalid.
  */
 export function parseImport(bytes: Uint8Array, fileName: string): ImportFile {
-  const text = decodeText(bytes);
+  try {
+    return parseText(decodeText(bytes), fileName);
+  } catch (cause) {
+    // Millions of escapes in one value overflow the stack of a regular expression.
+    if (!(cause instanceof RangeError)) throw cause;
+    throw new Error("The file has a value that is too large. Split it.", { cause });
+  }
+}
+
+function parseText(text: string, fileName: string): ImportFile {
   const startsLikeJson = /^\s*[[{]/.test(text);
   if (text.startsWith(INCOMPLETE_EXPORT) || text.includes(`\n${INCOMPLETE_EXPORT}`))
     throw new Error("The file is from an export that failed or was interrupted. Export it again.");
@@ -106,7 +116,22 @@ const notFlat = (key: string, position = ""): Error =>
     `${position}The value of "${key}" must be a string, a number or a boolean. Quote it, or use flat keys such as "${key}/name".`,
   );
 
+const isNumeric = (field: unknown): boolean =>
+  typeof field === "number" || (typeof field === "string" && /^\d+$/.test(field));
+
+/** JSON.parse cannot be stopped before it exhausts the heap. */
+function checkJsonTokens(text: string): void {
+  for (let at = 0, tokens = 0, isQuoted = false; at < text.length; at++) {
+    const char = text[at]!;
+    if (char === "\\") at++;
+    else if (char === '"') isQuoted = !isQuoted;
+    else if (!isQuoted && ",[{".includes(char) && ++tokens > MAX_TOKENS)
+      throw new Error(TOO_MANY_KEYS);
+  }
+}
+
 function jsonItems(text: string): ImportFile {
+  checkJsonTokens(text);
   let document: unknown;
   try {
     document = JSON.parse(text);
@@ -114,7 +139,7 @@ function jsonItems(text: string): ImportFile {
     throw new Error(`The file is not valid JSON: ${(cause as Error).message}.`, { cause });
   }
   if (Array.isArray(document)) {
-    if (!document.some((item) => item?.flags !== undefined)) return { items: document };
+    if (!document.some((item) => isNumeric(item?.flags))) return { items: document };
     // Quote the flags, because JSON.parse rounds 64-bit numbers.
     const exact = text.replace(JSON_MEMBER, (member, name, literal) =>
       name === '"flags"' && /^\d+$/.test(literal) ? `${name}:"${literal}"` : member,
@@ -139,25 +164,12 @@ function jsonItems(text: string): ImportFile {
 }
 
 function yamlItems(text: string): ImportFile {
-  // Parsing takes far more time and memory than counting the lines that start an entry.
-  const entryStart = /\n[^\s#:%.{}-]/g;
-  for (let count = 1; entryStart.test(text); count++)
-    if (count > BULK_KEYS) throw new Error(TOO_MANY_KEYS);
-  const lineCounter = new LineCounter();
-  const lineAt = (offset: number) => lineCounter.linePos(offset).line;
-  // The failsafe schema keeps scalars such as 1.10, 007 and no as they are written.
-  const options = { schema: "failsafe", uniqueKeys: false, prettyErrors: false, lineCounter };
-  // YAML treats a lone CR as a line break, but the parser does not.
-  const {
-    errors: [error],
-    contents,
-  } = parseDocument(text.replace(/\r\n?/g, "\n"), options);
-  if (error !== undefined) {
-    const reason = error.code === "MULTIPLE_DOCS" ? "Only one document is allowed" : error.message;
-    throw new Error(`Line ${lineAt(error.pos[0])} is not valid YAML: ${reason}.`);
-  }
+  const { contents, lineAt } = parseYaml(text);
   if (contents === null) throw new Error("The file is empty.");
-  if (!isMap(contents)) throw new Error("The file must be a YAML mapping of keys to values.");
+  if (!isMap(contents))
+    throw new Error(
+      "The file must be a YAML mapping of keys to values. CSV needs the extension .csv or --format csv.",
+    );
   const lines = contents.items.map(({ key }) => lineAt(key.range[0]));
   const items = contents.items.map(({ key, value }, i) => {
     if (!isScalar(key) || !isScalar(value)) throw notFlat(String(key), `Line ${lines[i]}: `);
@@ -172,7 +184,9 @@ function yamlItems(text: string): ImportFile {
 
 /** Whether YAML has read a value such as `!x`, `&x` or `#fff` as a tag, an anchor or a comment. */
 function losesText({ tag, anchor, comment, type, value }: Scalar): boolean {
-  if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool)$/.test(tag);
+  // Ruby writes this tag before quoted strings.
+  if (tag === "!") return type === "PLAIN";
+  if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool|null)$/.test(tag);
   return type === "PLAIN" && value === "" && (anchor !== undefined || /^\w/.test(comment ?? ""));
 }
 
@@ -203,6 +217,7 @@ function text(fields: Fields, name: string): string {
 
 function base64(fields: Fields, name: string): string {
   const encoded = text(fields, name);
+  if (encoded.length > (VALUE_BYTES * 4) / 3 + 3) throw new Error(TOO_LARGE);
   try {
     return fromBase64(encoded);
   } catch (cause) {

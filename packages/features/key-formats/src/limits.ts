@@ -6,3 +6,9 @@ export const BULK_BYTES = 64 << 20;
 export const IMPORT_BYTES = 3 * BULK_BYTES;
 
 export const TOO_MANY_KEYS = `An import is limited to ${BULK_KEYS} keys. Split it by prefix.`;
+
+/** Bounds a syntax tree. An entry has about ten tokens. */
+export const MAX_TOKENS = 20 * BULK_KEYS;
+/** Decoding a value takes many times its size in memory. etcd recommends requests of at most 10 MiB. */
+export const VALUE_BYTES = 16 << 20;
+export const TOO_LARGE = `has a value of more than ${VALUE_BYTES >> 20} MiB; split it`;

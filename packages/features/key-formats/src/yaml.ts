@@ -1,0 +1,75 @@
+/** Parses YAML in bounded memory. */
+
+import { Composer, CST, Lexer, LineCounter, Parser, visit } from "yaml";
+import { BULK_KEYS, MAX_TOKENS, TOO_LARGE, TOO_MANY_KEYS, VALUE_BYTES } from "./limits.ts";
+
+const MAX_LINES = 4_000_000;
+const MAX_DEPTH = 100;
+
+function hasMoreMatches(text: string, pattern: RegExp, limit: number): boolean {
+  for (let count = 1; pattern.test(text); count++) if (count > limit) return true;
+  return false;
+}
+
+/** @throws Error if the text is not one valid document, or exceeds a limit. */
+export function parseYaml(text: string) {
+  // Parsing takes far more time and memory than counting the lines that start an entry.
+  if (hasMoreMatches(text, /\n[^\s#:%.{}-]/g, BULK_KEYS)) throw new Error(TOO_MANY_KEYS);
+  if (hasMoreMatches(text, /\r\n?|\n/g, MAX_LINES))
+    throw new Error(`YAML is limited to ${MAX_LINES} lines. Use JSON.`);
+  const lines = new LineCounter();
+  lines.addNewLine(0);
+  const lineAt = (offset: number) => lines.linePos(offset).line;
+  // After a colon, the library quotes the source, which may be a secret.
+  const invalid = (offset: number, reason: string) =>
+    new Error(`Line ${lineAt(offset)} is not valid YAML: ${reason.replace(/(?<=\w): .*/s, "")}.`);
+
+  function* tokens(): Generator<CST.Token> {
+    const parser = new Parser(lines.addNewLine);
+    let count = 0;
+    // YAML treats a lone CR as a line break, but the parser does not.
+    for (const lexeme of new Lexer().lex(text.replace(/\r\n?/g, "\n"))) {
+      if (++count > MAX_TOKENS) throw new Error(TOO_MANY_KEYS);
+      if (lexeme.length > VALUE_BYTES)
+        throw new Error(`Line ${lineAt(parser.offset)} ${TOO_LARGE}.`);
+      if (parser.stack.length > MAX_DEPTH) throw invalid(parser.offset, "It is nested too deeply");
+      yield* parser.next(lexeme);
+    }
+    yield* parser.end();
+  }
+
+  // The library decodes a quoted scalar by appending each character, and V8 retains 32 bytes per
+  // append. Decode them one at a time into flat copies, and compose the document without them.
+  const decoded = new Map<number, string>();
+  function extract(token?: CST.Token | null): void {
+    if (token?.type !== "double-quoted-scalar" && token?.type !== "single-quoted-scalar") return;
+    const { value } = CST.resolveAsScalar(token, true, (_offset, _code, message) => {
+      throw invalid(token.offset, message);
+    });
+    decoded.set(token.offset, JSON.parse(JSON.stringify(value)));
+    // A line break makes a key invalid. The padding preserves the offsets of later nodes.
+    const quote = token.source[0]!;
+    const stub = quote + (token.source.includes("\n") ? "\n" : "") + quote;
+    const padding = { ...token, type: "space", source: token.source.slice(stub.length) } as const;
+    token.end = [...(token.end ?? []), padding];
+    token.source = stub;
+  }
+  const stream = [...tokens()];
+  for (const token of stream) {
+    if (token.type === "error") throw invalid(token.offset, token.message);
+    if (token.type === "document")
+      CST.visit(token, ({ key, value }) => [key, value].forEach(extract));
+  }
+  // The failsafe schema keeps scalars such as 1.10, 007 and no as they are written.
+  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+  const [document, second] = composer.compose(stream, true);
+  const [error] = document!.errors;
+  if (error !== undefined) throw invalid(error.pos[0], error.message);
+  if (second !== undefined) throw invalid(second.range[0], "Only one document is allowed");
+  visit(document!, {
+    Scalar(_key, scalar) {
+      if (scalar.type?.startsWith("QUOTE")) scalar.value = decoded.get(scalar.range![0]);
+    },
+  });
+  return { contents: document!.contents, lineAt };
+}
