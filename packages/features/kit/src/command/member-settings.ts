@@ -53,10 +53,16 @@ export function settingsOfText(text: string, reader: SettingsReader): MemberSett
     case "pod":
       return fromPod(parse(text)?.spec, reader);
     case "variables":
-      return effective(withVariables(new SettingsDraft(), { ...parseEnv(text) }), reader);
+      return effective(withVariables(new SettingsDraft(), parseVariables(text)), reader);
     case "yaml":
       return fromConfigFile(text);
   }
+}
+
+/** Unlike systemd and shells, `parseEnv` starts a comment at a `#` within an unquoted word. */
+function parseVariables(text: string): NodeJS.Dict<string> {
+  const unquoted = /^([ \t]*(?:export )?\w+=)([^\s"'#]+#[^\s"']*)/gm;
+  return { ...parseEnv(text.replace(unquoted, "$1'$2'")) };
 }
 
 function fromConfigFile(text: string): MemberSettings {
@@ -96,7 +102,11 @@ function fromPod(spec: Fields | undefined, reader: SettingsReader): MemberSettin
   const literals = objectsOf(env).filter(
     ({ value }) => typeof value === "string" && !value.includes("$("),
   );
-  withVariables(draft, Object.fromEntries(literals.map(({ name, value }) => [name, value])));
+  const variables = Object.fromEntries(literals.map(({ name, value }) => [name, value]));
+  // An unresolved WAL directory must not be mistaken for the default one.
+  const wal = objectsOf(env).find(({ name }) => name === "ETCD_WAL_DIR");
+  if (wal?.["value"] || wal?.["valueFrom"]) variables.ETCD_WAL_DIR ??= "$(ETCD_WAL_DIR)";
+  withVariables(draft, variables);
   return effective(draft, reader, (path) =>
     mountedFrom(path, objectsOf(volumeMounts), objectsOf(spec?.["volumes"])),
   );

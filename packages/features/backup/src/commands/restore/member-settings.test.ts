@@ -50,6 +50,7 @@ test("a file of variables must set the name and the directory, unless flags do",
   const file = '\ufeffETCD_NAME="a"\r\nETCD_LISTEN_PEER_URLS=http://0.0.0.0:7\r\n';
   assert.equal(settingsFrom(`${file}ETCD_DATA_DIR=/d`), "a,/d,,http://192.0.2.1:7");
   assert.match(settingsFrom(file, "--data-dir=/e"), /^a,\/e,/);
+  assert.match(settingsFrom(`${file}ETCD_DATA_DIR=/d#1 # disk`), /^a,\/d#1,/);
   assert.throws(() => settingsFrom(file), /does not set data-dir; pass --data-dir/);
   assert.throws(() => settingsFrom(`${file}ETCD_DATA_DIR=/d/$HOST`), /variable; pass --data-dir/);
   assert.throws(() => settingsFrom('# ETCD_NAME="a"\n'), /pass --name\n.*pass --data-dir/);
@@ -69,6 +70,10 @@ spec:
         - {name: scratch, mountPath: /data/tmp}
   volumes: [{name: disk, hostPath: {path: /mnt}}, {name: scratch, emptyDir: {}}]`;
   assert.equal(settingsFrom(pod("/data/a")), "a,/mnt/a,/mnt/log,http://localhost:2380");
+  for (const unresolved of ["value: /data/$(POD)", "valueFrom: {}"]) {
+    const manifest = pod("/data/a").replace("value: /data/wal", unresolved);
+    assert.throws(() => settingsFrom(manifest), /variable; pass --wal-dir/);
+  }
   for (const path of ["/data/tmp/a", "/database", "data"])
     assert.throws(() => settingsFrom(pod(path)), /not on a hostPath volume; pass --data-dir/);
 });
