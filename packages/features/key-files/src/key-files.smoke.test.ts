@@ -215,11 +215,17 @@ test("an invalid source or flag prevents every write", async (t) => {
   const { kvorum, save, state } = await start(t, { "a/k": "1" });
   const huge = save("huge", "");
   truncateSync(huge, 1 << 28);
+  const large = save("directory/large", "");
+  truncateSync(large, 17 << 20);
   for (const [words, input, message] of [
     ["- --prune --prefix a", "b: 1", /ends with a slash/],
     ["- --prune --prefix a/", "{}", /has no keys/],
     ["- --prune --prefix a/", "", /is empty/],
     ["- --prune --prefix a/", "a/k: 1", /--strip-prefix/],
+    ["- --prune --prefix a/", "/k: 1", /under a\/\/\. .*--strip-prefix/],
+    ["- --user alice", "b: 1", /ETCDCTL_PASSWORD/],
+    ["-", "key,value\nb,1", /--format csv/],
+    [dirname(large), "", /large has a value of more than/],
     ["- --check", "b: 1", /cannot be combined/],
     ["- --format xml", "", /must be one of/],
     ["- --format csv", "b,1", /Row 1 .*"key" and "value"/],
@@ -233,4 +239,25 @@ test("an invalid source or flag prevents every write", async (t) => {
     assert.ok(exit === 1 || exit === 128);
   }
   assert.deepEqual(await state(), { "a/k": "1" });
+});
+
+test("a resumed import says which keys its undo command omits", async (t) => {
+  const { kvorum, follow, put } = await start(t);
+  const plan = await kvorum("import -", "a: 1\nb: 2");
+  await put("a", "1");
+  assert.match((await follow(plan.stdout, "a: 1\nb: 2")).stderr, /omits the 1 key/);
+});
+
+test("a reader can check, and a denied write is not reported as uncertain", async (t) => {
+  const { etcd, kvorum } = await start(t);
+  await etcd.auth.addRole("reader");
+  await etcd.auth.allow("reader", "read", { prefix: "a/" });
+  await etcd.auth.addUser("bob", "pw");
+  await etcd.auth.giveRole("bob", "reader");
+  await enableAuth(etcd);
+  const line = "import - --prefix a/ --prune --user bob:pw";
+  assert.equal((await kvorum(`${line} --check`, "b: 1")).exit, 7);
+  const { stderr } = await kvorum(`${line} --apply`, "b: 1");
+  assert.match(stderr, /permission denied/);
+  assert.doesNotMatch(stderr, /may or may not/);
 });

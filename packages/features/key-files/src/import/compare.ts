@@ -12,6 +12,7 @@ import {
   skipOf,
   transactionsOf,
 } from "@kvorum/feature-kit/command";
+import { toBytes } from "@kvorum/key-formats/bytes";
 import { storedValue } from "@kvorum/key-formats/consul";
 import type { Source } from "./source.ts";
 
@@ -32,7 +33,7 @@ export async function* pairsAt(
     const { entries } = await readKeys(client, group);
     for (const [i, { entry, key }] of group.entries()) {
       const current = entries[i];
-      const wanted = textToBytes(storedValue(entry, current && bytesToText(current.value)));
+      const wanted = toBytes(storedValue(entry, current && bytesToText(current.value)));
       yield { key, wanted, source: wanted, hadLease: entry.hadLease, current };
     }
   }

@@ -2,8 +2,15 @@
 
 import { closeSync, fstatSync, openSync, readdirSync, readSync } from "node:fs";
 import { bytesToText, formatSize, textToBytes } from "@kvorum/base";
+import { fromBytes } from "@kvorum/key-formats/bytes";
 import type { ImportedEntry } from "@kvorum/key-formats/import-file";
-import { BULK_KEYS, IMPORT_BYTES, TOO_MANY_KEYS } from "@kvorum/key-formats/limits";
+import {
+  BULK_KEYS,
+  IMPORT_BYTES,
+  TOO_LARGE,
+  TOO_MANY_KEYS,
+  VALUE_BYTES,
+} from "@kvorum/key-formats/limits";
 
 const buffer = Buffer.alloc(64 << 10);
 
@@ -52,9 +59,10 @@ export function readDirectory(root: string, prefix: string) {
   let bytes = 0;
   const entries = files.map((path): ImportedEntry => {
     const value = readFile(`${root}/${path}`);
+    if (value.length > VALUE_BYTES) throw new Error(`${path} ${TOO_LARGE}.`);
     bytes += value.length;
     checkSize(bytes);
-    return { key: prefix + path, value: bytesToText(value), hadLease: false };
+    return { key: prefix + path, value: fromBytes(value), hadLease: false };
   });
   return { entries, skipped: skipped.sort() };
 }

@@ -17,6 +17,7 @@ import {
   type Session,
   writeBytes,
 } from "@kvorum/feature-kit/command";
+import { toBytes } from "@kvorum/key-formats/bytes";
 import { CHOICES, DIFFERS_EXIT_CODE } from "../constants.ts";
 import { conflictsOf, pairsAt, type Value } from "./compare.ts";
 import { readSource, type Source } from "./source.ts";
@@ -55,7 +56,9 @@ async function importKeys(session: Session, source: Source): Promise<number> {
     throw stale("conflict: the source has changed since the plan");
   for (const warning of source.warnings) session.note(warning);
   // This applies ETCDCTL_MAX_REQUEST_BYTES.
-  await session.connection();
+  const { credentials } = await session.connection();
+  if (session.args[0] === "-" && flags.string("user") !== "" && credentials === null)
+    throw badArguments("standard input holds the source, so pass the password in ETCDCTL_PASSWORD");
   checkSizes(source, maxWriteBytes(session));
   try {
     return await planAndApply(session, source, connection);
@@ -68,7 +71,7 @@ async function importKeys(session: Session, source: Source): Promise<number> {
 
 function checkSizes({ name, entries }: Source, maxBytes: number): void {
   for (const { key, value } of entries) {
-    const excess = writeBytes(textToBytes(key), textToBytes(value)) - maxBytes;
+    const excess = writeBytes(textToBytes(key), toBytes(value)) - maxBytes;
     if (excess <= 0) continue;
     const message = `${name}: The value of "${key}" is ${excess} bytes too large for a request. Split it, or pass the members' --max-request-bytes if that is higher.`;
     throw new CommandError(ExitCode.Error, printable(message));

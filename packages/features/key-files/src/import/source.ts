@@ -95,9 +95,13 @@ function checkKeys(entries: readonly ImportedEntry[], flags: FlagSet, warnings: 
   if (entries.length === 0) {
     if (flags.bool("prune"))
       throw new Error(`The source has no keys, so --prune would delete every key under ${prefix}.`);
-  } else if (prefix !== "" && entries.every(({ key }) => key.startsWith(prefix + prefix))) {
-    const message = `All keys already start with ${prefix}, so --prefix would write them under ${prefix}${prefix}. Create the file with 'kvorum export --strip-prefix'.`;
-    if (flags.bool("prune")) throw new Error(message);
-    warnings.push(message);
+    return;
   }
+  const repeated = [prefix, "/"].find(
+    (start) => prefix.endsWith(start) && entries.every(({ key }) => key.startsWith(prefix + start)),
+  );
+  if (!repeated) return;
+  const message = `All keys already start with ${repeated}, so --prefix would write them under ${prefix}${repeated}. Create the file with 'kvorum export PREFIX/ --strip-prefix'.`;
+  if (flags.bool("prune")) throw new Error(message);
+  warnings.push(message);
 }

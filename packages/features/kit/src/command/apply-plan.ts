@@ -1,7 +1,7 @@
 /** Writes a plan, and prints the commands that apply, finish or undo it. */
 
 import { bytesToText } from "@kvorum/base";
-import type { Client } from "@kvorum/client";
+import { type Client, ClientError } from "@kvorum/client";
 import { count, ExitCode } from "@kvorum/command-kit";
 import { suggest } from "./command-line.ts";
 import { hasValue, type Plan, type Step } from "./plan.ts";
@@ -70,7 +70,8 @@ export async function offerOrApply<Source>(
       session.progress.at(outcome.written + outcome.alreadyWritten);
     }
   } catch (error) {
-    if (!session.signal.aborted)
+    const isDenied = error instanceof ClientError && error.code === "PermissionDenied";
+    if (!session.signal.aborted && !isDenied)
       session.note(
         `The ${command} failed, and its last transaction may or may not have been applied.`,
       );
@@ -127,6 +128,11 @@ function printOutcome<Source>(
     `Wrote ${count(written, "key")}.`,
     ...(undoCommand === undefined ? [] : ["To undo these writes, run:", `  ${undoCommand}`]),
   ]);
+  // Another client may have written those keys, in revisions that also changed others.
+  if (written > 0 && alreadyWritten > 0)
+    session.note(
+      `The undo command omits the ${count(alreadyWritten, "key")} of an earlier attempt. Also run that attempt's undo command, or find its revisions with 'kvorum history'.`,
+    );
 }
 
 /** @param revisions - in ascending order. */
