@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { bytesToText, textToBytes } from "@kvorum/base";
@@ -260,4 +260,23 @@ test("a reader can check, and a denied write is not reported as uncertain", asyn
   const { stderr } = await kvorum(`${line} --apply`, "b: 1");
   assert.match(stderr, /permission denied/);
   assert.doesNotMatch(stderr, /may or may not/);
+});
+
+test("the printed command reads the source as the plan did", async (t) => {
+  const { root, kvorum, follow, save, state } = await start(t, { "a/.env": "1" });
+  save("b", "1");
+  const hidden = save(".env", "");
+  const plan = await kvorum(`import ${root} --prefix a/ --prune`);
+  rmSync(hidden);
+  assert.match((await follow(plan.stdout)).stderr, /source has changed/);
+  const csv = "key,value\nc,";
+  await follow((await kvorum("import - --format csv --empty-values import", csv)).stdout, csv);
+  assert.deepEqual(await state(), { "a/.env": "1", c: "" });
+});
+
+test("a plan skips an entry that had a lease, and masks a deleted secret", async (t) => {
+  const { kvorum } = await start(t, { "a/password": "hunter" });
+  const input = '[{"key":"lock","value":"","lease":"7"}]';
+  const { stdout } = await kvorum("import - --prefix a/ --prune", input);
+  assert.match(stdout, /skip .*lease.* a\/lock\ndelete a\/password\n.*masked/);
 });

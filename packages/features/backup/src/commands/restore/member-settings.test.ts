@@ -77,3 +77,15 @@ spec:
   for (const path of ["/data/tmp/a", "/database", "data"])
     assert.throws(() => settingsFrom(pod(path)), /not on a hostPath volume; pass --data-dir/);
 });
+
+test("a Pod's configuration file is read from the host", (t) => {
+  const host = mkdtempSync(join(tmpdir(), "kvorum-settings-"));
+  t.after(() => rmSync(host, { recursive: true }));
+  writeFileSync(join(host, "etcd.yml"), "name: a\ndata-dir: /pod/data");
+  const pod = `kind: Pod
+spec:
+  containers:
+    - {args: [--config-file=/pod/etcd.yml], volumeMounts: [{name: disk, mountPath: /pod}]}
+  volumes: [{name: disk, hostPath: {path: ${host}}}]`;
+  assert.equal(settingsFrom(pod), `a,${host}/data,,http://localhost:2380`);
+});

@@ -172,7 +172,9 @@ test("a second restore stays above the old revision, including writes that only 
   assert.ok((await fetch(`${a.member.clientUrl}/v2/keys/k?value=v`, { method: "PUT" })).ok);
   for (let i = 0; i < 5; i++) await a.etcd.put("key", "newer");
   await a.member.stop();
-  assert.match((await backup(...words("late.db"), "--dry-run")).stderr, /has v2 keys/);
+  const plan = await backup(...words("late.db"), "--dry-run");
+  assert.match(plan.stderr, /has v2 keys/);
+  assert.match(plan.stdout, /raised to 2000000005/);
   fs.writeFileSync(store, beforeWrites);
 
   const second = await backup(...words("late.db"));
