@@ -249,14 +249,17 @@ export class FrameReader {
   /** Checks each complete frame of the backlog once. */
   #findResets(): void {
     const bytes = this.#backlog;
+    const ids: number[] = [];
     while (this.#backlogEnd - this.#scanOffset >= FRAME_HEADER_BYTES) {
       const at = this.#scanOffset;
       const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
       const next = at + FRAME_HEADER_BYTES + length;
-      if (next > this.#backlogEnd) return;
+      if (next > this.#backlogEnd) break;
       this.#scanOffset = next;
-      if (bytes[at + 3] === FRAME_RST_STREAM) this.#sink.onResetAhead(readInt31(bytes, at + 5));
+      if (bytes[at + 3] === FRAME_RST_STREAM) ids.push(readInt31(bytes, at + 5));
     }
+    // Newest first, because canceling a running call can start a queued one.
+    for (const id of ids.sort((a, b) => b - a)) this.#sink.onResetAhead(id);
   }
 }
 

@@ -81,7 +81,7 @@ export class FrameRules implements FrameSink {
   readonly peerSettings: PeerSettings;
   /** The header block still waiting for its last frame, if any. */
   readonly headerBlock = new HeaderBlock();
-  /** The streams that are not open yet, and whose RST_STREAM is in the reader's backlog. */
+  /** The streams whose RST_STREAM is in the reader's backlog, and entered it before they opened. */
   readonly resetsAhead = new Set<number>();
 
   readonly #host: FrameHost;
@@ -350,7 +350,6 @@ export class FrameRules implements FrameSink {
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       this.#role.onNewStream(id, list, endStream);
-      if (this.resetsAhead.size > 0) this.resetsAhead.delete(id);
     } else if (stream.remoteClosed) {
       this.#host.streamError(stream, ErrorCode.STREAM_CLOSED, "HEADERS after END_STREAM");
     } else if (!stream.isAbandoned) {
@@ -395,6 +394,7 @@ export class FrameRules implements FrameSink {
       this.#host.fail(ErrorCode.PROTOCOL_ERROR, `RST_STREAM on idle stream ${id}`);
       return;
     }
+    this.resetsAhead.delete(id);
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       if (!this.#streams.endLingering(id)) this.#role.onReset(null);

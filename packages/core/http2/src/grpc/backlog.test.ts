@@ -1,7 +1,6 @@
 /** Tests that a connection with more input than it can process drains that input cheaply. */
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { concatBytes, SeededRandom } from "@kvorum/base";
 import { testSeeds } from "@kvorum/base/testing";
 import { encodeHeaderBlock } from "../core/hpack-encoder.ts";
@@ -20,6 +19,7 @@ import {
   reset,
   WINDOW_UPDATE,
 } from "../testing/frames.ts";
+import { test } from "../testing/leak-checked-test.ts";
 import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 import { failureBlock } from "./response-writer.ts";
 import type { UnaryCall } from "./routes.ts";
@@ -134,4 +134,36 @@ test("a partial frame is not lost if the rest arrives when no budget is left", (
   buffer(put(1).subarray(20), put(3));
   harness.settle();
   assert.equal(calls.length, 2);
+});
+
+test("a canceled call does not pass its slot to a call whose reset follows", () => {
+  const { harness, calls, buffer } = fixture({ maxRunningHandlers: 1 });
+  harness.send(put(1), put(3), put(5), put(7));
+  calls[0]!.onCancel(() => {});
+  buffer(cancel(5), cancel(1), cancel(3));
+  assert.deepEqual(
+    calls.map((call) => call.metadata("id")),
+    ["1", "7"],
+  );
+});
+
+test("the reset of a stream that was never opened is not retained", () => {
+  const { harness, buffer } = fixture();
+  buffer(put(3), cancel(1));
+  harness.settle();
+  assert.deepEqual(
+    [harness.connection.isEnded, harness.connection.isResetAhead(1)],
+    [false, false],
+  );
+});
+
+test("resets are found in a partly processed backlog, and in the next one", () => {
+  const { harness, calls, buffer } = fixture({ framesPerTurn: 2 });
+  buffer(put(1), put(3));
+  harness.connection.resume(harness.time.monotonicMs());
+  buffer(cancel(3));
+  harness.settle();
+  buffer(put(5), cancel(5));
+  harness.settle();
+  assert.equal(calls.length, 1);
 });

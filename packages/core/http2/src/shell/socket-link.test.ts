@@ -118,6 +118,24 @@ test("busy connections share one read budget, and a small request does not wait 
   }
 });
 
+test("a connection may send one small request in each iteration without a read budget", async (context) => {
+  const routes = new GrpcRoutes();
+  let served = 0;
+  routes.unary("/t.S/Slow", () => {
+    clock.nowMs += 4;
+  });
+  routes.unary("/t.S/Small", () => void served++);
+  const server = new Http2Server({ routes, clock });
+  const probe = sendRequest(context, server, "/t.S/Small");
+  for (let round = 1; round < 10; round++) {
+    await new Promise((resolve) => setImmediate(resolve));
+    for (let i = 0; i < 3; i++) sendRequest(context, server, "/t.S/Slow");
+    probe.emit("data", headers(2 * round + 1, grpcFields("/t.S/Small")));
+    probe.emit("data", frame(DATA, END_STREAM, 2 * round + 1, message(new Uint8Array(0))));
+    assert.equal(served, round + 1);
+  }
+});
+
 test("reads and writes on a TCP connection bypass the socket's stream", async (context) => {
   const listener = createServer().listen(0, "127.0.0.1");
   await once(listener, "listening");
