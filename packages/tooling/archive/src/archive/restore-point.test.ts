@@ -129,3 +129,16 @@ test("a time that the clock passed twice is rejected with both candidates", asyn
     /--index\n {2}index 7 .*\n {2}index 9 /,
   );
 });
+
+test("a chain is not listed as current while its writer is behind the cluster", async () => {
+  const sketch = new SketchedArchive();
+  const currentAt = async () =>
+    (await summarize(sketch.archive, await sketch.archive.chains(), 0))[0]!.currentAt;
+  sketch.startChain();
+  sketch.clockEpoch = 0;
+  sketch.segment(10, 1);
+  assert.equal(await currentAt(), null);
+  sketch.clockEpoch = 2;
+  sketch.heartbeat(1);
+  assert.equal(await currentAt(), new Date(sketch.timeMs).toISOString());
+});

@@ -35,7 +35,10 @@ export interface ChainSummary {
   readonly memberId: string | null;
   /** The inclusive ranges that can be restored, according to the listing and the damage marks. */
   readonly ranges: readonly { readonly from: PointSummary; readonly to: PointSummary }[];
-  /** The last time at which the chain is known to have held every write. Null without a snapshot. */
+  /**
+   * The last time at which the chain is known to have held every write. Null without a snapshot, or
+   * if the writer may have been behind the cluster at the chain's end.
+   */
   readonly currentAt: string | null;
   readonly fulls: readonly FullSummary[];
   readonly segments: number;
@@ -63,6 +66,11 @@ export function summarizeFull(full: Manifest): FullSummary {
   };
 }
 
+function currentAt(chain: UsableChain): string | null {
+  const { timeMs, clockEpoch } = lastConfirmed(chain);
+  return clockEpoch === 0 ? null : new Date(timeMs).toISOString();
+}
+
 export async function summarize(
   archive: Archive,
   chains: readonly Chain[],
@@ -77,7 +85,7 @@ export async function summarize(
       clusterId: chain.fulls[0]?.clusterId ?? null,
       memberId: chain.fulls.at(-1)?.memberId ?? null,
       ranges: isUsable(chain) ? await rangesOf(archive, chain) : [],
-      currentAt: isUsable(chain) ? new Date(lastConfirmed(chain).timeMs).toISOString() : null,
+      currentAt: isUsable(chain) ? currentAt(chain) : null,
       fulls: chain.fulls.map(summarizeFull),
       segments: chain.segments.length,
       sizeBytes: chain.sizeBytes,
