@@ -30,9 +30,13 @@ export class DiskLag {
     this.#maxTicks = maxTicks;
   }
 
-  /** Call on each tick, with the log's indexes. */
-  isTooLong(log: { last: number; stored: number; committed: number }): boolean {
-    const tick = ++this.#tick;
+  /**
+   * Call on each tick, with the log's indexes.
+   * @param ticks - how many heartbeat intervals this tick counts for.
+   */
+  isTooLong(log: { last: number; stored: number; committed: number }, ticks = 1): boolean {
+    this.#tick += ticks;
+    const tick = this.#tick;
     this.#samples = this.#samples.filter(({ index }) => index > log.stored && index <= log.last);
     if (log.last > (this.#samples.at(-1)?.index ?? log.stored)) {
       this.#samples.push({ index: log.last, tick, committedTick: null });

@@ -279,7 +279,7 @@ export class Leadership implements Leading {
         node.tick();
         if (this.#advanceUntilMs !== null) this.#advanceElection(nowMs, this.#advanceUntilMs);
       }
-      this.#watchDisk(nowMs);
+      this.#watchDisk(nowMs, sinceMs / settings.heartbeatIntervalMs);
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
@@ -314,7 +314,7 @@ export class Leadership implements Leading {
   }
 
   /** Transfers leadership if the local disk lags while the other members keep committing. */
-  #watchDisk(nowMs: number): void {
+  #watchDisk(nowMs: number, elapsedTicks: number): void {
     const { logger, node } = this.#options;
     if (!this.#isLeader) {
       this.#diskLag.reset();
@@ -324,7 +324,8 @@ export class Leadership implements Leading {
     }
     const { lastIndex: last, storedIndex: stored, committedIndex: committed } = node;
     const cannotApply = this.#diskLag.isTooLong({ last, stored: this.#usableIndex, committed });
-    const isOverdue = this.#hiddenStall.isTooLong({ last, stored, committed });
+    // A busy member skips ticks, but must still hand over before a hung store commit stops it.
+    const isOverdue = this.#hiddenStall.isTooLong({ last, stored, committed }, elapsedTicks);
     if (!(cannotApply || isOverdue) || !this.#othersCommit(nowMs) || !this.#handOver(nowMs)) return;
     logger.warn("transferring leadership: the local disk is behind the followers' disks", {
       "stored-index": stored,

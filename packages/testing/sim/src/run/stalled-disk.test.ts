@@ -129,6 +129,15 @@ test("a stalled follower without requests notices that the leader's window is fu
   assert.equal(replica.isolation.state, "behind");
 });
 
+test("a member that is behind holds no writes while its syncs complete", async () => {
+  const { sick, leader, replica, put, run } = await setUp("follower");
+  replica.isolation.markBehind();
+  await run(300);
+  put(sick);
+  await run(100);
+  assert.deepEqual([replica.isolation.state, leader.member!.store.revision], ["behind", 2]);
+});
+
 test("a follower whose messages are lost receives no more than 512 appends", async () => {
   const { network, sick, leader, replica, write } = await setUp("follower");
   network.cut(sick.name, leader.name);
@@ -176,3 +185,17 @@ for (const other of ["healthy", "down", "stalled"]) {
     assert.equal(cluster.leader() === sick, other !== "healthy");
   });
 }
+
+test("a stalled leader hands over after 50 s even if it is so busy that it skips ticks", async () => {
+  const { cluster, sick, stall, write, run } = await setUp("leader");
+  stall(sick, 100_000);
+  await write(sick, 1);
+  for (let second = 0; second < 53; second++) {
+    if (second < 50) assert.equal(cluster.leader()?.name, sick.name);
+    cluster.pause(sick);
+    await run(500);
+    cluster.resume(sick);
+    await run(500);
+  }
+  assert.notEqual(cluster.leader()!.name, sick.name);
+});
