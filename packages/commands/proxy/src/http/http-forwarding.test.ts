@@ -37,6 +37,7 @@ function send(port: number, target: string, headers = {}): Promise<string> {
 
 test("HttpForwarding contacts only members, whichever host the request target names", async () => {
   const member = echo("member");
+  member.maxHeadersCount = 2000;
   const other = echo("other");
   const memberUrl = `http://127.0.0.1:${await listen(member)}`;
   const otherAddress = `127.0.0.1:${await listen(other)}`;
@@ -76,6 +77,13 @@ test("HttpForwarding contacts only members, whichever host the request target na
     member.on("request", ({ headers }) => callers.push(headers["x-forwarded-for"]));
     for (const headers of [{}, { connection: "x-forwarded-for" }]) await send(port, "/", headers);
     assert.deepEqual(callers, ["127.0.0.1", "127.0.0.1"]);
+    // A member may drop excess fields, so the proxy must reject or shorten such a request.
+    await send(
+      port,
+      "/",
+      Object.fromEntries(Array.from({ length: 2100 }, (_, i) => [`h${i}`, ""])),
+    );
+    assert.ok(!callers.includes(undefined));
   } finally {
     endpoints.stop();
     forwarding.close();

@@ -446,3 +446,17 @@ test("NodeExchange reports a client disconnect, also to listeners added later", 
   exchange.onGone(() => reported.push("after"));
   assert.deepEqual(reported, ["before", "too", "after"]);
 });
+
+test("a stalled disk fails the readiness checks, but no liveness check", async () => {
+  harness.probe.stalled = true;
+  for (const [target, status] of [
+    ["/readyz", 503],
+    ["/health", 503],
+    ["/health?exclude=DISK_STALLED", 200],
+    ["/health?serializable=true", 200],
+    ["/livez", 200],
+  ] as const) {
+    const response = await harness.get(target);
+    assert.equal(response.status, status, target);
+  }
+});

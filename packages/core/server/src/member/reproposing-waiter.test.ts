@@ -47,14 +47,19 @@ function prepare({
     mayHaveGoBefore37,
   };
   const record = (error: RequestError | null) => void events.push(error?.code ?? "ok");
-  const inner = { isWanted, settled: ({ error }: ApplyOutcome) => record(error), failed: record };
+  const inner = {
+    origin: call,
+    isWanted,
+    settled: ({ error }: ApplyOutcome) => record(error),
+    failed: record,
+  };
   const waiter = new ReproposingWaiter(member, call, inner, 0);
   const apply = (code: RequestError["code"] | null): string[] => {
     const outcome = { error: code && new RequestError(code) } as ApplyOutcome;
     waiter.settled(outcome, wrapRequest(field, REQUEST, { prefix: 1 }, 1, OUTDATED));
     return events;
   };
-  return { apply, timers, events };
+  return { apply, timers, events, waiter, inner };
 }
 
 test("an overtaken entry is proposed again, and the call sees only the last outcome", () => {
@@ -78,10 +83,20 @@ test("an entry is not proposed again if that is unsafe or useless", () => {
 });
 
 test("a second proposal keeps the timeout of the first", () => {
-  const { apply, timers, events } = prepare();
+  const { apply, timers, events, waiter } = prepare();
   apply("AuthOldRevision");
   timers.advance(3999);
   assert.equal(events.length, 1);
   timers.advance(1);
+  assert.equal(waiter.isWanted, false);
   assert.deepEqual(apply(null), ["proposed at 2", "Timeout"]);
+});
+
+test("a second proposal can be held, redirected and canceled like the first", () => {
+  const { apply, waiter, inner } = prepare();
+  apply("AuthOldRevision");
+  assert.equal(waiter.origin, inner.origin);
+  assert.equal(waiter.isWanted, true);
+  inner.isWanted = false;
+  assert.equal(waiter.isWanted, false);
 });

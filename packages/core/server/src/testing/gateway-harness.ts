@@ -52,6 +52,7 @@ export class FakeProbe implements MemberProbe {
   alarmKinds: AlarmKind[] = [];
   leader = true;
   learner = false;
+  stalled = false;
   auth = false;
   /** The error message with which reads fail, per consistency level. */
   readFailures: { serializable?: string; linearizable?: string } = {};
@@ -70,7 +71,7 @@ export class FakeProbe implements MemberProbe {
     return this.leader;
   }
   isDiskStalled(): boolean {
-    return false;
+    return this.stalled;
   }
   isLearner(): boolean {
     return this.learner;

@@ -219,3 +219,12 @@ test("a flood of logins is bounded, and does not evict a token that is in use", 
   assert.deepEqual([a.shared.size, b.shared.size], [MAX_SHARED_TOKENS, MAX_SHARED_TOKENS]);
   assert.equal(b.use("busy.1"), "ann");
 });
+
+test("a table from a member with a longer TTL grants at most the local TTL", () => {
+  const time = { ms: 0 };
+  const [a, b] = [new Process(time), new Process(time)];
+  a.shared.handOut("t.1", "ann");
+  assert.equal(b.merge(a.table().replace(`${TTL_MS}`, `${2 * TTL_MS}`)), true);
+  time.ms += TTL_MS;
+  assert.equal(b.use("t.1"), undefined);
+});
