@@ -83,7 +83,7 @@ test("HttpForwarding contacts only members, whichever host the request target na
       "/",
       Object.fromEntries(Array.from({ length: 2100 }, (_, i) => [`h${i}`, ""])),
     );
-    assert.ok(!callers.includes(undefined));
+    assert.deepEqual(new Set(callers), new Set(["127.0.0.1"]));
   } finally {
     endpoints.stop();
     forwarding.close();

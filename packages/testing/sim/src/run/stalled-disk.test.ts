@@ -131,7 +131,8 @@ test("a stalled follower without requests notices that the leader's window is fu
 
 test("a member that is behind holds no writes while its syncs complete", async () => {
   const { sick, leader, replica, put, run } = await setUp("follower");
-  replica.isolation.markBehind();
+  // A defragmentation does this through the full interface.
+  (replica.isolation as unknown as { markBehind(): void }).markBehind();
   await run(300);
   put(sick);
   await run(100);
