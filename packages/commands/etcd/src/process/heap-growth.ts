@@ -72,8 +72,11 @@ export function fitHeapToLoad(v8: Pick<V8Flags, "set">): void {
   const load = new HeapLoad(performance.now());
   let previous = heapSizes();
   let collected = previous;
+  let idleMs = performance.nodeTiming.idleTime;
   const adjust = (kinds: readonly number[]): void => {
     const [nowMs, sizes] = [performance.now(), heapSizes()];
+    load.idled(performance.nodeTiming.idleTime - idleMs);
+    idleMs = performance.nodeTiming.idleTime;
     const minorCount = kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MINOR).length;
     load.collected((minorCount * sizes.youngBytes) / 2, nowMs);
     if (kinds.includes(constants.NODE_PERFORMANCE_GC_MAJOR)) {

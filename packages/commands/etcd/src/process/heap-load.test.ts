@@ -6,9 +6,10 @@ import { CALM_MS, HEAVY_BYTES_PER_SECOND, HeapLoad } from "./heap-load.ts";
 function setUp() {
   const load = new HeapLoad(0);
   let nowMs = 0;
-  return (share: number, durationMs: number): boolean => {
+  return (share: number, durationMs: number, idleShare = 0.3): boolean => {
     for (const endMs = nowMs + durationMs; nowMs < endMs; ) {
       nowMs += 100;
+      load.idled(100 * idleShare);
       load.collected((share * HEAVY_BYTES_PER_SECOND) / 10, nowMs);
     }
     return load.isHeavy(nowMs);
@@ -27,4 +28,12 @@ test("a load stays heavy until it has fallen well below the threshold for a whil
   assert.equal(run(0.8, 60_000), true);
   assert.equal(run(0.3, CALM_MS / 2), true);
   assert.equal(run(0.3, CALM_MS), false);
+});
+
+test("a saturated event loop is a heavy load even with little garbage", () => {
+  const run = setUp();
+  assert.equal(run(0.1, 60_000), false);
+  assert.equal(run(0.1, 500, 0), false);
+  assert.equal(run(0.1, 2000, 0), true);
+  assert.equal(run(0.1, 2 * CALM_MS), false);
 });
