@@ -158,6 +158,11 @@ export class Scheduler {
     return this.#owedMs + this.#readMs < READ_BUDGET_MS;
   }
 
+  /** If false, a connection with a backlog should leave further input in its socket until its turn. */
+  get mayReadAhead(): boolean {
+    return this.#readMs < 2 * READ_BUDGET_MS;
+  }
+
   /** Records the time that one short step of reading from a client took. */
   chargeRead(durationMs: number): void {
     // A step that took longer than this included a pause of the process.

@@ -198,6 +198,11 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
     );
   }
 
+  /** Whether input is waiting for `resume`. */
+  get hasBacklog(): boolean {
+    return this.#reader.backlogBytes > 0;
+  }
+
   get isPrefaceDone(): boolean {
     return this.#reader.isPrefaceDone;
   }

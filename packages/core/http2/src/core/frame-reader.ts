@@ -89,7 +89,7 @@ export class FrameReader {
   receive(chunk: Uint8Array, maxFrames: number): void {
     const offset = this.backlogBytes > 0 ? 0 : this.#consume(chunk, 0, maxFrames);
     if (offset === chunk.length) return;
-    this.#keepBacklog(chunk.subarray(offset));
+    this.#keepBacklog(offset === 0 ? chunk : chunk.subarray(offset));
     this.#findResets();
   }
 
@@ -259,7 +259,8 @@ export class FrameReader {
       if (bytes[at + 3] === FRAME_RST_STREAM) ids.push(readInt31(bytes, at + 5));
     }
     // Newest first, because canceling a running call can start a queued one.
-    for (const id of ids.sort((a, b) => b - a)) this.#sink.onResetAhead(id);
+    if (ids.length > 1) ids.sort((a, b) => b - a);
+    for (const id of ids) this.#sink.onResetAhead(id);
   }
 }
 

@@ -253,8 +253,7 @@ export class FrameRules implements FrameSink {
     } else {
       stream.receivedTick = this.#host.nowTick;
       if (endStream) stream.remoteClosed = true;
-      if (stream.isAbandoned) this.#host.discountFrame();
-      else stream.onData(buffer, start, end, endStream);
+      if (!stream.isAbandoned) stream.onData(buffer, start, end, endStream);
     }
     // A discarded frame has used the connection window too.
     if (!this.#host.isEnded) this.#credit.settle(stream?.isGone === false ? stream : null);
@@ -262,8 +261,8 @@ export class FrameRules implements FrameSink {
 
   /** Handles DATA for a stream that is not in the table. */
   #strayData(id: number, endStream: boolean): void {
-    if (this.#streams.dropLingering(id, endStream)) return;
-    if (this.#role.isIdle(id))
+    if (this.#streams.dropLingering(id, endStream)) this.#host.discountFrame();
+    else if (this.#role.isIdle(id))
       this.#host.fail(ErrorCode.PROTOCOL_ERROR, `DATA on idle stream ${id}`);
     else this.#host.fail(ErrorCode.STREAM_CLOSED, `DATA on closed stream ${id}`);
   }
@@ -394,14 +393,13 @@ export class FrameRules implements FrameSink {
       this.#host.fail(ErrorCode.PROTOCOL_ERROR, `RST_STREAM on idle stream ${id}`);
       return;
     }
-    this.resetsAhead.delete(id);
+    if (this.resetsAhead.delete(id)) this.#host.discountFrame();
     const stream = this.#streams.get(id);
     if (stream === undefined) {
       if (!this.#streams.endLingering(id)) this.#role.onReset(null);
       return;
     }
     this.#counters.streamsReset++;
-    if (stream.isAbandoned) this.#host.discountFrame();
     // The peer cannot send more frames on this stream, so the stream does not need to linger.
     stream.remoteClosed = true;
     this.#host.closeStream(stream);

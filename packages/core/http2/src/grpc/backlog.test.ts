@@ -48,7 +48,7 @@ function fixture(limits: Partial<Http2Limits> = {}) {
   /** Adds input to the backlog without processing it. */
   const buffer = (...parts: Uint8Array[]): void =>
     harness.connection.receive(concatBytes(parts), harness.time.monotonicMs(), 0);
-  return { harness, calls, buffers, buffer, httpPaths };
+  return { harness, calls, buffers, buffer, httpPaths, routes };
 }
 
 test("a backlog is not copied again for each turn or each new chunk", () => {
@@ -118,6 +118,17 @@ test("dropped calls update the HPACK table, the connection window and the reset 
   buffer(put(11), cancel(11));
   harness.settle();
   assert.deepEqual(harness.limitsReached, ["resets"]);
+});
+
+test("a dropped call is counted as canceled, and gets no stream object", () => {
+  const { harness, buffer, routes } = fixture({ framesPerTurn: 1 });
+  buffer(put(1), cancel(1));
+  harness.connection.resume(harness.time.monotonicMs());
+  const { streams, counters } = harness.connection;
+  assert.deepEqual([streams.openedCount, streams.size], [1, 0]);
+  assert.deepEqual(harness.lines(), []);
+  const { started, handled } = routes.find(PUT)!;
+  assert.deepEqual([started, handled[1], counters.streamsReset], [1, 1, 1]);
 });
 
 test("a repeated failure is encoded once", () => {

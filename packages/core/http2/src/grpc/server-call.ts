@@ -136,11 +136,9 @@ export class ServerCall
   // ---- Request.
 
   /** Starts the call once its stream is in the stream table. */
-  begin(isResetAhead: boolean): void {
+  begin(): void {
     this.route.started++;
     if (this.#server.measuresCalls) this.#startedMs = this.#server.clockMs();
-    if (isResetAhead) this.abandon();
-    if (this.isAbandoned) return;
     const timeoutMs = this.head.timeoutMs;
     if (timeoutMs !== null) {
       if (timeoutMs <= 0) {

@@ -27,7 +27,7 @@ import { HandlerSlots } from "./handler-slots.ts";
 import { type HttpHandler, HttpStream } from "./http-stream.ts";
 import { type EarlyResponse, parseRequestHead, type RequestHead } from "./request-head.ts";
 import { ResponseWriter } from "./response-writer.ts";
-import type { GrpcRoutes, Peer } from "./routes.ts";
+import type { GrpcRoutes, Peer, Route } from "./routes.ts";
 import { ServerCall } from "./server-call.ts";
 import { GrpcStatus } from "./status.ts";
 
@@ -148,17 +148,18 @@ export class ServerConnection implements ConnectionRole, CallServer {
       this.#respondEarly(id, endStream, head.earlyResponse);
       return;
     }
-    if (head.route !== null) {
+    if (http.isResetAhead(id) && head.route?.isBidi !== true) {
+      this.#drop(id, endStream, head.route);
+    } else if (head.route !== null) {
       const call = new ServerCall(this, id, head, head.route);
       call.remoteClosed = endStream;
       http.addStream(call, list);
-      call.begin(http.isResetAhead(id));
+      call.begin();
     } else {
       const stream = new HttpStream(this, id, head, this.#onHttpRequest);
       stream.remoteClosed = endStream;
       http.addStream(stream, list);
-      if (http.isResetAhead(id)) stream.abandon();
-      else stream.begin();
+      stream.begin();
     }
     if (http.streams.size >= limits.maxConcurrentStreams && !this.#hasExhaustedStreams) {
       this.#hasExhaustedStreams = true;
@@ -194,6 +195,20 @@ export class ServerConnection implements ConnectionRole, CallServer {
     // client that the request was not processed.
     if (!endStream) http.streams.linger(id);
     return false;
+  }
+
+  /** Counts a request whose reset has already arrived, without creating a stream object. */
+  #drop(id: number, endStream: boolean, route: Route | null): void {
+    const http = this.http;
+    http.streams.openedCount++;
+    http.counters.streamsOpened++;
+    http.counters.streamsReset++;
+    if (route !== null) {
+      route.started++;
+      route.handled[GrpcStatus.Canceled]!++;
+    }
+    if (!endStream) http.streams.linger(id);
+    this.#chargeReset();
   }
 
   /** Resets a new stream without processing it. */
@@ -248,6 +263,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
       return;
     }
     if (stream instanceof ServerCall && stream.endsByReset) return;
+    this.#chargeReset();
+  }
+
+  #chargeReset(): void {
     if (!this.#resetPingLimits.onReset(this.http.nowMs)) this.http.limit("resets", "streams reset");
   }
 

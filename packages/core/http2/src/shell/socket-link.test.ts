@@ -118,6 +118,29 @@ test("busy connections share one read budget, and a small request does not wait 
   }
 });
 
+test("reading into backlogs is bounded, and a paused socket resumes in its turn", async (context) => {
+  const routes = new GrpcRoutes();
+  let served = 0;
+  routes.unary("/t.S/Small", (_request, call) => {
+    served++;
+    call.respond(new Uint8Array(0));
+  });
+  const server = new Http2Server({ routes, clock });
+  const frames = Array.from({ length: 200 }, (_, i) => [
+    headers(2 * i + 3, grpcFields("/t.S/Small")),
+    frame(DATA, END_STREAM, 2 * i + 3, message(new Uint8Array(0))),
+  ]).flat();
+  const sockets = Array.from({ length: 5 }, () => sendRequest(context, server, "/t.S/Small"));
+  const paused = () => sockets.map((socket) => socket.isPaused());
+  for (const socket of sockets.slice(0, 4)) {
+    socket.emit("data", concatBytes(frames.slice(0, 100)));
+    for (const chunk of frames.slice(100)) socket.emit("data", chunk);
+  }
+  assert.deepEqual(paused(), [false, false, true, true, false]);
+  while (served < 805) await new Promise((resolve) => setImmediate(resolve));
+  assert.ok(!paused().includes(true));
+});
+
 test("a connection may send one small request in each iteration without a read budget", async (context) => {
   const routes = new GrpcRoutes();
   let served = 0;

@@ -29,6 +29,9 @@ const LONG_WRITE_BYTES = 64 << 10;
  */
 const SMALL_REQUEST_FRAMES = 6;
 
+/** The estimated time to read a chunk into a backlog. A measurement would miss the decryption. */
+const READ_AHEAD_MS = 0.02;
+
 /** What a link needs from the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
@@ -71,6 +74,8 @@ export class SocketLink implements ConnectionHost {
   /** What is left of `SMALL_REQUEST_FRAMES`, and the scheduler's pass to which that applies. */
   #spareFrames = 0;
   #sparePass = -1;
+  /** Whether the socket is paused until the connection's next turn. */
+  #awaitsTurn = false;
   #closeTimer: TimerHandle | null = null;
   readonly #isRawSocket: boolean;
   readonly #onWriteDone: (error?: Error | null) => void;
@@ -120,6 +125,10 @@ export class SocketLink implements ConnectionHost {
     const connection = this.#connection;
     if (connection.isEnded) return;
     const { clock, isServer, scheduler } = this.#owner;
+    if (isServer && connection.hasBacklog) {
+      this.#readAhead(chunk);
+      return;
+    }
     const startMs = clock.monotonicMs();
     this.#isReading = true;
     try {
@@ -132,6 +141,21 @@ export class SocketLink implements ConnectionHost {
     this.#owner.onReceived?.(this);
     this.flush();
     if (isServer) scheduler.chargeRead(clock.monotonicMs() - startMs);
+  }
+
+  /** Adds to the backlog, which reveals the resets of the calls in it. */
+  #readAhead(chunk: Uint8Array): void {
+    const connection = this.#connection;
+    const { scheduler } = this.#owner;
+    try {
+      connection.receive(chunk, connection.nowMs);
+    } catch (error) {
+      this.#failed(error);
+    }
+    scheduler.chargeRead(READ_AHEAD_MS);
+    if (scheduler.mayReadAhead || this.#awaitsTurn || connection.isEnded) return;
+    this.#awaitsTurn = true;
+    this.readingChanged();
   }
 
   /** The limit spans chunks, because TLS delivers each record of one read separately. */
@@ -177,6 +201,10 @@ export class SocketLink implements ConnectionHost {
   #resume(): void {
     const { clock, isServer, scheduler } = this.#owner;
     const startMs = clock.monotonicMs();
+    if (this.#awaitsTurn && !this.#connection.isEnded) {
+      this.#awaitsTurn = false;
+      this.readingChanged();
+    }
     this.#isReading = true;
     try {
       this.#connection.resume(startMs);
@@ -190,7 +218,7 @@ export class SocketLink implements ConnectionHost {
 
   readingChanged(): void {
     if (this.#isClosed) return;
-    if (this.#connection.wantsRead) this.socket.resume();
+    if (this.#connection.wantsRead && !this.#awaitsTurn) this.socket.resume();
     else this.socket.pause();
   }
 
