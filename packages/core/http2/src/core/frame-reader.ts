@@ -5,7 +5,7 @@
  * called. Resets in that backlog are reported early, so that canceled requests need not run.
  *
  * The reader never buffers more than one frame, plus the byte budget of one iteration, plus one
- * chunk. The backlog's array may be twice as large as its contents.
+ * chunk. The backlog's array may be twice as large as that.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -234,9 +234,11 @@ export class FrameReader {
 
   #keepBacklog(bytes: Uint8Array): void {
     if (this.#backlogEnd + bytes.length > this.#backlog.length) {
-      // The spare capacity equals the bytes that are moved, which keeps the copying linear.
+      // The spare capacity is at least half of the bytes that are moved, so the copying is linear.
       const rest = this.#backlog.subarray(this.#backlogOffset, this.#backlogEnd);
-      this.#backlog = uninitialized(2 * rest.length + bytes.length);
+      if (this.#backlog.length < 1.5 * rest.length + bytes.length) {
+        this.#backlog = uninitialized(2 * rest.length + bytes.length);
+      }
       this.#backlog.set(rest);
       this.#scanOffset -= this.#backlogOffset;
       this.#backlogOffset = 0;

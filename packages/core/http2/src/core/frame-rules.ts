@@ -261,9 +261,10 @@ export class FrameRules implements FrameSink {
 
   /** Handles DATA for a stream that is not in the table. */
   #strayData(id: number, endStream: boolean): void {
-    if (this.#streams.dropLingering(id, endStream)) this.#host.discountFrame();
-    else if (this.#role.isIdle(id))
+    if (this.#streams.dropLingering(id, endStream)) return;
+    if (this.#role.isIdle(id))
       this.#host.fail(ErrorCode.PROTOCOL_ERROR, `DATA on idle stream ${id}`);
+    else if (this.resetsAhead.has(id)) this.#host.discountFrame();
     else this.#host.fail(ErrorCode.STREAM_CLOSED, `DATA on closed stream ${id}`);
   }
 

@@ -61,7 +61,7 @@ test("a backlog is not copied again for each turn or each new chunk", () => {
   }
   harness.settle();
   assert.equal(calls.length, 1_000);
-  assert.ok(buffers.size <= 4, `${buffers.size} copies`);
+  assert.ok(buffers.size <= 2, `${buffers.size} copies`);
   assert.equal(harness.memory.usedBytes, 0);
 });
 
@@ -122,7 +122,8 @@ test("dropped calls update the HPACK table, the connection window and the reset 
 
 test("a dropped call is counted as canceled, and gets no stream object", () => {
   const { harness, buffer, routes } = fixture({ framesPerTurn: 1 });
-  buffer(put(1), cancel(1));
+  const trailers = frame(HEADERS, END_HEADERS | END_STREAM, 1, encodeHeaderBlock([["a", "b"]]));
+  buffer(headers(1, grpcFields(PUT)), frame(DATA, 0, 1, message(hex("00"))), trailers, cancel(1));
   harness.connection.resume(harness.time.monotonicMs());
   const { streams, counters } = harness.connection;
   assert.deepEqual([streams.openedCount, streams.size], [1, 0]);

@@ -149,7 +149,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
       return;
     }
     if (http.isResetAhead(id) && head.route?.isBidi !== true) {
-      this.#drop(id, endStream, head.route);
+      this.#drop(head.route);
     } else if (head.route !== null) {
       const call = new ServerCall(this, id, head, head.route);
       call.remoteClosed = endStream;
@@ -180,7 +180,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
       return false;
     }
     if (id <= this.#highestId) {
-      if (http.streams.dropLingering(id, endStream)) return false;
+      if (http.isResetAhead(id) || http.streams.dropLingering(id, endStream)) return false;
       const wasOpen = id >= this.#contiguousFrom;
       http.fail(
         wasOpen ? ErrorCode.STREAM_CLOSED : ErrorCode.PROTOCOL_ERROR,
@@ -198,7 +198,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /** Counts a request whose reset has already arrived, without creating a stream object. */
-  #drop(id: number, endStream: boolean, route: Route | null): void {
+  #drop(route: Route | null): void {
     const http = this.http;
     http.streams.openedCount++;
     http.counters.streamsOpened++;
@@ -207,7 +207,6 @@ export class ServerConnection implements ConnectionRole, CallServer {
       route.started++;
       route.handled[GrpcStatus.Canceled]!++;
     }
-    if (!endStream) http.streams.linger(id);
     this.#chargeReset();
   }
 
