@@ -116,3 +116,10 @@ test("a voter with a stalled disk is unhealthy, but can be removed", () => {
     assert.equal(code(checkRemoveMember(view(letters), stalledId)), "ok");
   }
 });
+
+test("a stalled voter cannot be removed if the remaining voters would have no quorum", () => {
+  const results = ["STD", "STSDD", "STSSD", "ST"].map((letters) =>
+    code(checkRemoveMember(view(letters), 2n)),
+  );
+  assert.deepEqual(results, ["Unhealthy", "Unhealthy", "ok", "ok"]);
+});

@@ -48,12 +48,13 @@ export function checkRemoveMember(view: ReconfigurationView, id: bigint): Reques
   if (remaining.filter(isStarted).length < quorum(remaining.length)) {
     return new RequestError("NotEnoughStarted");
   }
-  // Removing a disconnected or stalled member cannot reduce the active quorum. A member that has
-  // just reconnected is treated as part of that quorum.
-  if (view.isStalled(id) || (id !== view.localId && !view.isConnected(id))) return null;
+  // Removing a disconnected member cannot reduce the active quorum. A member that has just
+  // reconnected is treated as part of that quorum. So is a stalled one, which may still commit its
+  // own removal when its disk recovers.
+  if (id !== view.localId && !view.isConnected(id)) return null;
   const active = voters.filter((member) => isActive(view, member)).length;
-  const enough = 1 + Math.floor((voters.length - 1) / 2);
-  return active - 1 < enough ? new RequestError("Unhealthy") : null;
+  const stillActive = view.isStalled(id) ? active : active - 1;
+  return stillActive < quorum(remaining.length) ? new RequestError("Unhealthy") : null;
 }
 
 /**
