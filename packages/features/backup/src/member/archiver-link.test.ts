@@ -43,3 +43,18 @@ for (const isSynced of [true, false]) {
     assert.deepEqual(results, Array(3).fill(isSynced ? 7 : "failed"));
   });
 }
+
+test("a flush that the shutdown interrupts is not reported as a crash of the archiver", async (t) => {
+  const warn = t.mock.fn((_message: string) => {});
+  const host = {
+    clock: new FakeTime(),
+    metrics: new MetricsRegistry(),
+    log: { warn },
+    onApplied() {},
+  };
+  const link = new ArchiverLink(host as never, {} as never, assert.fail as never, () => {});
+  t.mock.method(link, "calls", async () => ({ flush: () => Promise.reject(new Error("SIGKILL")) }));
+  await assert.rejects(link.flush(), /SIGKILL/);
+  await Promise.all([link.flush(), link.stop()]);
+  assert.match(warn.mock.calls[0]!.arguments[0], /not archived before shutdown/);
+});

@@ -159,6 +159,18 @@ export class ArchiverLink {
     return child;
   }
 
+  /** Archives the remaining entries. If the shutdown stops waiting, it kills the archiver. */
+  async flush(): Promise<void> {
+    try {
+      await (await this.calls()).flush();
+    } catch (error) {
+      if (!this.#isStopped) throw error;
+      this.#host.log.warn(
+        "the last writes were not archived before shutdown; the disk or the destination is too slow",
+      );
+    }
+  }
+
   async stop(): Promise<void> {
     this.#isStopped = true;
     const child = this.#process;

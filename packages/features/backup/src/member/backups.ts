@@ -127,7 +127,7 @@ export class Backups {
   async flush(): Promise<void> {
     if (this.#startMs === null || this.#host.failure !== null) return;
     const { index } = this.link.mark();
-    if (index > this.link.marks.settledIndex) await (await this.link.calls()).flush();
+    if (index > this.link.marks.settledIndex) await this.link.flush();
   }
 
   /** Calls the archiver once per interval while this member is the writer. */
