@@ -40,8 +40,13 @@ export const readmeHighlights: readonly Highlight[] = [
   one("Kubernetes with 1,000 pods on one member", "CPU time", "control plane", "CPU"),
   one("1,000 TLS clients of three members", "puts of 256 B", PUTS.case, "throughput"),
   one("1,000 TLS clients of three members", "reads", READS.case, "throughput"),
-  one("1,000 TLS clients of three members", "p99 latency of reads", READS.case, "p99"),
   one("The leader is killed", "time to the next write", "failover", "next acknowledged write"),
+  one(
+    "The leader's disk stalls for 20 s",
+    "failed calls",
+    "stalled disk on the leader",
+    "failed calls",
+  ),
   one(
     "TLS storm at 5× capacity, 0.25 cores per member",
     "clients unserved after 30 s",
