@@ -8,3 +8,11 @@ test("a stopping member fails a v2 watch instead of completing it without an eve
   assert.equal(watch.status, 200);
   await Promise.all([assert.rejects(watch.text(), /terminated/), server.start()]);
 });
+
+test("a stopping member completes a proxied v2 watch, so that the client retries at the proxy", async (t) => {
+  const server = await new MemoryServer(t).start();
+  const headers = { "X-Forwarded-For": "192.0.2.1" };
+  const watch = await fetch(`${server.url}/v2/keys/k?wait=true`, { headers });
+  const [body] = await Promise.all([watch.text(), server.start()]);
+  assert.equal(body, "");
+});

@@ -103,9 +103,13 @@ export class WatchResponse implements KeyspaceWatch {
   /**
    * Closes the connection, so that the client retries. Clients would take a
    * complete response without an event for a change, or fail to parse it.
+   *
+   * A proxy is often its client's only endpoint. etcd's Go client then exits after a connection
+   * error, but retries after an empty response, which is also what etcd's proxy sends.
    */
   end(): void {
-    if (this.#stop()) this.#exchange.destroy();
+    if (this.#exchange.header("x-forwarded-for") !== undefined) this.#complete();
+    else if (this.#stop()) this.#exchange.destroy();
   }
 
   /** Returns false if the watch has already stopped. */
