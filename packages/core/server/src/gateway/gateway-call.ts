@@ -26,7 +26,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-requests.ts";
 import { OutputStall } from "../http/output-stall.ts";
 import { ChunkJoiner, type JoinBudget } from "./chunk-joiner.ts";
-import { droppedWithClient } from "./gateway-routes.ts";
+import { droppedIfLast, droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
 import { JsonParts, jsonChunks } from "./json-parts.ts";
 import { JsonSyntaxError } from "./json-scanner.ts";
@@ -130,7 +130,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     };
     route.started++;
     // A half-close is indistinguishable from a disconnect.
-    exchange.respondsAfterHalfClose = route.isUnary && !droppedWithClient.has(route.path);
+    if (!droppedIfLast.has(route.path))
+      exchange.respondsAfterHalfClose = route.isUnary && !droppedWithClient.has(route.path);
     exchange.isWatch = route.path === WATCH_PATH;
     exchange.onGone(() => this.#cancel("closed"));
     exchange.onDrain(() => this.#drained());

@@ -57,14 +57,18 @@ const paths: readonly (readonly [path: string, method: string])[] = [
 ];
 
 /**
- * Unary methods that are canceled when the client half-closes the connection, as in etcd. Canceling
- * a read is harmless, and a lock waiter that may have disconnected must not keep its queue
- * position.
+ * Unary methods that are canceled when the client half-closes the connection, as in etcd. A lock
+ * waiter that may have disconnected must not keep its queue position.
  */
 export const droppedWithClient: ReadonlySet<string> = new Set([
-  "/etcdserverpb.KV/Range",
   "/v3lockpb.Lock/Lock",
   "/v3electionpb.Election/Campaign",
+]);
+
+/** Methods that finish soon. A half-close cancels them unless that would drop pipelined requests. */
+export const droppedIfLast: ReadonlySet<string> = new Set([
+  "/etcdserverpb.KV/Range",
+  "/etcdserverpb.Lease/LeaseKeepAlive",
 ]);
 
 /** The gRPC method for each gateway path. */

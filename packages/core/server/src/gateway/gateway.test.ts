@@ -774,16 +774,40 @@ test("a disconnect releases the memory of a partly joined response", async (t) =
   assert.equal(release.mock.callCount(), 1);
 });
 
-test("after a half-close, pipelined reads are served until one has to wait", async () => {
-  const request = "POST /v3/kv/range HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}";
+const emptyPost = (path: string) =>
+  `POST /v3/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}`;
+
+/** Sends ten ranges that have to wait, then `rest`, and half-closes. Returns the number of responses. */
+async function afterSlowRanges(rest: string, onFurther: (call: UnaryCall) => void) {
   let count = 0;
-  const canceled = new Promise((resolve) => {
-    onRange = (_request, call) => (++count <= 10 ? respond(call) : call.onCancel(resolve));
-  });
-  const connection = harness.open(request.repeat(12));
+  onRange = (_request, call) => {
+    if (++count > 10) onFurther(call);
+    else void afterIterations(() => respond(call));
+  };
+  const connection = harness.open(emptyPost("kv/range").repeat(10) + rest);
   connection.socket.end();
   await connection.closed;
-  assert.equal(connection.text.match(/200 OK/g)?.length, 10);
+  return connection.text.match(/200 OK/g)?.length;
+}
+
+async function afterIterations(callback: () => void): Promise<void> {
+  for (let i = 0; i < 5; i++) await new Promise(setImmediate);
+  callback();
+}
+
+test("a half-close cancels a waiting range only if it is the last request", async () => {
+  assert.equal(await afterSlowRanges(emptyPost("kv/range"), respond), 11);
+  let canceled: Promise<CancelReason> | undefined;
+  const responses = await afterSlowRanges(emptyPost("kv/range"), (call) => {
+    canceled = new Promise((resolve) => call.onCancel(resolve));
+  });
+  assert.equal(responses, 10);
   assert.equal(await canceled, "closed");
-  assert.equal(count, 11);
+});
+
+test("a half-close cancels a watch or a deferred range even if requests follow it", async () => {
+  onWatch = () => {};
+  assert.equal(await afterSlowRanges(emptyPost("watch") + emptyPost("kv/range"), respond), 10);
+  const defer = (call: UnaryCall) => void afterIterations(() => call.markDeferred?.());
+  assert.equal(await afterSlowRanges(emptyPost("kv/range").repeat(2), defer), 10);
 });

@@ -61,8 +61,9 @@ export interface HttpExchange {
   /** Aborts the connection or stream, so that the client sees an incomplete response. */
   destroy(): void;
   /**
-   * Whether to send the response after the client half-closes the connection. Defaults to false,
-   * because a half-close looks like a disconnect. Set it for responses that will be ready soon.
+   * Whether to send the response after the client half-closes the connection. That looks like a
+   * disconnect, so it defaults to false unless pipelined requests follow. Set it to true for responses
+   * that will be ready soon, and to false for a request that can wait indefinitely.
    */
   respondsAfterHalfClose: boolean;
   /** Set it for a watch, which the client can resume. Shutdown then waits only while the client reads. */

@@ -308,6 +308,7 @@ for (const [name, request, count] of [
 
 test("a disconnect cancels the running request and drops the pipelined ones", async (t) => {
   const { client, started, first } = await pipeline(t, REQUEST.repeat(3), 3);
+  first.respondsAfterHalfClose = false;
   client.destroy();
   await new Promise<void>((resolve) => first.onGone(resolve));
   for (let i = 0; i < 3; i++) await setImmediate();
@@ -326,6 +327,7 @@ test("each pipelined request decides what a half-close means when it runs", asyn
   for (let i = 0; i < 3; i++) await setImmediate();
   third.respond(200, "three");
   const watch = await requests[3]!;
+  watch.respondsAfterHalfClose = false;
   await new Promise<void>((resolve) => watch.onGone(resolve));
   assert.match(await responses, /one.*two.*three$/s);
   assert.equal(started.length, 4);

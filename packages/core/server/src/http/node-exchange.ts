@@ -4,6 +4,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
+import { RequestPipeline } from "@kvorum/net";
 import { corkUntilNextTick } from "./cork.ts";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
@@ -14,7 +15,8 @@ export class NodeExchange implements HttpExchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #maxQueuedBytes: number;
-  #respondsAfterHalfClose = false;
+  /** Null until the handler sets it. */
+  #respondsAfterHalfClose: boolean | null = null;
   #isDone = false;
   #isGone = false;
   /** Callbacks to run when the client disconnects. */
@@ -71,15 +73,20 @@ export class NodeExchange implements HttpExchange {
   }
 
   get respondsAfterHalfClose(): boolean {
-    return this.#respondsAfterHalfClose;
+    return this.#respondsAfterHalfClose ?? RequestPipeline.of(this.#request.socket).hasWaiting;
   }
 
   set respondsAfterHalfClose(isWanted: boolean) {
-    // The endpoint applies the default, after the handler has had a chance to respond.
-    if (isWanted === this.#respondsAfterHalfClose) return;
+    const wasWanted = this.#respondsAfterHalfClose === true;
     this.#respondsAfterHalfClose = isWanted;
     const { socket } = this.#request;
-    if (!isWanted && socket.readableEnded) socket.destroy();
+    if (isWanted || !socket.readableEnded) return;
+    const close = (): void => {
+      if (!this.#isDone && !this.#respondsAfterHalfClose) socket.destroy();
+    };
+    // A handler that has just started may still respond without waiting.
+    if (wasWanted) close();
+    else setImmediate(close);
   }
 
   get hasBegun(): boolean {
