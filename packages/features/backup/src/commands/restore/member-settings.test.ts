@@ -46,6 +46,13 @@ test("--replace needs a flag for a relative directory that does not exist", () =
   assert.match(settingsFrom("name: a", "--replace", "--data-dir=new"), /^a,new,/);
 });
 
+test("--replace recreates a lost WAL directory if it finds the file's relative data directory", () => {
+  const file = "data-dir: .\nwal-dir: lost";
+  assert.match(settingsFrom(file, "--replace"), /^default,\.,lost,/);
+  assert.throws(() => settingsFrom(file, "--replace", "--data-dir=."), /pass --wal-dir/);
+  assert.throws(() => settingsFrom("data-dir: /\nwal-dir: lost", "--replace"), /pass --wal-dir/);
+});
+
 test("a file of variables must set the name and the directory, unless flags do", () => {
   const file = '\ufeffETCD_NAME="a"\r\nETCD_LISTEN_PEER_URLS=http://0.0.0.0:7\r\n';
   assert.equal(settingsFrom(`${file}ETCD_DATA_DIR=/d`), "a,/d,,http://192.0.2.1:7");

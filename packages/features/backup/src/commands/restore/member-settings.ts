@@ -28,6 +28,8 @@ export function applyConfigFile(flags: FlagSet, defaultHost = defaultRouteAddres
   const problems: string[] = [];
   const set = (name: string, value: string) =>
     flags.set(flags.specs.find((one) => one.name === name)!, value);
+  // If the relative data directory exists, a missing WAL directory was lost and is not elsewhere.
+  let checksRelativePaths = flags.bool("replace");
   for (const name of ["name", "data-dir", "wal-dir"] as const) {
     if (flags.isChanged(name) || (name === "wal-dir" && settings[name] === "")) continue;
     const needsFlag = (reason: string) => problems.push(`${reason}; pass --${name}`);
@@ -37,11 +39,14 @@ export function applyConfigFile(flags: FlagSet, defaultHost = defaultRouteAddres
     else if (!isComplete && /[$`]/.test(value)) needsFlag(`${name} ${value} depends on a variable`);
     else if (name === "name") set(name, value);
     else if (path === null) needsFlag(`${name} ${value} is not on a hostPath volume`);
-    else if (flags.bool("replace") && !isAbsolute(path) && !existsSync(path))
+    else if (checksRelativePaths && !isAbsolute(path) && !existsSync(path))
       needsFlag(
         `${name} is relative to the member's working directory, and ${resolve(path)} does not exist`,
       );
-    else set(name, path);
+    else {
+      set(name, path);
+      checksRelativePaths &&= isAbsolute(path);
+    }
   }
   if (problems.length > 0)
     throw new CommandError(ExitCode.Error, `--config-file: ${problems.join("\n")}`);
