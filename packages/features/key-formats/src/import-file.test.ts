@@ -142,6 +142,14 @@ test("YAML errors name the line, and no text is dropped silently", () => {
   ]);
 });
 
+test("an empty YAML value may precede a line that is commented out", () => {
+  assert.deepEqual(imported("a:\r\n#old: 1\r\nb: \r\n  #old\r\n", "k.yaml"), [
+    ["a", ""],
+    ["b", ""],
+  ]);
+  assert.throws(() => imported("\r\n\r\n\r\na:\r\nb:  #fff\r\n#old\r\nc: 1", "k.yaml"), /Line 5/);
+});
+
 test("repeated headings need a choice", () => {
   assert.equal(imported("key,value,value\na,1,2", "k.csv"), undefined);
 });

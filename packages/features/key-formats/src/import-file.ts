@@ -164,7 +164,7 @@ function jsonItems(text: string): ImportFile {
 }
 
 function yamlItems(text: string): ImportFile {
-  const { contents, lineAt } = parseYaml(text);
+  const { contents, source, lineAt } = parseYaml(text);
   if (contents === null) throw new Error("The file is empty.");
   if (!isMap(contents))
     throw new Error(
@@ -173,7 +173,7 @@ function yamlItems(text: string): ImportFile {
   const lines = contents.items.map(({ key }) => lineAt(key.range[0]));
   const items = contents.items.map(({ key, value }, i) => {
     if (!isScalar(key) || !isScalar(value)) throw notFlat(String(key), `Line ${lines[i]}: `);
-    if (losesText(value))
+    if (losesText(value, source))
       throw new Error(
         `Line ${lines[i]}: The value of "${String(key)}" starts with !, & or #. Quote it.`,
       );
@@ -183,11 +183,13 @@ function yamlItems(text: string): ImportFile {
 }
 
 /** Whether YAML has read a value such as `!x`, `&x` or `#fff` as a tag, an anchor or a comment. */
-function losesText({ tag, anchor, comment, type, value }: Scalar): boolean {
+function losesText({ tag, anchor, range, type, value }: Scalar, source: string): boolean {
   // Ruby writes this tag before quoted strings.
   if (tag === "!") return type === "PLAIN";
   if (tag !== undefined) return !/^tag:yaml.org,2002:(?:str|int|float|bool|null)$/.test(tag);
-  return type === "PLAIN" && value === "" && (anchor !== undefined || /^\w/.test(comment ?? ""));
+  if (type !== "PLAIN" || value !== "") return false;
+  // The scalar's `comment` would include the comments on the following lines.
+  return anchor !== undefined || /^[ \t]*#\w/.test(source.slice(range![0]));
 }
 
 function parseEntry(fields: Fields, origin: ImportFile["origin"]): ImportedEntry {

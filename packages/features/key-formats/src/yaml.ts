@@ -17,6 +17,8 @@ export function parseYaml(text: string) {
   if (hasMoreMatches(text, /\n[^\s#:%.{}-]/g, BULK_KEYS)) throw new Error(TOO_MANY_KEYS);
   if (hasMoreMatches(text, /\r\n?|\n/g, MAX_LINES))
     throw new Error(`YAML is limited to ${MAX_LINES} lines. Use JSON.`);
+  // YAML treats a lone CR as a line break, but the parser does not.
+  const source = text.replace(/\r\n?/g, "\n");
   const lines = new LineCounter();
   lines.addNewLine(0);
   const lineAt = (offset: number) => lines.linePos(offset).line;
@@ -27,8 +29,7 @@ export function parseYaml(text: string) {
   function* tokens(): Generator<CST.Token> {
     const parser = new Parser(lines.addNewLine);
     let count = 0;
-    // YAML treats a lone CR as a line break, but the parser does not.
-    for (const lexeme of new Lexer().lex(text.replace(/\r\n?/g, "\n"))) {
+    for (const lexeme of new Lexer().lex(source)) {
       if (++count > MAX_TOKENS) throw new Error(TOO_MANY_KEYS);
       if (lexeme.length > VALUE_BYTES)
         throw new Error(`Line ${lineAt(parser.offset)} ${TOO_LARGE}.`);
@@ -71,5 +72,5 @@ export function parseYaml(text: string) {
       if (scalar.type?.startsWith("QUOTE")) scalar.value = decoded.get(scalar.range![0]);
     },
   });
-  return { contents: document!.contents, lineAt };
+  return { contents: document!.contents, source, lineAt };
 }
