@@ -37,3 +37,10 @@ test("a saturated event loop is a heavy load even with little garbage", () => {
   assert.equal(run(0.1, 2000, 0), true);
   assert.equal(run(0.1, 2 * CALM_MS), false);
 });
+
+test("idle time is a share of the whole time between collections", () => {
+  const load = new HeapLoad(0);
+  load.idled(400);
+  load.collected(0, 5000);
+  assert.equal(load.isHeavy(5000), true);
+});

@@ -132,6 +132,22 @@ test("a dropped call is counted as canceled, and gets no stream object", () => {
   assert.deepEqual([started, handled[1], counters.streamsReset], [1, 1, 1]);
 });
 
+test("only the headers of a dropped call count as a whole frame of a turn", () => {
+  const { harness, buffer } = fixture({ framesPerTurn: 11 });
+  buffer(...streamIds(10).flatMap((id) => [put(id), cancel(id)]));
+  harness.connection.resume(harness.time.monotonicMs());
+  assert.deepEqual([harness.connection.hasBacklog, harness.connection.isEnded], [false, false]);
+});
+
+test("a large chunk can follow an almost drained backlog", () => {
+  const { harness, calls, buffer } = fixture({ framesPerTurn: 4 });
+  buffer(put(1), put(3), put(5));
+  harness.connection.resume(harness.time.monotonicMs());
+  buffer(put(7, 16_000));
+  harness.settle();
+  assert.equal(calls.length, 4);
+});
+
 test("a repeated failure is encoded once", () => {
   const failure = { status: 8, message: "too many requests", headersSent: false };
   assert.equal(failureBlock(failure), failureBlock({ ...failure }));

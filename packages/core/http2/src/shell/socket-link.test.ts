@@ -132,6 +132,8 @@ test("reading into backlogs is bounded, and a paused socket resumes in its turn"
   ]).flat();
   const sockets = Array.from({ length: 5 }, () => sendRequest(context, server, "/t.S/Small"));
   const paused = () => sockets.map((socket) => socket.isPaused());
+  // Node.js resumes a socket one tick after its "readable" listeners were removed.
+  await new Promise((resolve) => setImmediate(resolve));
   for (const socket of sockets.slice(0, 4)) {
     socket.emit("data", concatBytes(frames.slice(0, 100)));
     for (const chunk of frames.slice(100)) socket.emit("data", chunk);
@@ -139,6 +141,21 @@ test("reading into backlogs is bounded, and a paused socket resumes in its turn"
   assert.deepEqual(paused(), [false, false, true, true, false]);
   while (served < 805) await new Promise((resolve) => setImmediate(resolve));
   assert.ok(!paused().includes(true));
+});
+
+test("a connection that closes while it waits for its turn still drains its socket", async (context) => {
+  const socket = sendRequest(context, largeResponseServer(), "/t.S/Small");
+  await new Promise((resolve) => setImmediate(resolve));
+  const chunk = windowUpdate(0, 1);
+  const requests = Array.from({ length: 100 }, (_, i) =>
+    headers(2 * i + 3, grpcFields("/t.S/Small")),
+  );
+  socket.emit("data", concatBytes(requests));
+  for (let i = 0; i < 1_000; i++) socket.emit("data", chunk);
+  assert.equal(socket.isPaused(), true);
+  socket.emit("error", new Error("write failed"));
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(socket.isPaused(), false);
 });
 
 test("a connection may send one small request in each iteration without a read budget", async (context) => {
