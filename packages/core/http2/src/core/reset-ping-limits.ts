@@ -11,6 +11,11 @@ import { TokenBucket } from "./token-bucket.ts";
 
 /** The fraction of the minimum interval by which network delays may make a ping early. */
 const PING_JITTER = 0.1;
+/**
+ * The share of a reset that a dropped request costs. It started no work, and a slow server causes
+ * many such resets in a correct client.
+ */
+const DROPPED_COST = 1 / 32;
 
 export class ResetPingLimits {
   readonly #limits: Http2Limits;
@@ -31,8 +36,8 @@ export class ResetPingLimits {
   }
 
   /** Records that the client reset an open stream. Returns false if it exceeds the rate limit. */
-  onReset(nowMs: number): boolean {
-    return this.#resets.take(nowMs);
+  onReset(nowMs: number, isDropped: boolean): boolean {
+    return this.#resets.take(nowMs, isDropped ? DROPPED_COST : 1);
   }
 
   /**

@@ -12,15 +12,15 @@ export class TokenBucket {
     this.#refilledMs = options.nowMs;
   }
 
-  /** Takes one token. Returns false if the bucket is empty. */
-  take(nowMs: number): boolean {
-    if (this.#tokens < 1) {
+  /** Takes `count` tokens. Returns false if the bucket has too few. */
+  take(nowMs: number, count = 1): boolean {
+    if (this.#tokens < count) {
       const refilled = this.#tokens + (nowMs - this.#refilledMs) * this.#perMs;
       this.#tokens = Math.min(refilled, this.#capacity);
       this.#refilledMs = nowMs;
-      if (this.#tokens < 1) return false;
+      if (this.#tokens < count) return false;
     }
-    this.#tokens -= 1;
+    this.#tokens -= count;
     return true;
   }
 }

@@ -104,7 +104,7 @@ test("a plain HTTP request is dropped too, but a bidirectional call gets its mes
 });
 
 test("dropped calls update the HPACK table, the connection window and the reset limit", () => {
-  const { harness, calls, buffer } = fixture({ connectionWindowBytes: 65_535, resetBurst: 4 });
+  const { harness, calls, buffer } = fixture({ connectionWindowBytes: 65_535, resetBurst: 1 });
   const open = (id: number, field: string) =>
     frame(HEADERS, END_HEADERS, id, concatBytes([encodeHeaderBlock(grpcFields(PUT)), hex(field)]));
   // The first call adds "a: b" to the table, and the last one refers to it.
@@ -115,7 +115,11 @@ test("dropped calls update the HPACK table, the connection window and the reset 
     calls.map((call) => call.metadata("a")),
     ["b"],
   );
-  buffer(put(11), cancel(11));
+  // 32 dropped calls count as one reset.
+  for (const id of streamIds(33).slice(5)) buffer(put(id), cancel(id));
+  harness.settle();
+  assert.equal(harness.connection.isEnded, false);
+  buffer(put(67), cancel(67));
   harness.settle();
   assert.deepEqual(harness.limitsReached, ["resets"]);
 });

@@ -207,7 +207,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
       route.started++;
       route.handled[GrpcStatus.Canceled]!++;
     }
-    this.#chargeReset();
+    this.#chargeReset(true);
   }
 
   /** Resets a new stream without processing it. */
@@ -262,11 +262,12 @@ export class ServerConnection implements ConnectionRole, CallServer {
       return;
     }
     if (stream instanceof ServerCall && stream.endsByReset) return;
-    this.#chargeReset();
+    this.#chargeReset(false);
   }
 
-  #chargeReset(): void {
-    if (!this.#resetPingLimits.onReset(this.http.nowMs)) this.http.limit("resets", "streams reset");
+  #chargeReset(isDropped: boolean): void {
+    if (this.#resetPingLimits.onReset(this.http.nowMs, isDropped)) return;
+    this.http.limit("resets", "streams reset");
   }
 
   onPing(): void {
