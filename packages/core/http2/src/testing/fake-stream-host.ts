@@ -171,7 +171,7 @@ export class FakeCallServer implements CallServer {
   /** Starts a call on stream 1 as if its request headers had arrived with the values in `head`. */
   begin(route: Route, head: Partial<RequestHead> = {}): ServerCall {
     const call = new ServerCall(this, 1, Object.assign(new RequestHead(), head), route);
-    call.begin(false);
+    call.begin();
     return call;
   }
 }
