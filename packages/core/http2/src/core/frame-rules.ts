@@ -264,8 +264,10 @@ export class FrameRules implements FrameSink {
     if (this.#streams.dropLingering(id, endStream)) return;
     if (this.#role.isIdle(id))
       this.#host.fail(ErrorCode.PROTOCOL_ERROR, `DATA on idle stream ${id}`);
-    else if (this.resetsAhead.has(id)) this.#host.discountFrame();
-    else this.#host.fail(ErrorCode.STREAM_CLOSED, `DATA on closed stream ${id}`);
+    else if (this.resetsAhead.has(id)) {
+      this.#host.discountFrame();
+      if (endStream) this.#role.onDroppedEnd?.();
+    } else this.#host.fail(ErrorCode.STREAM_CLOSED, `DATA on closed stream ${id}`);
   }
 
   #headersFrame(flags: number, id: number, buffer: Uint8Array, start: number, end: number): void {

@@ -12,13 +12,14 @@ import { TokenBucket } from "./token-bucket.ts";
 /** The fraction of the minimum interval by which network delays may make a ping early. */
 const PING_JITTER = 0.1;
 /**
- * The share of a reset that a dropped request costs. It started no work, and a slow server causes
- * many such resets in a correct client.
+ * The share of a reset that a complete but dropped request costs. It started no work, and a slow
+ * server causes many such resets in a correct client.
  */
 const DROPPED_COST = 1 / 32;
 
 export class ResetPingLimits {
   readonly #limits: Http2Limits;
+  #incompleteDrops = 0;
   readonly #resets: TokenBucket;
   readonly #pings: TokenBucket;
   #pingStrikes = 0;
@@ -37,7 +38,15 @@ export class ResetPingLimits {
 
   /** Records that the client reset an open stream. Returns false if it exceeds the rate limit. */
   onReset(nowMs: number, isDropped: boolean): boolean {
-    return this.#resets.take(nowMs, isDropped ? DROPPED_COST : 1);
+    if (isDropped) this.#incompleteDrops++;
+    return this.#resets.take(nowMs);
+  }
+
+  /** Records that the end of a dropped request has arrived. */
+  onDroppedEnd(): void {
+    if (this.#incompleteDrops === 0) return;
+    this.#incompleteDrops--;
+    this.#resets.refund(1 - DROPPED_COST);
   }
 
   /**

@@ -22,6 +22,8 @@ export interface ConnectionRole {
    * null if both sides had already closed it.
    */
   onReset(stream: Http2Stream | null): void;
+  /** The peer has completed a request that was dropped because its reset had already arrived. */
+  onDroppedEnd?(): void;
   /** A stream was removed from the stream table. */
   onStreamClosed(): void;
   /** SETTINGS were applied. */

@@ -12,15 +12,19 @@ export class TokenBucket {
     this.#refilledMs = options.nowMs;
   }
 
-  /** Takes `count` tokens. Returns false if the bucket has too few. */
-  take(nowMs: number, count = 1): boolean {
-    if (this.#tokens < count) {
+  /** Takes one token. Returns false if the bucket is empty. */
+  take(nowMs: number): boolean {
+    if (this.#tokens < 1) {
       const refilled = this.#tokens + (nowMs - this.#refilledMs) * this.#perMs;
       this.#tokens = Math.min(refilled, this.#capacity);
       this.#refilledMs = nowMs;
-      if (this.#tokens < count) return false;
+      if (this.#tokens < 1) return false;
     }
-    this.#tokens -= count;
+    this.#tokens -= 1;
     return true;
+  }
+
+  refund(count: number): void {
+    this.#tokens = Math.min(this.#tokens + count, this.#capacity);
   }
 }

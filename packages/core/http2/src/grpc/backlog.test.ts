@@ -104,7 +104,7 @@ test("a plain HTTP request is dropped too, but a bidirectional call gets its mes
 });
 
 test("dropped calls update the HPACK table, the connection window and the reset limit", () => {
-  const { harness, calls, buffer } = fixture({ connectionWindowBytes: 65_535, resetBurst: 1 });
+  const { harness, calls, buffer } = fixture({ connectionWindowBytes: 65_535, resetBurst: 2 });
   const open = (id: number, field: string) =>
     frame(HEADERS, END_HEADERS, id, concatBytes([encodeHeaderBlock(grpcFields(PUT)), hex(field)]));
   // The first call adds "a: b" to the table, and the last one refers to it.
@@ -115,11 +115,11 @@ test("dropped calls update the HPACK table, the connection window and the reset 
     calls.map((call) => call.metadata("a")),
     ["b"],
   );
-  // 32 dropped calls count as one reset.
-  for (const id of streamIds(33).slice(5)) buffer(put(id), cancel(id));
+  // 32 complete calls count as one reset, and each needs a whole one until it is complete.
+  for (const id of streamIds(34).slice(5)) buffer(put(id), cancel(id));
   harness.settle();
   assert.equal(harness.connection.isEnded, false);
-  buffer(put(67), cancel(67));
+  buffer(put(69), cancel(69));
   harness.settle();
   assert.deepEqual(harness.limitsReached, ["resets"]);
 });
@@ -150,6 +150,19 @@ test("a large chunk can follow an almost drained backlog", () => {
   buffer(put(7, 16_000));
   harness.settle();
   assert.equal(calls.length, 4);
+});
+
+test("a dropped call counts as a whole reset unless it is complete", () => {
+  const { harness, buffer } = fixture({ resetBurst: 3 });
+  const incomplete = (id: number) =>
+    concatBytes([headers(id, grpcFields(PUT)), frame(DATA, 0, id, hex("00")), cancel(id)]);
+  // Repeating the last frame refunds nothing.
+  buffer(put(1), body(1), cancel(1), incomplete(3), incomplete(5));
+  harness.settle();
+  assert.deepEqual(harness.limitsReached, []);
+  buffer(incomplete(7));
+  harness.settle();
+  assert.deepEqual(harness.limitsReached, ["resets"]);
 });
 
 test("a repeated failure is encoded once", () => {

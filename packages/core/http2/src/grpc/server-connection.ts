@@ -150,6 +150,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
     }
     if (http.isResetAhead(id) && head.route?.isBidi !== true) {
       this.#drop(head.route);
+      if (endStream) this.onDroppedEnd();
     } else if (head.route !== null) {
       const call = new ServerCall(this, id, head, head.route);
       call.remoteClosed = endStream;
@@ -263,6 +264,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
     }
     if (stream instanceof ServerCall && stream.endsByReset) return;
     this.#chargeReset(false);
+  }
+
+  onDroppedEnd(): void {
+    this.#resetPingLimits.onDroppedEnd();
   }
 
   #chargeReset(isDropped: boolean): void {
