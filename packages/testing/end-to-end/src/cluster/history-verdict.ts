@@ -11,7 +11,9 @@ import {
   violationsText,
 } from "@kvorum/testkit";
 
-const SHOWN_VIOLATIONS = 20;
+const COLLECTED_VIOLATIONS = 5000;
+/** The limit applies to each guarantee, so that one cannot hide the others. */
+const SHOWN_VIOLATIONS = 10;
 /**
  * Tolerance for lease timing checks. Clients and members share one host's clock, but a busy host
  * adds delays.
@@ -30,9 +32,14 @@ export function evaluateHistory(
   const { violations, figures } = checkHistory(history, {
     ...options,
     toleranceMs: LEASE_TOLERANCE_MS,
+    maxViolations: COLLECTED_VIOLATIONS,
   });
   if (violations.length === 0) return figures;
-  const shown = violationsText(violations.slice(0, SHOWN_VIOLATIONS));
+  const shown = violationsText(
+    [...new Set(violations.map(({ promise }) => promise))].flatMap((promise) =>
+      violations.filter((one) => one.promise === promise).slice(0, SHOWN_VIOLATIONS),
+    ),
+  );
   const isKept = (process.env["KVORUM_KEEP_FAILED"] ?? "") !== "";
   const place = isKept ? ` in ${saveHistory(history)}` : "";
   throw new Error(`${violations.length} violations${place}:\n${shown}`);
