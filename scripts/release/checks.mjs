@@ -11,6 +11,7 @@ import { root } from "../workspaces.mjs";
 import { releaseChecks } from "./check-list.mjs";
 import { treeKey } from "./tree-key.mjs";
 
+install();
 const key = treeKey();
 const CHECKS = releaseChecks(key);
 const names = Object.keys(CHECKS);
@@ -42,7 +43,6 @@ if (args.includes("--help")) {
 const unknown = args.find((name) => !names.includes(name));
 if (unknown !== undefined) fail(`unknown check ${unknown}\n\n${USAGE}`);
 
-install();
 const commit = cleanCommit();
 const results = join(root, ".release-checks");
 mkdirSync(results, { recursive: true });
