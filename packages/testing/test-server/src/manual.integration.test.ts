@@ -39,9 +39,6 @@ before(async () => {
   await once(neighbours, "listening");
   const { port } = neighbours.address() as AddressInfo;
   for (const host of ["10.0.0.8", "10.0.0.9"]) addresses.set(`${host}:2380`, `127.0.0.1:${port}`);
-  const ports = await freePorts(2);
-  for (const [at, own] of ports.entries())
-    addresses.set(`localhost:${12379 + at}`, `localhost:${own}`);
   server = await startEtcd();
   directory = mkdtempSync(join(tmpdir(), "kvorum-manual-"));
 });
@@ -59,6 +56,9 @@ for (const [at, [, code]] of [...manual.matchAll(/```ts\n(.*?)```/gs)].entries()
       ?.at(-1) ?? "first";
   test(`the example in "${heading.replace("## ", "")}" (${at + 1}) prints its documented output`, async () => {
     await server.reset();
+    // Ports that were chosen earlier could have been taken by a process that ignores reservations.
+    for (const [offset, port] of (await freePorts(2)).entries())
+      addresses.set(`localhost:${12379 + offset}`, `localhost:${port}`);
     const lines = code!.split("\n");
     const expected = lines.flatMap((line) => {
       const printed = /^(?:.*console\.log\(.*;|) ?\/\/ (.*)$/.exec(line.trim());
