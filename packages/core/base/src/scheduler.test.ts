@@ -217,6 +217,14 @@ function busyReaders({ loop, scheduler }: ReturnType<typeof fixture>, count: num
   return steps;
 }
 
+test("waiting connections get half of the read budget even if new input has used all of it", () => {
+  const context = fixture();
+  const steps = busyReaders(context, 50);
+  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeRead(1);
+  context.loop.iterate();
+  assert.equal(steps.length, READ_BUDGET_MS / 2);
+});
+
 test("applying, events and compaction keep up with reading, in short iterations", () => {
   const context = fixture();
   const { loop, scheduler, task, usedMs } = context;

@@ -179,10 +179,12 @@ export class Scheduler {
   /** Runs each reader once at most, while the budget lasts. The first reader always runs. */
   #runReaders(): void {
     let count = this.#readers.size;
+    // New input is read first. If it could use the whole budget, the waiting connections would starve.
+    const limitMs = Math.max(READ_BUDGET_MS, this.#readMs + READ_BUDGET_MS / 2) - this.#owedMs;
     for (const read of this.#readers) {
       this.#readers.delete(read);
       read();
-      if (--count === 0 || !this.hasReadBudget) break;
+      if (--count === 0 || this.#readMs >= limitMs) break;
     }
   }
 
