@@ -225,6 +225,17 @@ test("waiting connections get half of the read budget even if new input has used
   assert.equal(steps.length, READ_BUDGET_MS / 2);
 });
 
+test("reading ahead uses up the share of the waiting connections, in that iteration only", () => {
+  const context = fixture();
+  const steps = busyReaders(context, 50);
+  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeReadAhead(1);
+  context.loop.iterate();
+  assert.equal(steps.length, 1);
+  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeRead(1);
+  context.loop.iterate();
+  assert.equal(steps.length, 1 + READ_BUDGET_MS / 2);
+});
+
 test("applying, events and compaction keep up with reading, in short iterations", () => {
   const context = fixture();
   const { loop, scheduler, task, usedMs } = context;

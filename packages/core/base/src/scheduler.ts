@@ -94,6 +94,8 @@ export class Scheduler {
   readonly #readers = new Set<() => void>();
   /** Time spent reading from clients since the end of the last pass. */
   #readMs = 0;
+  /** The part of `#readMs` that was spent reading ahead. */
+  #readAheadMs = 0;
   /** Reading time from earlier iterations that the runnable apply task has not received yet. */
   #owedMs = 0;
 
@@ -170,6 +172,12 @@ export class Scheduler {
     if (this.#readMs > MIN_SHARE * BUDGET_MS) this.#arm();
   }
 
+  /** Like `chargeRead`, for input that a waiting connection has only added to its backlog. */
+  chargeReadAhead(durationMs: number): void {
+    this.#readAheadMs += durationMs;
+    this.chargeRead(durationMs);
+  }
+
   /** Calls `read` once in a later pass. It must report its time with `chargeRead`. */
   readLater(read: () => void): void {
     this.#readers.add(read);
@@ -180,7 +188,9 @@ export class Scheduler {
   #runReaders(): void {
     let count = this.#readers.size;
     // New input is read first. If it could use the whole budget, the waiting connections would starve.
-    const limitMs = Math.max(READ_BUDGET_MS, this.#readMs + READ_BUDGET_MS / 2) - this.#owedMs;
+    // Reading ahead uses up their share, or they would serve calls whose resets are still unread.
+    const newInputMs = this.#readMs - this.#readAheadMs;
+    const limitMs = Math.max(READ_BUDGET_MS, newInputMs + READ_BUDGET_MS / 2) - this.#owedMs;
     for (const read of this.#readers) {
       this.#readers.delete(read);
       read();
@@ -260,6 +270,7 @@ export class Scheduler {
       const { tasks, spentMs } = this.#laneOf.apply;
       this.#owedMs = tasks.size > 0 ? Math.max(0, this.#owedMs + this.#readMs - spentMs) : 0;
       this.#readMs = 0;
+      this.#readAheadMs = 0;
       this.passCount++;
       this.#armedMs = null;
       this.#spentMs = 0;

@@ -152,7 +152,7 @@ export class SocketLink implements ConnectionHost {
     } catch (error) {
       this.#failed(error);
     }
-    scheduler.chargeRead(READ_AHEAD_MS);
+    scheduler.chargeReadAhead(READ_AHEAD_MS);
     if (scheduler.mayReadAhead || this.#awaitsTurn || connection.isEnded) return;
     this.#awaitsTurn = true;
     this.readingChanged();
