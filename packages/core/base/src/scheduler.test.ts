@@ -217,23 +217,43 @@ function busyReaders({ loop, scheduler }: ReturnType<typeof fixture>, count: num
   return steps;
 }
 
-test("waiting connections get half of the read budget even if new input has used all of it", () => {
+/** Lets time pass outside the scheduler, and reports it with `charge`. */
+function spend(
+  { loop, scheduler }: ReturnType<typeof fixture>,
+  charge: "chargeRead" | "chargeReadAhead",
+  durationMs: number,
+): void {
+  loop.nowMs += durationMs;
+  for (let ms = 0; ms < durationMs; ms++) scheduler[charge](1);
+}
+
+test("waiting connections get half as much time as new input or other work took", () => {
   const context = fixture();
-  const steps = busyReaders(context, 50);
-  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeRead(1);
-  context.loop.iterate();
-  assert.equal(steps.length, READ_BUDGET_MS / 2);
+  busyReaders(context, 200);
+  spend(context, "chargeRead", READ_BUDGET_MS);
+  assert.equal(context.loop.iterate(), READ_BUDGET_MS / 2);
+  context.loop.nowMs += 300;
+  assert.equal(context.loop.iterate(), 150);
+  assert.equal(context.loop.iterate(), READ_BUDGET_MS);
 });
 
-test("reading ahead uses up the share of the waiting connections, in that iteration only", () => {
+test("waiting connections lose that share in an iteration in which input piles up", () => {
   const context = fixture();
+  busyReaders(context, 50);
+  spend(context, "chargeReadAhead", READ_BUDGET_MS);
+  assert.equal(context.loop.iterate(), 1);
+  spend(context, "chargeRead", READ_BUDGET_MS);
+  assert.equal(context.loop.iterate(), READ_BUDGET_MS / 2);
+});
+
+test("time that is owed to applying is deducted from the waiting connections", () => {
+  const context = fixture();
+  context.scheduler.post("apply", context.task("apply"));
+  spend(context, "chargeRead", READ_BUDGET_MS + 3);
+  context.loop.iterate();
   const steps = busyReaders(context, 50);
-  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeReadAhead(1);
   context.loop.iterate();
-  assert.equal(steps.length, 1);
-  for (let i = 0; i < READ_BUDGET_MS; i++) context.scheduler.chargeRead(1);
-  context.loop.iterate();
-  assert.equal(steps.length, 1 + READ_BUDGET_MS / 2);
+  assert.equal(steps.length, READ_BUDGET_MS - 3);
 });
 
 test("applying, events and compaction keep up with reading, in short iterations", () => {

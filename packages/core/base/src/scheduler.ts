@@ -187,10 +187,11 @@ export class Scheduler {
   /** Runs each reader once at most, while the budget lasts. The first reader always runs. */
   #runReaders(): void {
     let count = this.#readers.size;
-    // New input is read first. If it could use the whole budget, the waiting connections would starve.
-    // Reading ahead uses up their share, or they would serve calls whose resets are still unread.
-    const newInputMs = this.#readMs - this.#readAheadMs;
-    const limitMs = Math.max(READ_BUDGET_MS, newInputMs + READ_BUDGET_MS / 2) - this.#owedMs;
+    // The share grows with the iteration, or new input and TLS handshakes would starve the readers.
+    // While input piles up they get none, or they would serve calls whose resets are still unread.
+    const isPilingUp = this.#readAheadMs >= READ_BUDGET_MS / 2;
+    const shareMs = isPilingUp ? 0 : (this.#clock.monotonicMs() - this.#armedMs!) / 2;
+    const limitMs = Math.max(READ_BUDGET_MS, this.#readMs + shareMs) - this.#owedMs;
     for (const read of this.#readers) {
       this.#readers.delete(read);
       read();

@@ -165,6 +165,16 @@ test("a dropped call counts as a whole reset unless it is complete", () => {
   assert.deepEqual(harness.limitsReached, ["resets"]);
 });
 
+test("a dropped request without a body is complete", () => {
+  const { harness, buffer } = fixture({ resetBurst: 2 });
+  const block = encodeHeaderBlock(grpcFields(PUT));
+  for (const id of streamIds(5)) {
+    buffer(frame(HEADERS, END_HEADERS | END_STREAM, id, block), cancel(id));
+    harness.settle();
+  }
+  assert.deepEqual(harness.limitsReached, []);
+});
+
 test("a repeated failure is encoded once", () => {
   const failure = { status: 8, message: "too many requests", headersSent: false };
   assert.equal(failureBlock(failure), failureBlock({ ...failure }));

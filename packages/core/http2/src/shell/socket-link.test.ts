@@ -139,6 +139,11 @@ test("reading into backlogs is bounded, and a paused socket resumes in its turn"
     for (const chunk of frames.slice(100)) socket.emit("data", chunk);
   }
   assert.deepEqual(paused(), [false, false, true, true, false]);
+  // Input is piling up, so even a long iteration gives only one connection a turn.
+  const before = served;
+  clock.nowMs += 100;
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(served - before, 32);
   while (served < 805) await new Promise((resolve) => setImmediate(resolve));
   assert.ok(!paused().includes(true));
 });
