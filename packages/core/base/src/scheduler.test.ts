@@ -240,9 +240,11 @@ test("waiting connections get half as much time as new input or other work took"
 test("waiting connections lose that share in an iteration in which input piles up", () => {
   const context = fixture();
   busyReaders(context, 50);
-  spend(context, "chargeReadAhead", READ_BUDGET_MS);
+  spend(context, "chargeReadAhead", 4);
+  spend(context, "chargeRead", READ_BUDGET_MS - 4);
   assert.equal(context.loop.iterate(), 1);
-  spend(context, "chargeRead", READ_BUDGET_MS);
+  spend(context, "chargeReadAhead", 3);
+  spend(context, "chargeRead", READ_BUDGET_MS - 3);
   assert.equal(context.loop.iterate(), READ_BUDGET_MS / 2);
 });
 
