@@ -495,9 +495,10 @@ class Run {
     this.#onReopened = (member) => reopened.add(member);
     for (const member of members) this.#cluster.start(member);
     // A member with a corrupt disk may fail to reopen, with an error that names the location of the
-    // corruption. That error is validated when the member fails.
+    // corruption. That error is validated when the member fails. A removed member with a slow clock
+    // may still have been waiting to exit when it was stopped, and is not started again.
     const isSettled = (): boolean =>
-      members.every((member) => reopened.has(member) || member.disk.damage.hasShown);
+      members.every((one) => reopened.has(one) || one.disk.damage.hasShown || one.isRemoved);
     await this.#until(this.#scheduler.nowMs + 20_000, isSettled);
     if (!this.#isFinished && !isSettled()) this.#violate("a member did not reopen");
   }
