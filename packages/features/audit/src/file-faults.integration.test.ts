@@ -108,7 +108,8 @@ for (const [mode, status, mountOptions, prepare] of [
     const { put, waitFor, at } = await startOnSmallDisk(t, mountOptions, prepare, flags);
     await waitFor("no space left on device");
     assert.equal(await put("full"), status);
-    for (const name of ["filler", "audit.log"]) fs.rmSync(at(name), { force: true });
+    // In the other order, the member could create a new log in between, which this would remove.
+    for (const name of ["audit.log", "filler"]) fs.rmSync(at(name), { force: true });
     await waitFor("writing the audit log again");
     assert.equal(await put("free"), 200);
     await until(() => contains(at("audit.log"), "free"));
