@@ -50,7 +50,7 @@ import { pause } from "./pause.ts";
 import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
 import { type AbortReason, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
-import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
+import { systemClock, systemRandom, referencedTimers } from "./system-ports.ts";
 import { type MemberStream, type StreamAttempt, TypedStream } from "./typed-stream.ts";
 
 /** The API version that this client implements, as an etcd server version. */
@@ -161,7 +161,7 @@ export class Client {
     this.#maxRequestBytes = options.maxRequestBytes ?? DEFAULT_MAX_REQUEST_BYTES;
     this.#onFailedAttempt = options.onFailedAttempt ?? (() => {});
     this.clock = options.clock ?? systemClock;
-    this.timers = options.timers ?? systemTimers;
+    this.timers = options.timers ?? referencedTimers;
     this.#token = this.#credentials?.kind === "token" ? this.#credentials.token : null;
     this.#pool = new EndpointPool({
       endpoints: this.#endpoints,

@@ -6,7 +6,7 @@ import {
   GrpcChannel,
   GrpcError,
   systemClock,
-  systemTimers,
+  unreferencedTimers,
 } from "@kvorum/http2";
 import { CachingResolver } from "@kvorum/net";
 import {
@@ -53,7 +53,7 @@ export interface ConnectorOptions {
 /** Creates a connector for one client's endpoints. */
 export function grpcConnector(options: ConnectorOptions): Connect {
   const { tls, keepaliveTimeMs, keepaliveTimeoutMs, openChannel = GrpcChannel.connect } = options;
-  const names = new CachingResolver({ clock: systemClock, timers: systemTimers });
+  const names = new CachingResolver({ clock: systemClock, timers: unreferencedTimers });
   const shared = {
     lookup: names.lookup,
     connectTimeoutMs: options.dialTimeoutMs ?? DEFAULT_DIAL_TIMEOUT_MS,

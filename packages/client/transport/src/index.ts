@@ -60,7 +60,7 @@ export {
   resolveSrv,
   type SrvRecord,
 } from "./srv-records.ts";
-export { systemClock, systemTimers } from "./system-ports.ts";
+export { referencedTimers, referencedTimers as systemTimers, systemClock } from "./system-ports.ts";
 export type { ClientStream } from "./typed-stream.ts";
 export {
   type Watch,

@@ -2,13 +2,13 @@
 
 import type { Timers } from "@kvorum/base";
 import { allowManyListeners } from "./shared-signal.ts";
-import { systemTimers } from "./system-ports.ts";
+import { referencedTimers } from "./system-ports.ts";
 
 /** Resolves after `pauseMs`, or immediately when the signal is aborted. */
 export function pause(
   pauseMs: number,
   signal: AbortSignal | undefined,
-  timers: Timers = systemTimers,
+  timers: Timers = referencedTimers,
 ): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) {

@@ -9,7 +9,7 @@ import {
   GrpcChannel,
   GrpcError,
   GrpcStatus,
-  systemTimers,
+  unreferencedTimers,
 } from "@kvorum/http2";
 import { type HttpProxy, openTunnel, ProxySettingError, proxyFor } from "@kvorum/net";
 import type { OpenChannel } from "./grpc-connector.ts";
@@ -104,7 +104,7 @@ async function redialWhile(
 
 function succeedsWithin(attempt: Promise<unknown>, limitMs: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const timer = systemTimers.after(limitMs, () => resolve(false));
+    const timer = unreferencedTimers.after(limitMs, () => resolve(false));
     const settle = (hasSucceeded: boolean) => () => {
       timer.cancel();
       resolve(hasSucceeded);

@@ -2,7 +2,7 @@
 
 import type { Random } from "@kvorum/base";
 
-export { systemClock, wakefulTimers as systemTimers } from "@kvorum/http2";
+export { referencedTimers, systemClock } from "@kvorum/http2";
 
 export const systemRandom: Random = {
   below: (bound) => Math.floor(Math.random() * bound),

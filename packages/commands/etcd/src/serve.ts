@@ -5,7 +5,7 @@
 
 import { exitProcess } from "@kvorum/base/exit-process";
 import { extensions } from "@kvorum/features";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
 import { isProxyDirectory } from "@kvorum/proxy/directory";
 import type { RunningProxy } from "@kvorum/proxy/http";
@@ -87,12 +87,12 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   const manager = new ServiceManager({
     environment: process.env,
     pid: process.pid,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     log,
   });
   const v8 = new V8Flags();
   // A changed flag would slow down a short startup, but a long one may be receiving a snapshot.
-  systemTimers.after(SHORT_STARTUP_MS, () => fitHeapToLoad(v8));
+  unreferencedTimers.after(SHORT_STARTUP_MS, () => fitHeapToLoad(v8));
   const stopExtending = manager.extendStart();
   let server: RunningServer;
   try {
@@ -172,7 +172,7 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   const manager = new ServiceManager({
     environment: process.env,
     pid: process.pid,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     log,
   });
   for (const signal of stopSignals) {

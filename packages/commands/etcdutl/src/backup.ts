@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { handBack, Release, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 
@@ -32,7 +32,7 @@ export async function backUp(options: BackupOptions): Promise<void> {
   try {
     await handBack({
       fileSystem: new NodeFileSystem(),
-      timers: systemTimers,
+      timers: unreferencedTimers,
       dataDirectory: options.dataDirectory,
       walDirectory: options.walDirectory,
       outputDirectory: options.backupDirectory,

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { kv, lease, WatchConnection, watchMethod } from "@kvorum/client";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
 import { endInput, findProgram, kvorumServer, withCluster } from "@kvorum/testkit";
 import { followEndpoints, initialEndpoints } from "./endpoints/member-endpoints.ts";
@@ -179,7 +179,7 @@ test("the gateway forwards to any available member", { skip }, async () => {
       port: 0,
       remotes,
       retryDelayMs: 50,
-      timers: systemTimers,
+      timers: unreferencedTimers,
       log,
     });
     const port = await gateway.listen();
@@ -251,7 +251,7 @@ test("both proxies keep working after all of their initial members are replaced"
       port: 0,
       remotes,
       retryDelayMs: 50,
-      timers: systemTimers,
+      timers: unreferencedTimers,
       log,
     });
     const gatewayPort = await gateway.listen();

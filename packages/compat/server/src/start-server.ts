@@ -1,4 +1,4 @@
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { pprof } from "@kvorum/pprof";
 import {
   type Logger,
@@ -20,7 +20,7 @@ import { tracing } from "@kvorum/tracing";
 export function startServer(
   config: ServerConfig,
   logger: Logger,
-  dependencies: ServerDependencies = { clock: systemClock, timers: systemTimers },
+  dependencies: ServerDependencies = { clock: systemClock, timers: unreferencedTimers },
 ): Promise<RunningServer> {
   const extensions = dependencies.extensions ?? [tracing, pprof];
   return start(config, logger, { ...dependencies, extensions });

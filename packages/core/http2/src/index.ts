@@ -1,6 +1,6 @@
 /** HTTP/2 and gRPC server and client: an I/O-free connection core with a thin socket layer. */
 
-export { systemClock, systemTimers, wakefulTimers } from "@kvorum/base/system";
+export { referencedTimers, systemClock, unreferencedTimers } from "@kvorum/base/system";
 export type { Http2Limits } from "./core/limits.ts";
 export type { SlowCall } from "./core/observer.ts";
 export { GrpcError } from "./grpc/error.ts";

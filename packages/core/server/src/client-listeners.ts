@@ -3,7 +3,7 @@
  * settings and protocols as a member's listeners.
  */
 
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
@@ -33,7 +33,7 @@ export async function openClientListeners(
   logger: Logger,
   { maxConnections }: { readonly maxConnections: number },
 ): Promise<ClientListeners> {
-  const ports = { clock: systemClock, timers: systemTimers };
+  const ports = { clock: systemClock, timers: unreferencedTimers };
   const tls = await createTls(config, logger, ports);
   const { client, clientHttp } = createListeners(config, tls, maxConnections);
   const listeners = [...client, ...clientHttp];

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { freePorts } from "@kvorum/base/testing";
-import { GrpcChannel, GrpcError, systemClock, systemTimers } from "@kvorum/http2";
+import { GrpcChannel, GrpcError, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { type RunningServer, startServer } from "./server.ts";
@@ -205,7 +205,7 @@ test("a port in use is detected before discovery starts", async (t) => {
   const flags = [`--listen-client-urls=${url}`, "--discovery=http://127.0.0.1:1/token"];
   const config = testConfig({ dataDir: temporaryDirectory(t), flags });
   const discover = (): never => assert.fail("the token has been used");
-  const ports = { clock: systemClock, timers: systemTimers, discover };
+  const ports = { clock: systemClock, timers: unreferencedTimers, discover };
   await assert.rejects(startServer(config, testLogger(), ports), { code: "EADDRINUSE" });
 });
 
@@ -225,7 +225,7 @@ test("a member calls awaitingLeader once, and only if it has to wait for a leade
     });
     return startServer(config, testLogger(), {
       clock: systemClock,
-      timers: systemTimers,
+      timers: unreferencedTimers,
       storage: storageInMemory(),
       awaitingLeader: () => void waiting.push(name),
     });
@@ -246,5 +246,5 @@ test("a member calls awaitingLeader once, and only if it has to wait for a leade
 
 function storageInMemory() {
   const fileSystem = new MemoryFileSystem();
-  return { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) };
+  return { fileSystem, engine: memoryEngine({ fileSystem, timers: unreferencedTimers }) };
 }

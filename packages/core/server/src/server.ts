@@ -18,7 +18,7 @@ import {
   Http2Server,
   type HttpCall,
   systemClock,
-  systemTimers,
+  unreferencedTimers,
 } from "@kvorum/http2";
 import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
 import { CachingResolver } from "@kvorum/net";
@@ -124,7 +124,7 @@ export interface RunningServer {
 export async function startServer(
   config: ServerConfig,
   logger: Logger,
-  ports: ServerDependencies = { clock: systemClock, timers: systemTimers },
+  ports: ServerDependencies = { clock: systemClock, timers: unreferencedTimers },
 ): Promise<RunningServer> {
   return config.inMemory
     ? await startInMemory(config, logger, ports, (adapted, own) => start(adapted, logger, own))

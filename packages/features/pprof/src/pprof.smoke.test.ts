@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { startServer } from "@kvorum/server";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { decide, startTestMember } from "@kvorum/testkit/features";
@@ -20,8 +20,8 @@ test("--enable-pprof works if startServer() is called without extensions", async
   const fileSystem = new MemoryFileSystem();
   const server = await startServer(decision.config, decision.log, {
     clock: systemClock,
-    timers: systemTimers,
-    storage: { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) },
+    timers: unreferencedTimers,
+    storage: { fileSystem, engine: memoryEngine({ fileSystem, timers: unreferencedTimers }) },
   });
   t.after(() => server.stop());
   const response = await fetch(`http://127.0.0.1:${server.clientPorts[0]}/debug/pprof/cmdline`);

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 
 interface Waiting {
   readonly dueMs: number;
@@ -37,7 +37,7 @@ export class ElasticTime implements Clock, Timers {
   }
 
   soon(callback: () => void): TimerHandle {
-    return systemTimers.soon(callback);
+    return unreferencedTimers.soon(callback);
   }
 
   /**
@@ -49,7 +49,7 @@ export class ElasticTime implements Clock, Timers {
       this.#pushedMs += Math.min(stepMs, left);
       const due = [...this.#waiting].filter(({ dueMs }) => dueMs <= this.monotonicMs());
       for (const waiting of due.sort((a, b) => a.dueMs - b.dueMs)) this.#run(waiting);
-      await new Promise<void>((resolve) => void systemTimers.soon(resolve));
+      await new Promise<void>((resolve) => void unreferencedTimers.soon(resolve));
     }
     for (const waiting of this.#waiting) {
       waiting.timer.cancel();
@@ -59,7 +59,7 @@ export class ElasticTime implements Clock, Timers {
 
   #arm(waiting: Waiting): void {
     const delayMs = Math.max(0, waiting.dueMs - this.monotonicMs());
-    waiting.timer = systemTimers.after(delayMs, () => this.#run(waiting));
+    waiting.timer = unreferencedTimers.after(delayMs, () => this.#run(waiting));
   }
 
   #run(waiting: Waiting): void {

@@ -1,7 +1,7 @@
 /** Starts an in-process server with support for cluster discovery. */
 
 import { extensions } from "@kvorum/features";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import {
   type RunningServer,
   type ServerConfig,
@@ -20,7 +20,7 @@ export function startWithDiscovery(
     ...ports,
     extensions,
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     // Loaded lazily, because few startups need discovery.
     discover: async (...requested) => (await import("./discover.ts")).discover(...requested),
   });

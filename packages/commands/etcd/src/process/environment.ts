@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { endianness } from "node:os";
 import { defaultRouteAddress } from "@kvorum/base/host";
 import { extensions } from "@kvorum/features";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { type decideStart, goArchitecture } from "@kvorum/server-core";
 
 export function processEnvironment(): Pick<
@@ -19,7 +19,7 @@ export function processEnvironment(): Pick<
       nodeVersion: process.version,
     },
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     readFile: (path) => readFileSync(path),
     defaultHost: defaultRouteAddress,
   };

@@ -5,7 +5,7 @@
  */
 
 import { messageOf, type Timers } from "@kvorum/base";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { allocatorTrimmer } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -22,7 +22,7 @@ export interface AllocatorPorts {
 }
 
 const systemPorts: AllocatorPorts = {
-  timers: systemTimers,
+  timers: unreferencedTimers,
   activeMs: () => performance.eventLoopUtilization().active,
   loadTrimmer: allocatorTrimmer,
 };

@@ -8,7 +8,7 @@
 import { readFileSync } from "node:fs";
 import type { Timers } from "@kvorum/base";
 import { currentNiceness, mayFilterKill } from "@kvorum/base/host";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { shortenTimeSlice } from "@kvorum/server-core";
 import type { Logger } from "@kvorum/telemetry";
 
@@ -31,7 +31,7 @@ export interface SchedulerPorts {
 }
 
 const systemPorts: SchedulerPorts = {
-  timers: systemTimers,
+  timers: unreferencedTimers,
   niceness: currentNiceness,
   read: (name) => {
     try {

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { GrpcChannel, GrpcRoutes, Http2Server, systemClock, systemTimers } from "@kvorum/http2";
+import { GrpcChannel, GrpcRoutes, Http2Server, systemClock, unreferencedTimers } from "@kvorum/http2";
 import type { ListenTls } from "@kvorum/proxy";
 import { Logger } from "@kvorum/telemetry";
 import { freePorts, OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { listening } from "./listen.ts";
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
-const listen = listening({ clock: systemClock, timers: systemTimers });
+const listen = listening({ clock: systemClock, timers: unreferencedTimers });
 
 async function serveEcho(
   tls: ListenTls | null,

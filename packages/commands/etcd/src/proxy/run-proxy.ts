@@ -2,7 +2,7 @@
 
 import { hostname } from "node:os";
 import { exitProcess } from "@kvorum/base/exit-process";
-import { systemClock, wakefulTimers } from "@kvorum/http2";
+import { referencedTimers, systemClock } from "@kvorum/http2";
 import { createPprof } from "@kvorum/pprof/handler";
 import { run, type ServeProfile } from "@kvorum/proxy";
 import { NodeExchange } from "@kvorum/server-core";
@@ -18,7 +18,7 @@ export async function runProxy(
   words: readonly string[],
   streams: SubcommandStreams,
 ): Promise<number> {
-  const ports = { clock: systemClock, timers: wakefulTimers };
+  const ports = { clock: systemClock, timers: referencedTimers };
   return await run(words, {
     ...ports,
     terminal: {
@@ -50,14 +50,14 @@ function endBySignal(work: () => Promise<void>): void {
         process.removeAllListeners(signal);
         process.kill(process.pid, signal);
       };
-      wakefulTimers.after(STOP_LIMIT_MS, end);
+      referencedTimers.after(STOP_LIMIT_MS, end);
       work().then(end, end);
     });
   }
 }
 
 function profiles(): ServeProfile {
-  const serve = createPprof({ commandLine: process.argv, timers: wakefulTimers });
+  const serve = createPprof({ commandLine: process.argv, timers: referencedTimers });
   return (request, response) => {
     const [path = "", query = ""] = (request.url ?? "").split("?", 2);
     if (!path.startsWith(PROFILES)) return false;

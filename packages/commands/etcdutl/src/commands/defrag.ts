@@ -10,7 +10,7 @@ import {
   requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { databasePath, openMemberDatabase, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 
@@ -28,7 +28,7 @@ export async function run(call: CommandCall): Promise<number> {
     if (fileSystem.status(path) === null) {
       throw failure(dataDirectory, `stat ${path}: no such file or directory`);
     }
-    const database = await openMemberDatabase(call, path, { fileSystem, timers: systemTimers });
+    const database = await openMemberDatabase(call, path, { fileSystem, timers: unreferencedTimers });
     try {
       const { sizeBytes, sizeInUseBytes } = database.sizes;
       log("defragmenting", {

@@ -6,7 +6,7 @@ import {
   requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { handBack, parseRelease, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 
@@ -19,7 +19,7 @@ export async function run(call: CommandCall): Promise<number> {
   try {
     await handBack({
       fileSystem: new NodeFileSystem(),
-      timers: systemTimers,
+      timers: unreferencedTimers,
       dataDirectory: flags.string("data-dir"),
       walDirectory: orNull("wal-dir"),
       outputDirectory: flags.string("output-dir"),

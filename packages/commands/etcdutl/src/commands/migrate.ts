@@ -10,7 +10,7 @@ import {
   requireFlags,
   writeLog,
 } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import {
   checkLog,
   databasePath,
@@ -45,7 +45,7 @@ export async function run(call: CommandCall): Promise<number> {
   try {
     const path = databasePath(fileSystem, dataDirectory);
     requireFile(path, fileSystem);
-    const database = await openMemberDatabase(call, path, { fileSystem, timers: systemTimers });
+    const database = await openMemberDatabase(call, path, { fileSystem, timers: unreferencedTimers });
     try {
       const entries = (): readonly raftpb.Entry[] =>
         newestEntries(fileSystem, walDirectoryOf(call));

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
 import { type CommandCall, CommandError, ExitCode, writeLog } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import {
   type DatabaseFile,
   type FileLock,
@@ -67,7 +67,7 @@ export async function openToRead(
   try {
     const database = openDatabaseFile(path, {
       fileSystem: new NodeFileSystem(),
-      timers: systemTimers,
+      timers: unreferencedTimers,
     });
     return { database, close: () => closeBoth(database, lock) };
   } catch (error) {

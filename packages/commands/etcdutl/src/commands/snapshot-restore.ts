@@ -7,7 +7,7 @@ import {
   Progress,
   writeLog,
 } from "@kvorum/command-kit";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import {
   leaveMark,
   RestoreError,
@@ -72,7 +72,7 @@ export async function run(call: CommandCall): Promise<number> {
       await restore(file.database, {
         ...target,
         log,
-        timers: systemTimers,
+        timers: unreferencedTimers,
         bumpRevision: Number(bumpRevision),
         onProgress: (done) => progress.at(done),
       });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import type { ProxyProcess } from "./process-port.ts";
 import { run } from "./run.ts";
@@ -19,7 +19,7 @@ async function start(...flags: readonly string[]): Promise<readonly [number, str
     pid: 1,
     hostName: "here",
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     listen: () => Promise.reject(new Error("taken")),
     onStop() {},
     addJsonGateway: ({ pages }) => pages,

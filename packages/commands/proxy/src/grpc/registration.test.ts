@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { GrpcRoutes, Http2Server, systemTimers } from "@kvorum/http2";
+import { GrpcRoutes, Http2Server, unreferencedTimers } from "@kvorum/http2";
 import { errorTable, etcdserverpb as pb } from "@kvorum/proto";
 import { connect, silentLog } from "../testing/running-proxy.ts";
 import { Namespace } from "./namespace.ts";
@@ -34,7 +34,7 @@ test("a proxy revokes its lease if registration is denied", async () => {
     client,
     prefix: "proxies",
     log: silentLog,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     namespace: new Namespace(utf8ToBytes("n/")),
   });
   const held = registration.hold({ name: "here", clientUrl: "proxy:1" }, 60);

@@ -4,7 +4,7 @@
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { systemTimers } from "@kvorum/client";
+import { referencedTimers } from "@kvorum/client";
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, MetricsRegistry } from "@kvorum/telemetry";
@@ -79,7 +79,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
     members: () => endpoints.all,
     urlOf: (url) => url,
     client,
-    timers: systemTimers,
+    timers: referencedTimers,
     log,
   });
   const forwarding = new HttpForwarding({ endpoints, monitor, tls, times: settings, metrics });

@@ -2,7 +2,7 @@
 
 import { createServer, type Server } from "node:net";
 import { Client, grpcConnector } from "@kvorum/client";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
 import { GrpcProxy, type GrpcProxyOptions } from "../grpc-proxy.ts";
 
@@ -52,7 +52,7 @@ export async function startProxy(
     http2: {},
     logsCalls: false,
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     log: silentLog,
     ...more,
   });

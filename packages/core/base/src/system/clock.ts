@@ -23,7 +23,7 @@ export const systemClock: Clock = {
 };
 
 /** Timers that keep the process alive while pending. They support any delay. */
-export const wakefulTimers: Timers = unboundedTimers({
+export const referencedTimers: Timers = unboundedTimers({
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
     return { cancel: () => clearTimeout(timer) };
@@ -38,11 +38,11 @@ export const wakefulTimers: Timers = unboundedTimers({
  * Unreferenced timers, which do not keep the process alive (open sockets do). They support any
  * delay.
  */
-export const systemTimers: Timers = unboundedTimers({
+export const unreferencedTimers: Timers = unboundedTimers({
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
     timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
-  soon: (callback) => wakefulTimers.soon(callback),
+  soon: (callback) => referencedTimers.soon(callback),
 });

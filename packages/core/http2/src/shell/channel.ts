@@ -9,7 +9,7 @@ import { type LookupFunction, connect as netConnect, type Socket } from "node:ne
 import type { TLSSocket } from "node:tls";
 import { type Clock, Scheduler, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
-import { systemClock, systemTimers } from "@kvorum/base/system";
+import { systemClock, unreferencedTimers } from "@kvorum/base/system";
 import { connectTls, type TlsSettings } from "@kvorum/net";
 import { SlabCopier, uninitialized } from "../core/byte-copy.ts";
 import { completeLimits, type Http2Limits } from "../core/limits.ts";
@@ -102,7 +102,7 @@ export class GrpcChannel {
 
   private constructor(socket: Socket, options: ChannelOptions, onReady: () => void) {
     this.#clock = options.clock ?? systemClock;
-    const timers = options.timers ?? systemTimers;
+    const timers = options.timers ?? unreferencedTimers;
     const limits = completeLimits({
       ...CHANNEL_LIMITS,
       ...(options.keepaliveIntervalMs === undefined
@@ -277,7 +277,7 @@ class ConnectAttempt {
     });
     const timeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS;
     if (timeoutMs > 0) {
-      this.#timer = (options.timers ?? systemTimers).after(timeoutMs, () => {
+      this.#timer = (options.timers ?? unreferencedTimers).after(timeoutMs, () => {
         this.#fail(
           new GrpcError(GrpcStatus.DeadlineExceeded, "context deadline exceeded", {
             isUnprocessed: true,

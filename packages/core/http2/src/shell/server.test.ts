@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import * as grpc from "@grpc/grpc-js";
 import { concatBytes } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { until } from "@kvorum/base/testing";
 import { GrpcRoutes, type UnaryCall } from "../grpc/routes.ts";
 import {
@@ -326,7 +326,7 @@ test("a request does not time out because the server process was suspended", asy
   let nowMs = 0;
   const frozen = await listen({
     routes,
-    timers: { after, soon: systemTimers.soon },
+    timers: { after, soon: unreferencedTimers.soon },
     clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
     observer: { limitReached: ({ limit }) => happened.push(limit) },
   });

@@ -8,7 +8,7 @@ import type { Duplex } from "node:stream";
 import type { PeerCertificate, TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
-import { systemClock, systemTimers } from "@kvorum/base/system";
+import { systemClock, unreferencedTimers } from "@kvorum/base/system";
 import { uninitialized } from "../core/byte-copy.ts";
 import { completeLimits, type Http2Limits } from "../core/limits.ts";
 import { MemoryBudget } from "../core/memory-account.ts";
@@ -65,7 +65,7 @@ export class Http2Server {
     this.limits = completeLimits({ maxTotalMemoryBytes: quarterHeap, ...options.limits });
     this.#tlsLimits = completeLimits({ ...this.limits, ...options.tlsLimits });
     this.#clock = options.clock ?? systemClock;
-    this.#timers = options.timers ?? systemTimers;
+    this.#timers = options.timers ?? unreferencedTimers;
     this.#reconnectDelays = new ReconnectDelays(this.#timers);
     this.#wheel = new TimerWheel({ clock: this.#clock, timers: this.#timers });
     this.#memory = new MemoryBudget(this.limits.maxTotalMemoryBytes);

@@ -4,7 +4,7 @@ import * as os from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { LMDB_FILE, LmdbBackend, type StorageError } from "@kvorum/storage";
 import { openCommitThread } from "./commit-thread.ts";
 
@@ -17,7 +17,7 @@ function site() {
   const open = (): LmdbBackend =>
     LmdbBackend.open({
       directory,
-      timers: systemTimers,
+      timers: unreferencedTimers,
       onFailure: (error) => failures.push(error),
       openCommitThread: () => {
         threads.count++;

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { crc32c, Scheduler } from "@kvorum/base";
-import { systemClock, wakefulTimers } from "@kvorum/base/system";
+import { referencedTimers, systemClock } from "@kvorum/base/system";
 import { FakeTime } from "@kvorum/base/testing";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Backend, type BuiltStore, LmdbBackend, MemoryBackend } from "@kvorum/storage";
@@ -114,7 +114,7 @@ export function readFixture(backend: Backend, options: ReadFixtureOptions = {}):
     time = new FakeTime(),
   } = options;
   // One step per event-loop iteration.
-  const scheduler = new Scheduler({ clock: systemClock, timers: wakefulTimers }, 0);
+  const scheduler = new Scheduler({ clock: systemClock, timers: referencedTimers }, 0);
   const jobs = new SlicedJobs({ clock: systemClock, scheduler });
   const store = Store.open({
     backend,
@@ -225,7 +225,7 @@ export function onDisk(
     onFailure: assert.ifError,
   });
   const time = new FakeTime();
-  const readers = new ThreadReaders({ maxThreads: 1, clock: time, timers: wakefulTimers });
+  const readers = new ThreadReaders({ maxThreads: 1, clock: time, timers: referencedTimers });
   const tryFetch = context.mock.method(readers, "tryFetch");
   const fixture = readFixture(backend, { readers, limitBytes, quotaBackendBytes, time });
   // Reader threads do not keep the process alive. In a real member, the sockets keep it alive.

@@ -12,7 +12,7 @@ import {
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import type { Writable } from "node:stream";
 import type { TimerHandle } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { usableSource } from "../source-address.ts";
 import { connectTls, type TlsSettings, type TlsTarget } from "../tls/connect.ts";
 
@@ -295,7 +295,7 @@ export async function readBody(message: IncomingMessage, maxBytes: number): Prom
 
 function expire(request: ClientRequest, delayMs = 0, awaited: string): TimerHandle | null {
   if (delayMs <= 0) return null;
-  return systemTimers.after(delayMs, () => request.destroy(timeoutError(awaited)));
+  return unreferencedTimers.after(delayMs, () => request.destroy(timeoutError(awaited)));
 }
 
 function timeoutError(awaited: string): HttpTimeoutError {

@@ -7,7 +7,7 @@
 import type { LookupFunction } from "node:net";
 import { resolve } from "node:path";
 import type { Clock, EventLoop, Timers } from "@kvorum/base";
-import { wakefulTimers } from "@kvorum/http2";
+import { referencedTimers } from "@kvorum/http2";
 import type { Bootstrap } from "@kvorum/member";
 import type { CachingResolver } from "@kvorum/net";
 import { HttpPeerRequests, type PeerRequests } from "@kvorum/peer";
@@ -79,7 +79,7 @@ export async function bootstrapOf(
   });
   const pause = (durationMs: number): Promise<void> =>
     new Promise((done) => {
-      wakefulTimers.after(durationMs, done);
+      referencedTimers.after(durationMs, done);
     });
   const resolveHost = async (name: string): Promise<string> => (await names.addresses(name))[0]!;
   // Each phase gets a new resolver, because waiting for the other members can outlast a resolver's
@@ -90,7 +90,7 @@ export async function bootstrapOf(
     if (findCluster !== null) {
       const { clock } = ports;
       const { lookup } = names;
-      const found = await findCluster({ clock, timers: wakefulTimers, lookup, peers: requests });
+      const found = await findCluster({ clock, timers: referencedTimers, lookup, peers: requests });
       const bootstrap = await adoptCluster(config, found, { requests, log: logger });
       if (bootstrap === null) throw new StartRefused("failed to join the cluster");
       return bootstrap;

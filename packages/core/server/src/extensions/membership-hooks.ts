@@ -4,7 +4,7 @@
  */
 
 import { messageOf } from "@kvorum/base";
-import { systemClock, wakefulTimers } from "@kvorum/http2";
+import { referencedTimers, systemClock } from "@kvorum/http2";
 import { corruptionOf } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { FindCluster } from "../cluster/first-start.ts";
@@ -69,7 +69,7 @@ export async function startOrReplace<Server>(
           await module.replaceDamaged?.({
             ...settings,
             clock: systemClock,
-            timers: wakefulTimers,
+            timers: referencedTimers,
             log,
             corruption,
           })

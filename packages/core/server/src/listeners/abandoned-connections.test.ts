@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { until } from "@kvorum/base/testing";
 import { AbandonedConnections } from "./abandoned-connections.ts";
 
@@ -19,7 +19,7 @@ for (const [method, hasLeft, isServed] of [
       for (const chunk of chunks) socket.write(chunk);
       if (hasLeft) socket.end();
       let received = "";
-      new AbandonedConnections(systemTimers).check(socket as unknown as Socket, () =>
+      new AbandonedConnections(unreferencedTimers).check(socket as unknown as Socket, () =>
         socket.on("data", (chunk) => (received += chunk)),
       );
       await until(() => socket.destroyed || received === chunks.join(""));
@@ -32,7 +32,7 @@ test("a stall of the member is not taken for the end of a held request's input",
   const socket = new PassThrough();
   socket.write(`POST /${"x".repeat(100_000)}`);
   let isServed = false;
-  new AbandonedConnections(systemTimers).check(socket as unknown as Socket, () => {
+  new AbandonedConnections(unreferencedTimers).check(socket as unknown as Socket, () => {
     isServed = true;
   });
   await setImmediate();

@@ -14,7 +14,7 @@ import type { Server as HttpServer } from "node:http";
 import net from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Clock, Scheduler, type Timers } from "@kvorum/base";
-import { type Http2Server, sniffProtocol, systemClock, systemTimers } from "@kvorum/http2";
+import { type Http2Server, sniffProtocol, systemClock, unreferencedTimers } from "@kvorum/http2";
 import { listening, listenTcp, type TcpAddress } from "@kvorum/net";
 import { bindSharedPort } from "../process/c-library.ts";
 import { ConnectionStarts } from "../tls/connection-starts.ts";
@@ -127,7 +127,7 @@ export class ClientListener {
     this.address = options.address;
     this.#tls = options.tls ?? null;
     this.#servesPlain = options.servesPlain ?? this.#tls === null;
-    this.#timers = options.timers ?? systemTimers;
+    this.#timers = options.timers ?? unreferencedTimers;
     const loop = { clock: options.clock ?? systemClock, timers: this.#timers };
     this.#firstRequests = new ConnectionStarts(loop, {
       minCostMs: MIN_FIRST_REQUEST_COST_MS,

@@ -5,7 +5,7 @@
 
 import { isIPv6 } from "node:net";
 import { Scheduler } from "@kvorum/base";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import type { ServerConfig } from "../config/server-config.ts";
 import { isSecureUrl, type ServerUrl, unixSocketPath } from "../config/server-url.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
@@ -47,7 +47,7 @@ export function createListeners(
 ): Listeners {
   const isPortShared = config.socketReusePort;
   const maxCount = Math.min(MAX_HELD, Math.ceil(maxConnections / 2));
-  const scheduler = Scheduler.of({ clock: systemClock, timers: systemTimers });
+  const scheduler = Scheduler.of({ clock: systemClock, timers: unreferencedTimers });
   const held = new HeldConnections({ maxCount, scheduler });
   const listen = (urls: readonly ServerUrl[], side: ServerSide | null): OfUrls =>
     listenersOf(urls, side, { maxConnections, isPortShared, held });

@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { concatBytes, formatSize } from "@kvorum/base";
-import { type StreamCall, systemTimers } from "@kvorum/http2";
+import { type StreamCall, unreferencedTimers } from "@kvorum/http2";
 import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
@@ -89,7 +89,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       if (!call.isOpen) return;
       if (!hasCapacity) await drained();
       else if (wasSlow || offset % SLICE_BYTES === 0) {
-        await new Promise<void>((resolve) => systemTimers.soon(resolve));
+        await new Promise<void>((resolve) => unreferencedTimers.soon(resolve));
       }
       if (canceled.signal.aborted) return;
     }

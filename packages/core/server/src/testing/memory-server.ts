@@ -1,7 +1,7 @@
 /** A real server on in-memory storage and a fake heap, for tests that use its HTTP APIs. */
 
 import type { TestContext } from "node:test";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { Logger } from "@kvorum/telemetry";
 import type { Heap } from "../memory/heap-budget.ts";
@@ -39,7 +39,7 @@ export class MemoryServer {
   /** The log lines at level warn and above. */
   readonly warnings: string[] = [];
   readonly #fileSystem = new MemoryFileSystem();
-  readonly #engine = memoryEngine({ fileSystem: this.#fileSystem, timers: systemTimers });
+  readonly #engine = memoryEngine({ fileSystem: this.#fileSystem, timers: unreferencedTimers });
   #server: RunningServer | null = null;
 
   constructor(t: TestContext) {
@@ -64,7 +64,7 @@ export class MemoryServer {
       Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock }),
       {
         clock: systemClock,
-        timers: systemTimers,
+        timers: unreferencedTimers,
         storage: { fileSystem: this.#fileSystem, engine: this.#engine },
         heap: options.heap ?? new FakeHeap(),
       },

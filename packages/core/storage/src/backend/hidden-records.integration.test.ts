@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { CorruptionError, EMPTY_BYTES, SeededRandom, utf8ToBytes } from "@kvorum/base";
-import { systemTimers as timers } from "@kvorum/base/system";
+import { unreferencedTimers as timers } from "@kvorum/base/system";
 import { testSeeds } from "@kvorum/base/testing";
 import { etcdserverpb } from "@kvorum/proto";
 import { finishSteps, Store, scrubRecords } from "@kvorum/store";

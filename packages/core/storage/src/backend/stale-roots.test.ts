@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
 import { utf8ToBytes } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { uint64Bytes } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
@@ -19,7 +19,7 @@ async function commits(t: TestContext, endsWithoutEntry: boolean) {
   t.after(() => rmSync(directory, { recursive: true }));
   const backend = LmdbBackend.open({
     directory,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     isSynced: false,
     onFailure: assert.ifError,
   });

@@ -2,7 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { OfflineStore } from "@kvorum/archive";
-import { systemClock, wakefulTimers } from "@kvorum/base/system";
+import { referencedTimers, systemClock } from "@kvorum/base/system";
 import { NodeFileSystem } from "@kvorum/storage";
 import { openArchiver } from "./archiver.ts";
 import { startProcess } from "./child-process.ts";
@@ -22,7 +22,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(sign
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.umask(0o077);
 
-const shared = { clock: systemClock, timers: wakefulTimers, openArchive };
+const shared = { clock: systemClock, timers: referencedTimers, openArchive };
 const environment: ArchiverEnvironment = {
   ...shared,
   random: { below: (bound) => randomInt(bound) },

@@ -5,7 +5,7 @@ import { createServer as createHttp2Server, createSecureServer } from "node:http
 import { type AddressInfo, createServer, type LookupFunction, type Server } from "node:net";
 import { type TestContext, test } from "node:test";
 import { type NetworkCheck, parseDefinition } from "@kvorum/catalog";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { startTestMember } from "@kvorum/testkit/features";
 import { startTarget } from "../testing/check-target.ts";
@@ -21,7 +21,7 @@ const lookup: LookupFunction = (_name, _options, callback) =>
 async function probe(address: string, fields: object): Promise<string> {
   const [check] = parseDefinition({ address, checks: [{ timeoutMs: 60_000, ...fields }] }).checks;
   const { state, reason } = await probeNetwork(check as NetworkCheck, {
-    timers: systemTimers,
+    timers: unreferencedTimers,
     lookup,
     denial: (ip) => (ip === "127.0.0.1" ? null : "forbidden"),
     signal: new AbortController().signal,

@@ -1,6 +1,6 @@
 /** `kvorum member remove`. The Helm chart runs it before it scales a cluster down. */
 
-import { wakefulTimers } from "@kvorum/base/system";
+import { referencedTimers } from "@kvorum/base/system";
 import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/client";
 import { badArguments, CommandError } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
@@ -129,6 +129,6 @@ async function remove(session: Session, client: Client, ID: bigint): Promise<voi
         error.status === GrpcStatus.Unavailable || error.status === GrpcStatus.DeadlineExceeded;
       if (!isTransient || client.clock.monotonicMs() > deadlineMs) throw error;
     }
-    await pause(RETRY_INTERVAL_MS, session.signal, wakefulTimers);
+    await pause(RETRY_INTERVAL_MS, session.signal, referencedTimers);
   }
 }

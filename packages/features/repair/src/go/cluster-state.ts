@@ -4,7 +4,7 @@
  */
 
 import { promisify } from "node:util";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import { replayMembership, UnsupportedEntry } from "@kvorum/member";
@@ -81,7 +81,7 @@ export async function writeClusterState(
   store: { readonly index: number; readonly clusterVersion: string | null },
 ): Promise<void> {
   // Failures are reported through `flush`.
-  const backend = LmdbBackend.open({ directory, timers: systemTimers, onFailure() {} });
+  const backend = LmdbBackend.open({ directory, timers: unreferencedTimers, onFailure() {} });
   try {
     const members = new Members({ backend, maxLearners: Number.POSITIVE_INFINITY });
     if (state !== null) {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { hashPassword } from "@kvorum/archive";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { type RecoveryIntent, recover } from "@kvorum/member";
 import type { raftpb } from "@kvorum/proto";
 import {
@@ -25,7 +25,7 @@ export async function convertDirectory(
   const snapshotFiles = new SnapshotFiles({ fileSystem, directory: directory.snapDirectory });
   const engine = lmdbEngine({
     fileSystem,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     nowMs: () => performance.now(),
   });
   const environment = { fileSystem, engine, passwordHasher: { hash: hashPassword } };

@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { CommandError, ExitCode } from "@kvorum/command-kit";
 import {
   type RecoveryIntent,
@@ -23,7 +23,7 @@ import {
 import { convertDirectory } from "./conversion.ts";
 
 const fileSystem = new NodeFileSystem();
-const ports = { fileSystem, timers: systemTimers };
+const ports = { fileSystem, timers: unreferencedTimers };
 
 export class StoppedMember {
   readonly #directory: DataDirectory;

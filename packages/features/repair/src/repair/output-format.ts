@@ -5,7 +5,7 @@ import { createReadStream } from "node:fs";
 import { appendFile } from "node:fs/promises";
 import { join } from "node:path";
 import { shellWord } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { RecoveryIntent } from "@kvorum/member";
 import { handBack, parseRelease, type Release } from "@kvorum/offline";
@@ -49,7 +49,7 @@ export async function convertForGo(
   const report = reporter(session, "writing and verifying Go etcd's database");
   await handBack({
     fileSystem,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     dataDirectory: draft,
     walDirectory: null,
     outputDirectory: output.path,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { SeededRandom } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { dataLayout, LmdbBackend } from "@kvorum/storage";
 import { kvorumServer, MemberProcess, TemporaryDirectory } from "@kvorum/testkit";
 import { runKvorum } from "@kvorum/testkit/features";
@@ -15,7 +15,7 @@ test("repair rejects a cluster version that startup rejects", async () => {
   await using member = await MemberProcess.start({ command: kvorumServer()! });
   await member.stop();
   const directory = join(member.dataDirectory, "member/snap");
-  const backend = LmdbBackend.open({ directory, timers: systemTimers, onFailure: assert.ifError });
+  const backend = LmdbBackend.open({ directory, timers: unreferencedTimers, onFailure: assert.ifError });
   backend.put("cluster", Buffer.from("clusterVersion"), Buffer.from("3.99.0"));
   await promisify(backend.flush.bind(backend))();
   await backend.close();

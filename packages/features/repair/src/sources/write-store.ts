@@ -2,7 +2,7 @@
 
 import { promisify } from "node:util";
 import { compareBytes, EMPTY_BYTES } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import type { Session } from "@kvorum/feature-kit/command";
 import {
   type BucketName,
@@ -27,7 +27,7 @@ export async function writeStore(
   const backend = LmdbBackend.open({
     directory,
     expectedBytes,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     onFailure() {},
   });
   const flush = promisify(backend.flush.bind(backend));

@@ -19,7 +19,7 @@ import {
   sha256Of,
 } from "@kvorum/archive";
 import type { SeededRandom } from "@kvorum/base";
-import { systemTimers as timers } from "@kvorum/base/system";
+import { unreferencedTimers as timers } from "@kvorum/base/system";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import {
   type DataLayout,

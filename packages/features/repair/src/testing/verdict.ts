@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { openStore } from "@kvorum/archive";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { runToEnd } from "@kvorum/offline";
 import { type DataLayout, LmdbBackend, LogSurvey, NodeFileSystem } from "@kvorum/storage";
 import type { Store } from "@kvorum/store";
@@ -28,7 +28,7 @@ export async function readAfterStart<Result>(
   { snapDirectory, walDirectory }: DataLayout,
   read: (store: Store) => Result,
 ): Promise<Result> {
-  const options = { directory: snapDirectory, timers: systemTimers, isSynced: false };
+  const options = { directory: snapDirectory, timers: unreferencedTimers, isSynced: false };
   const backend = LmdbBackend.open({ ...options, onFailure: assert.ifError });
   try {
     const store = openStore(backend);

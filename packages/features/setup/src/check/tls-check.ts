@@ -4,7 +4,7 @@
  */
 
 import { shellWord } from "@kvorum/base";
-import { systemClock, systemTimers } from "@kvorum/base/system";
+import { systemClock, unreferencedTimers } from "@kvorum/base/system";
 import {
   type Certificate,
   type Chain,
@@ -72,7 +72,7 @@ async function checkStartup(config: ServerConfig, report: Report): Promise<void>
   const hasErrors = report.findings.some(({ severity }) => severity === "error");
   // createTls would repeat an error, or write the files of --auto-tls.
   if (hasErrors || config.clientTls.autoTls || config.peerTls.autoTls) return;
-  const ports = { clock: systemClock, timers: systemTimers };
+  const ports = { clock: systemClock, timers: unreferencedTimers };
   const logger = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
   await report.attempt(() => createTls(config, logger, ports), {
     severity: "error",
@@ -226,7 +226,7 @@ class SideCheck {
   async #checkCrl(presented: readonly Certificate[]): Promise<void> {
     const { crlFile } = this.#side.files;
     if (crlFile === "") return;
-    const list = new RevocationList(crlFile, systemTimers);
+    const list = new RevocationList(crlFile, unreferencedTimers);
     await this.#report.attempt(async () => checkRevocation(presented, await list.serials()), {
       severity: "error",
       problem: `${crlFile} makes ${this.#side.name} connections fail`,

@@ -3,7 +3,7 @@
 import type { TestContext } from "node:test";
 import { freePorts, HANG_LIMIT_MS } from "@kvorum/base/testing";
 import { extensions as shipped } from "@kvorum/features";
-import { systemClock, systemTimers } from "@kvorum/http2";
+import { systemClock, unreferencedTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
 import { decideStart, type RunningServer, startServer } from "@kvorum/server-core";
 import type { Extension } from "@kvorum/server-core/extension";
@@ -46,7 +46,7 @@ export function decide(options: TestMemberOptions) {
     extensions: options.extensions ?? shipped,
     platform: { operatingSystem: "linux", goArchitecture: "amd64", nodeVersion: process.version },
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     readFile: () => Buffer.from(options.file ?? ""),
     writeStdout: write,
     writeStderr: write,
@@ -64,10 +64,10 @@ export async function startTestMember(
   const { decision, output } = decide(options);
   if (decision.action === "exit") throw new Error(output.join(""));
   const fileSystem = new MemoryFileSystem();
-  const storage = { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) };
+  const storage = { fileSystem, engine: memoryEngine({ fileSystem, timers: unreferencedTimers }) };
   const server = await startServer(decision.config, decision.log, {
     clock: systemClock,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     ...(options.isOnDisk ? {} : { storage }),
     extensions: options.extensions ?? shipped,
   });

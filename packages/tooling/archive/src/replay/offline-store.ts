@@ -10,7 +10,7 @@ import { appendFile, mkdtemp, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   exportBbolt,
@@ -51,7 +51,7 @@ export class OfflineStore implements ReplayState {
       await unpack(options, "db", path);
       await unpack(options, "v2", join(directory, "v2"));
       const v2 = await readFile(join(directory, "v2"));
-      const ports = { directory, fileSystem, timers: systemTimers };
+      const ports = { directory, fileSystem, timers: unreferencedTimers };
       const commitBytes = sharesDisk ? SHARED_DISK_STEP_BYTES : undefined;
       await importBbolt({
         ...ports,
@@ -134,7 +134,7 @@ export class OfflineStore implements ReplayState {
   async exportSnapshot(path: string, signal?: AbortSignal): Promise<void> {
     const view = this.backend.openView();
     try {
-      await exportBbolt({ view, fileSystem, path, timers: systemTimers, signal });
+      await exportBbolt({ view, fileSystem, path, timers: unreferencedTimers, signal });
     } finally {
       view.close();
     }

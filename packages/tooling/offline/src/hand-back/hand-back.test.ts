@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { etcdserverpb, type Init, leasepb, raftpb } from "@kvorum/proto";
 import {
   type Backend,
@@ -101,7 +101,7 @@ async function memberWith(options: {
   wal.close();
   const backend = LmdbBackend.open({
     directory: directory.snapDirectory,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     onFailure: (error) => assert.fail(String(error)),
   });
   const store = openStore(backend);
@@ -138,7 +138,7 @@ function handBackOf(
 ): Promise<void> {
   return handBack({
     fileSystem,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     dataDirectory: member.dataDirectory,
     walDirectory: null,
     outputDirectory: member.outputDirectory,

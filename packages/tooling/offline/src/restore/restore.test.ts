@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { LockedLog, NodeFileSystem } from "@kvorum/storage";
 import { openDatabaseFile } from "../database/database-file.ts";
 import { type SampleStore, sampleStore } from "../testing/sample-store.ts";
@@ -30,7 +30,7 @@ async function restoreTo(
     token: "t",
     peerUrls: [url],
   });
-  const ports = { fileSystem, timers: systemTimers };
+  const ports = { fileSystem, timers: unreferencedTimers };
   const database = openDatabaseFile(sample.snapshot, ports);
   try {
     await restore(database, {

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { utf8ToBytes } from "@kvorum/base";
-import { systemTimers } from "@kvorum/http2";
+import { unreferencedTimers } from "@kvorum/http2";
 import { etcdserverpb, type Init, raftpb } from "@kvorum/proto";
 import {
   exportBbolt,
@@ -71,7 +71,7 @@ export async function sampleStore(root: string, putsCount = 5): Promise<SampleSt
   wal.close();
   const backend = LmdbBackend.open({
     directory: directory.snapDirectory,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     onFailure: (error) => assert.fail(String(error)),
   });
   const store = Store.open({
@@ -91,7 +91,7 @@ export async function sampleStore(root: string, putsCount = 5): Promise<SampleSt
   });
   const snapshot = join(root, "snapshot.db");
   const view = backend.openView();
-  await exportBbolt({ view, fileSystem, path: snapshot, timers: systemTimers });
+  await exportBbolt({ view, fileSystem, path: snapshot, timers: unreferencedTimers });
   view.close();
   appendFileSync(snapshot, createHash("sha256").update(readFileSync(snapshot)).digest());
   let hashing = store.hashKv(0).next();

@@ -3,7 +3,7 @@
 import { statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { BackupError, describePoint, digestOf, withArchive } from "@kvorum/archive";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { badArguments, CommandError, count, ExitCode, type FlagSet } from "@kvorum/command-kit";
 import { defineRun, type Session } from "@kvorum/feature-kit/command";
 import { readRestoreTarget, restore, wrapExpectedError } from "@kvorum/offline";
@@ -114,7 +114,7 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
     ...replacement?.staged,
     cluster,
     bumpRevision,
-    timers: systemTimers,
+    timers: unreferencedTimers,
     log() {},
     onProgress: (done) => progress.at(done),
   });

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { hasArchive, parseLocation, setting } from "@kvorum/archive";
 import { formatSize } from "@kvorum/base";
-import { systemTimers } from "@kvorum/base/system";
+import { unreferencedTimers } from "@kvorum/base/system";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import {
@@ -47,7 +47,7 @@ export async function withSnapshotSource(
     const message = `${path} has no valid checksum; it is corrupt, or not from 'etcdctl snapshot save'. If it is a packed archive, unpack it and pass the directory`;
     throw new CommandError(ExitCode.Error, message, error);
   }
-  const file = openDatabaseFile(path, { fileSystem, timers: systemTimers });
+  const file = openDatabaseFile(path, { fileSystem, timers: unreferencedTimers });
   try {
     runToEnd(file.check());
     const store = loadState(file);

@@ -13,7 +13,7 @@ import {
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HostPort } from "@kvorum/catalog";
-import { systemTimers } from "@kvorum/client";
+import { referencedTimers } from "@kvorum/client";
 import { HttpClient, MemberMonitor } from "@kvorum/net";
 import {
   AUTHORIZE_PARAMETER,
@@ -92,7 +92,7 @@ class ConsulProxy {
       isHealthy: (server, timeoutMs) => this.#hasLeader(server, timeoutMs),
       onAvoided: ({ origin }) =>
         options.log(`Consul API: avoiding ${origin}, which has no leader or does not respond`),
-      timers: systemTimers,
+      timers: referencedTimers,
     });
   }
 

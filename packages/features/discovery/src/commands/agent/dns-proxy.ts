@@ -2,7 +2,7 @@
 
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { formatAddress, type HostPort } from "@kvorum/catalog";
-import { systemTimers } from "@kvorum/client";
+import { referencedTimers } from "@kvorum/client";
 import { MemberMonitor } from "@kvorum/net";
 import { MIN_UDP_BYTES } from "../../dns/limits.ts";
 import { Forwarder } from "../../dns/transport/forwarder.ts";
@@ -33,9 +33,9 @@ export async function listenDnsProxy(
     },
     onAvoided: (server) =>
       log(`DNS: avoiding ${formatAddress(server)}, which has no leader or does not respond`),
-    timers: systemTimers,
+    timers: referencedTimers,
   });
-  const forwarder = new Forwarder(servers, systemTimers, monitor);
+  const forwarder = new Forwarder(servers, referencedTimers, monitor);
   const respond = (message: Buffer, protocol: Protocol, client: string): Response => {
     const query = parseQuery(message);
     if (query === null) return null;
@@ -51,7 +51,7 @@ export async function listenDnsProxy(
       responder: { respond },
       connections: new TcpConnections(() => {}),
       isAllowed,
-      timers: systemTimers,
+      timers: referencedTimers,
       async runSliced(job) {
         while (job.next().done !== true) await nextIteration();
       },

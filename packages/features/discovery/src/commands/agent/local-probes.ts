@@ -9,7 +9,7 @@ import { statfs } from "node:fs/promises";
 import { freemem, totalmem } from "node:os";
 import { setSuspendAwareTimeout } from "@kvorum/base";
 import { type CheckResult, type HealthState, isNetworkCheck } from "@kvorum/catalog";
-import { systemTimers as timers } from "@kvorum/client";
+import { referencedTimers as timers } from "@kvorum/client";
 import { probeNetwork } from "../../probing/network-probe.ts";
 import type { CommandCheck, LocalCheck, UsageCheck } from "./config.ts";
 

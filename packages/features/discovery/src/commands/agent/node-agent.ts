@@ -17,7 +17,7 @@ import {
   type NodeRecord,
   nodeKey,
 } from "@kvorum/catalog";
-import { pause, systemClock, systemTimers } from "@kvorum/client";
+import { pause, systemClock, referencedTimers } from "@kvorum/client";
 import type { Etcd, Lease } from "@kvorum/library";
 import { CatalogFollower, CatalogWriter, unlessDenied } from "@kvorum/library/catalog";
 import { writeHealth } from "../../probing/health-writer.ts";
@@ -36,7 +36,7 @@ const QUORUM_TIMEOUT_MS = 1000;
 
 const time = {
   clock: systemClock,
-  timers: systemTimers,
+  timers: referencedTimers,
   random: { below: (bound: number) => randomInt(bound) },
 };
 
@@ -213,7 +213,7 @@ export class NodeAgent {
       if (this.#candidate === null) for (const { resolve } of this.#reloads.splice(0)) resolve();
       this.#hasRegistered = true;
       if (isFirst) this.#log(`node ${name}: registered with address ${address}`);
-      await pause(REPAIR_INTERVAL_MS, signal, systemTimers);
+      await pause(REPAIR_INTERVAL_MS, signal, referencedTimers);
       await this.#wakeup.wait(signal);
     }
   }

@@ -1,7 +1,7 @@
 /** Keeps the agent's tasks running through outages of the cluster. */
 
 import { backoff } from "@kvorum/base";
-import { ClientError, pause, systemTimers } from "@kvorum/client";
+import { ClientError, pause, referencedTimers } from "@kvorum/client";
 import { LeaseLostError } from "@kvorum/library";
 
 const MIN_BACKOFF_MS = 250;
@@ -42,7 +42,7 @@ export async function runTerms(
     }
     const wasStable = performance.now() - startMs > 2 * MAX_BACKOFF_MS;
     retries = wasStable ? 0 : retries + 1;
-    await pause(backoff(retries, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal, systemTimers);
+    await pause(backoff(retries, MIN_BACKOFF_MS, MAX_BACKOFF_MS), signal, referencedTimers);
   }
 }
 

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { decodeTextFile } from "@kvorum/base";
-import { pause, type ReadTls, systemTimers } from "@kvorum/client";
+import { pause, type ReadTls, referencedTimers } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import type { Session } from "@kvorum/feature-kit/command";
 import type { Etcd } from "@kvorum/library";
@@ -40,7 +40,7 @@ export const run = defineCatalogRun(
       runImport({ local, remote: remotes[order]!, config: one, order, log }, stop.signal),
     );
     if (agent !== null) tasks.push(agent.run(stop.signal));
-    tasks.push(pause(Number.POSITIVE_INFINITY, stop.signal, systemTimers));
+    tasks.push(pause(Number.POSITIVE_INFINITY, stop.signal, referencedTimers));
     try {
       await Promise.all(tasks);
     } finally {

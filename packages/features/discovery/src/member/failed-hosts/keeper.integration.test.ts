@@ -13,7 +13,7 @@ import {
   retainedInstanceKey,
   retainedNodeKey,
 } from "@kvorum/catalog";
-import { systemClock, systemTimers } from "@kvorum/client";
+import { referencedTimers, systemClock } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
 import { CatalogFollower } from "@kvorum/library/catalog";
 import { kvorumServer, MemberProcess, until } from "@kvorum/testkit";
@@ -35,7 +35,7 @@ async function setUp(t: TestContext) {
   });
   const view = new CatalogView(DEFAULT_LAYOUT, memoryLimits(8 * 2 ** 20));
   const startKeeper = (): void => {
-    const ports = { clock: systemClock, timers: systemTimers, canWrite: () => true };
+    const ports = { clock: systemClock, timers: referencedTimers, canWrite: () => true };
     const keeper = new FailedHostKeeper(view, etcd, { ...ports, warn: assert.fail, evicting() {} });
     tasks.push(keeper.run(stop.signal), new CatalogFollower(etcd, view).run(stop.signal));
   };
