@@ -168,11 +168,10 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   /** Called after each tick, once the effects of the tick have been executed. */
   ticked(nowMs: number): void {
-    const { leadership, loop, proposer, requestTimeoutMs, settings, walCatchUp } = this.#parts;
+    const { leadership, loop, proposer, requestTimeoutMs, walCatchUp } = this.#parts;
     const { leaderSilenceMs, isolation } = leadership;
-    const { syncAgeMs } = loop;
-    this.#stallLog.tick(syncAgeMs);
-    loop.holdClientWrites(isolation.state === "behind" && syncAgeMs >= settings.electionTimeoutMs);
+    this.#stallLog.tick(loop.syncAgeMs);
+    loop.holdClientWrites(leadership.holdsClientWrites);
     loop.retryProposals();
     this.#parts.learnerLag.tick(nowMs);
     loop.commits.tick(nowMs, { leaderSilenceMs, isIsolated: isolation.state !== "connected" });

@@ -126,17 +126,6 @@ export function flowLimits(
   };
 }
 
-// Stalled disks --------------------------------------------------------------------------------
-
-/** Once a WAL sync is this old, the member is reported as unhealthy, although it may still serve. */
-export const STALLED_SYNC_MS = 5000;
-
-/**
- * A leader hands over once its log is this far behind the followers' logs. A store commit that hangs
- * on the same disk would stop the member after 60 s.
- */
-export const MAX_LEADER_STALL_MS = 50_000;
-
 // Backend commits ------------------------------------------------------------------------------
 
 /** A batch of fewer bytes waits for up to SMALL_BATCH_INTERVALS batch intervals. */

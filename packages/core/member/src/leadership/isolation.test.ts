@@ -14,7 +14,7 @@ test("a follower is behind from a lag of over two election timeouts until that l
         unconfirmedTicks: 0,
         committedIndex: index,
         lastIndex: Math.max(0, index - lagTicks),
-        isDiskStalled: false,
+        isWaitingForDisk: false,
         isRestoring: false,
       });
     }

@@ -24,8 +24,8 @@ export interface ContactSample {
   /** The highest index that is known to be committed, and the end of the local log. */
   readonly committedIndex: number;
   readonly lastIndex: number;
-  /** Whether the local disk is much slower than those of a quorum. */
-  readonly isDiskStalled: boolean;
+  /** See `DiskStalls.blocksApplying`. */
+  readonly isWaitingForDisk: boolean;
   readonly isRestoring: boolean;
 }
 
@@ -74,7 +74,7 @@ export class Isolation implements IsolationView {
   }
 
   tick(sample: ContactSample): void {
-    const { isInContact, unconfirmedTicks, isDiskStalled, isRestoring } = sample;
+    const { isInContact, unconfirmedTicks, isWaitingForDisk, isRestoring } = sample;
     this.#committedIndexes.push(sample.committedIndex);
     // The lag must halve before it is over, because each change of state moves the clients' streams.
     const dueIndex = this.#committedIndexes[this.#isLagging ? this.#electionTicks : 0]!;
@@ -84,7 +84,7 @@ export class Isolation implements IsolationView {
     const elections = Math.max(this.#silentTicks, unconfirmedTicks) / this.#electionTicks;
     if (elections < ISOLATED_ELECTIONS) {
       if (isRestoring) this.#enter("behind", "installing a snapshot");
-      else if (isDiskStalled) this.#enter("behind", "waiting for the local disk");
+      else if (isWaitingForDisk) this.#enter("behind", "waiting for the local disk");
       else if (this.#isLagging) this.#enter("behind", "catching up with the leader's log");
       else this.#enter(this.#defragmentations > 0 ? "behind" : "connected", "defragmenting");
       return;

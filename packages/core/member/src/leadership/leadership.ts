@@ -9,13 +9,12 @@ import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
-import { MAX_LEADER_STALL_MS } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
+import { DiskStalls } from "../disk/disk-stalls.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { ReadIndexes } from "../log/read-indexes.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import { DiskLag } from "./disk-lag.ts";
 import { ElectionPause } from "./election-pause.ts";
 import { ISOLATED_ELECTIONS, Isolation } from "./isolation.ts";
 import { Ticker } from "./ticker.ts";
@@ -34,9 +33,6 @@ const HANDOVER_INTERVAL_ELECTIONS = 3;
 
 /** The interval at which a follower with pending requests tests its link to the leader. */
 const PROBE_TICKS = 3;
-
-/** A healthy quorum commits an entry within this many ticks. */
-const COMMIT_TICKS = 5;
 
 export interface LeadershipOptions {
   readonly id: bigint;
@@ -61,14 +57,7 @@ export class Leadership implements Leading {
   readonly #options: LeadershipOptions;
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
-  /**
-   * A disk that keeps entries from being applied first makes a leader hand over, and later makes a
-   * follower redirect its clients.
-   */
-  readonly #diskLag: DiskLag;
-  readonly #diskStall: DiskLag;
-  /** Limits how long a leader hides a stall by applying entries before they are synced. */
-  readonly #hiddenStall: DiskLag;
+  readonly #stalls: DiskStalls;
   #lastLeaderId = 0n;
   /** Number of leadership transfers attempted since this member became the leader. */
   #handoversCount = 0;
@@ -99,9 +88,7 @@ export class Leadership implements Leading {
     this.isolation = new Isolation(electionTicks, options.logger);
     // Heartbeats can still arrive while the stream to the leader is stalled and would lose proposals.
     this.isolation.onChange(() => this.#holdProposalsIfCutOff());
-    this.#diskLag = new DiskLag(electionTicks);
-    this.#diskStall = new DiskLag(ISOLATED_ELECTIONS * electionTicks);
-    this.#hiddenStall = new DiskLag(MAX_LEADER_STALL_MS / settings.heartbeatIntervalMs);
+    this.#stalls = new DiskStalls({ ...settings, behindTicks: ISOLATED_ELECTIONS * electionTicks });
     this.#ticker = new Ticker({
       clock,
       timers,
@@ -174,6 +161,12 @@ export class Leadership implements Leading {
     return this.#isOnlyVoter ? 0 : this.#options.clock.monotonicMs() - this.#leaderContactMs;
   }
 
+  /** See `DiskStalls.holdsClientWrites`. */
+  get holdsClientWrites(): boolean {
+    const isBehind = this.isolation.state === "behind";
+    return this.#stalls.holdsClientWrites(this.#options.loop.syncAgeMs, isBehind);
+  }
+
   /** @param afterTick - called after each tick and its effects. */
   start(afterTick: (nowMs: number) => void): void {
     this.#afterTick = afterTick;
@@ -201,10 +194,10 @@ export class Leadership implements Leading {
    * the leader may have stopped sending entries.
    */
   probeLeader(hasPendingRequests: boolean, nowMs: number): void {
-    const { loop, node, readIndexes, settings } = this.#options;
+    const { loop, node, readIndexes } = this.#options;
     if (this.#isLeader || !this.hasLeader) return;
     const mayBeBehind =
-      node.lastIndex < readIndexes.newestIndex || loop.syncAgeMs > settings.heartbeatIntervalMs;
+      node.lastIndex < readIndexes.newestIndex || this.#stalls.mayMissEntries(loop.syncAgeMs);
     if (!hasPendingRequests && !mayBeBehind && readIndexes.unconfirmedTicks === 0)
       this.#ticksSinceProbe = 0;
     else if (++this.#ticksSinceProbe % PROBE_TICKS === 0) readIndexes.probe(nowMs);
@@ -279,7 +272,7 @@ export class Leadership implements Leading {
         node.tick();
         if (this.#advanceUntilMs !== null) this.#advanceElection(nowMs, this.#advanceUntilMs);
       }
-      this.#watchDisk(nowMs, sinceMs / settings.heartbeatIntervalMs);
+      this.#watchDisk(nowMs, sinceMs);
       readIndexes.tick(node, nowMs);
     });
     this.#afterTick(nowMs);
@@ -291,67 +284,55 @@ export class Leadership implements Leading {
     if (isCutOff && this.hasLeader && !this.#isLeader) this.#options.loop.confirmLeader();
   }
 
-  /** The last entry that does not wait for the local disk in order to be applied. */
-  get #usableIndex(): number {
-    const { storedIndex, appliedIndex } = this.#options.node;
-    return Math.max(storedIndex, appliedIndex);
+  /** A heartbeat reports the commit index only as far as this member has stored the log. */
+  get #clusterIndex(): number {
+    const { node, readIndexes } = this.#options;
+    return Math.max(node.committedIndex, readIndexes.newestIndex);
   }
 
   #watchIsolation(isInContact: boolean): void {
     const { node, readIndexes, isRestoring } = this.#options;
-    const [last, stored] = [node.lastIndex, this.#usableIndex];
-    // A heartbeat reports the commit index only as far as this member has stored the log.
-    const committed = Math.max(node.committedIndex, readIndexes.newestIndex);
     this.isolation.tick({
       isInContact,
       // A leader's reads also wait for its first commit. Raft checks its quorum instead.
       unconfirmedTicks: this.#isLeader ? 0 : readIndexes.unconfirmedTicks,
-      committedIndex: committed,
-      lastIndex: last,
-      isDiskStalled: this.#diskStall.isTooLong({ last, stored, committed }) && !this.#isLeader,
+      committedIndex: this.#clusterIndex,
+      lastIndex: node.lastIndex,
+      isWaitingForDisk: this.#stalls.blocksApplying,
       isRestoring: isRestoring(),
     });
   }
 
-  /** Transfers leadership if the local disk lags while the other members keep committing. */
-  #watchDisk(nowMs: number, elapsedTicks: number): void {
+  #watchDisk(nowMs: number, elapsedMs: number): void {
     const { logger, node } = this.#options;
-    if (!this.#isLeader) {
-      this.#diskLag.reset();
-      this.#hiddenStall.reset();
-      this.#handoversCount = 0;
-      return;
-    }
-    const { lastIndex: last, storedIndex: stored, committedIndex: committed } = node;
-    const cannotApply = this.#diskLag.isTooLong({ last, stored: this.#usableIndex, committed });
-    // A busy member skips ticks, but must still hand over before a hung store commit stops it.
-    const isOverdue = this.#hiddenStall.isTooLong({ last, stored, committed }, elapsedTicks);
-    if (!(cannotApply || isOverdue) || !this.#othersCommit(nowMs) || !this.#handOver(nowMs)) return;
-    logger.warn("transferring leadership: the local disk is behind the followers' disks", {
-      "stored-index": stored,
-      "committed-index": committed,
+    const isLeader = this.#isLeader;
+    this.#stalls.tick({ isLeader, elapsedMs, log: node, clusterIndex: this.#clusterIndex });
+    if (!isLeader) this.#handoversCount = 0;
+    const reason = this.#stalls.handoverReason(() => this.#peers(nowMs));
+    if (reason === null || !this.#handOver(nowMs)) return;
+    logger.warn(`transferring leadership: ${reason}`, {
+      "stored-index": node.storedIndex,
+      "committed-index": node.committedIndex,
     });
   }
 
-  /** Without a quorum of the others, no successor could be elected, and reads would stop too. */
-  #othersCommit(nowMs: number): boolean {
-    const { id, links, node } = this.#options;
-    const { voters } = node.status().configuration;
-    const others = voters.filter((voter) => voter !== id && links.isActiveSince(voter, nowMs));
-    return (
-      others.length > voters.length / 2 && !this.#hiddenStall.hasStoppedCommitting(COMMIT_TICKS)
-    );
+  #peers(nowMs: number) {
+    const { id: localId, links, node } = this.#options;
+    const others = node.status().progress.filter(({ id }) => id !== localId);
+    return others.map(({ id, isLearner, match }) => ({
+      id,
+      isLearner,
+      match,
+      isConnected: links.isActiveSince(id, nowMs),
+    }));
   }
 
   /** Returns false if the last attempt is too recent, or if no other voter is connected. */
   #handOver(nowMs: number): boolean {
-    const { id, links, node, settings } = this.#options;
+    const { node, settings } = this.#options;
     if (nowMs < this.#nextHandoverMs) return false;
-    const others = node
-      .status()
-      .progress.filter(
-        (one) => one.id !== id && !one.isLearner && links.isActiveSince(one.id, nowMs),
-      )
+    const others = this.#peers(nowMs)
+      .filter(({ isLearner, isConnected }) => !isLearner && isConnected)
       .sort((a, b) => b.match - a.match);
     // Try the candidates round-robin, because the best candidate's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];

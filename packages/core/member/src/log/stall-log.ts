@@ -1,7 +1,7 @@
 /** Logs the start and the end of each WAL stall, which clients may not notice. */
 
 import type { Logger } from "@kvorum/telemetry";
-import { STALLED_SYNC_MS } from "../common/limits.ts";
+import { isStalledSync } from "../disk/disk-stalls.ts";
 import { goDuration } from "./apply-timing.ts";
 
 export class StallLog {
@@ -13,7 +13,7 @@ export class StallLog {
   }
 
   tick(syncAgeMs: number): void {
-    if (this.#isStalled || syncAgeMs < STALLED_SYNC_MS) return;
+    if (this.#isStalled || !isStalledSync(syncAgeMs)) return;
     this.#isStalled = true;
     this.#logger.warn("disk is stalled; this member does not count toward the quorum", {
       "sync-age": goDuration(syncAgeMs),

@@ -8,8 +8,8 @@ import type { PeerTransport } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
-import { STALLED_SYNC_MS } from "../common/limits.ts";
 import type { BootstrapMember } from "../common/member-options.ts";
+import { isStalledSync } from "../disk/disk-stalls.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
 import type { CommitNotices } from "./commit-notices.ts";
@@ -113,7 +113,7 @@ export class PeerLinks {
   /** Whether the disk of a peer or of the local member is stalled. Go members do not report it. */
   isStalled(id: bigint): boolean {
     const { localId, loop, transport } = this.#options;
-    return (id === localId ? loop.syncAgeMs : transport.syncAgeMsOf(id)) >= STALLED_SYNC_MS;
+    return isStalledSync(id === localId ? loop.syncAgeMs : transport.syncAgeMsOf(id));
   }
 
   /** Whether a majority of the voters has been connected since `sinceMs` or earlier. */

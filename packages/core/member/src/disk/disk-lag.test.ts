@@ -9,13 +9,14 @@ const MAX_TICKS = 10;
  * existed when it started. Returns the first tick at which the lag is reported, or null.
  */
 function firstReport(syncTicks: { leader: number; followers: number }, offset = 0): number | null {
-  const lag = new DiskLag(MAX_TICKS);
+  const lag = new DiskLag();
   const storedAt = (tick: number, period: number, phase: number): number =>
     Math.max(0, tick - ((tick + phase) % period) - period);
   for (let tick = 1; tick < 500; tick++) {
     const stored = storedAt(tick, syncTicks.leader, 0);
     const committed = storedAt(tick, syncTicks.followers, offset);
-    if (lag.isTooLong({ last: tick, stored, committed })) return tick;
+    lag.tick({ last: tick, stored, committed });
+    if (lag.exceeds(MAX_TICKS)) return tick;
   }
   return null;
 }
@@ -35,13 +36,17 @@ test("equally slow disks are not reported, however their syncs are offset", () =
 });
 
 test("an entry that the followers cannot commit without the leader is not reported", () => {
-  const lag = new DiskLag(MAX_TICKS);
-  for (let i = 0; i < 100; i++) assert.ok(!lag.isTooLong({ last: 6, stored: 5, committed: 5 }));
+  const lag = new DiskLag();
+  for (let i = 0; i < 100; i++) lag.tick({ last: 6, stored: 5, committed: 5 });
+  assert.ok(!lag.exceeds(MAX_TICKS));
 });
 
 test("reset() discards the lag of an earlier term", () => {
-  const lag = new DiskLag(2);
-  const check = (): boolean => lag.isTooLong({ last: 6, stored: 5, committed: 6 });
+  const lag = new DiskLag();
+  const check = (): boolean => {
+    lag.tick({ last: 6, stored: 5, committed: 6 });
+    return lag.exceeds(2);
+  };
   assert.deepEqual([check(), check(), check()], [false, false, true]);
   lag.reset();
   assert.deepEqual([check(), check(), check()], [false, false, true]);

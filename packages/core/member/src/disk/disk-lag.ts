@@ -20,21 +20,15 @@ interface Sample {
 }
 
 export class DiskLag {
-  readonly #maxTicks: number;
   /** The samples that the local disk has not stored yet, oldest first. */
   #samples: Sample[] = [];
   #tick = 0;
-
-  /** @param maxTicks - how long a local write may take, however fast the others are. */
-  constructor(maxTicks: number) {
-    this.#maxTicks = maxTicks;
-  }
 
   /**
    * Call on each tick, with the log's indexes.
    * @param ticks - how many heartbeat intervals this tick counts for.
    */
-  isTooLong(log: { last: number; stored: number; committed: number }, ticks = 1): boolean {
+  tick(log: { last: number; stored: number; committed: number }, ticks = 1): void {
     this.#tick += ticks;
     const tick = this.#tick;
     this.#samples = this.#samples.filter(({ index }) => index > log.stored && index <= log.last);
@@ -44,10 +38,14 @@ export class DiskLag {
     for (const sample of this.#samples) {
       if (sample.index <= log.committed) sample.committedTick ??= tick;
     }
+  }
+
+  /** Whether an entry has waited for the local disk for `maxTicks`, and much longer than for its commit. */
+  exceeds(maxTicks: number): boolean {
     const [oldest] = this.#samples;
     if (oldest?.committedTick == null) return false;
     const commitTicks = oldest.committedTick - oldest.tick;
-    return tick - oldest.tick >= Math.max(this.#maxTicks, MIN_SLOWDOWN * commitTicks);
+    return this.#tick - oldest.tick >= Math.max(maxTicks, MIN_SLOWDOWN * commitTicks);
   }
 
   /**
