@@ -3,6 +3,7 @@
  * flags and environment variables.
  */
 
+import { failOnEarlyDrain } from "@kvorum/base/exit-process";
 import { sizeHeap } from "./process/heap-size.ts";
 import { setProcessName } from "./process/process-name.ts";
 import { standardStreams } from "./process/standard-streams.ts";
@@ -14,6 +15,7 @@ import { subcommandOf } from "./subcommands.ts";
 sizeHeap();
 sizeThreadPool();
 setProcessName("etcd");
+failOnEarlyDrain("etcd");
 
 // Make files private to this user. Log files are the exception, because log collectors run as other
 // users.

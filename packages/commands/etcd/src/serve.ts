@@ -5,7 +5,7 @@
 
 import { exitProcess } from "@kvorum/base/exit-process";
 import { extensions } from "@kvorum/features";
-import { unreferencedTimers } from "@kvorum/http2";
+import { referencedTimers, unreferencedTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
 import { isProxyDirectory } from "@kvorum/proxy/directory";
 import type { RunningProxy } from "@kvorum/proxy/http";
@@ -137,7 +137,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   releaseFreeMemory(log);
   const error = await server.failure;
   if (error instanceof MemberRemoved) {
-    await server.stop();
+    await stop(server);
     await endRemoved(config, log);
   }
   log.fatal("member stopped after a fatal error", {
@@ -186,6 +186,15 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   manager.ready();
 }
 
+/** Longer than the timeouts within a shutdown. */
+const SHUTDOWN_KEEP_ALIVE_MS = 60_000;
+
+/** A server's timers are unreferenced, so nothing else keeps the process alive once its sockets close. */
+function stop(server: { stop(): Promise<void> }): Promise<void> {
+  referencedTimers.after(SHUTDOWN_KEEP_ALIVE_MS, () => {});
+  return server.stop();
+}
+
 /**
  * Shuts down gracefully, then re-raises the signal so that the exit status shows that the signal
  * killed the process.
@@ -196,7 +205,7 @@ async function stopBySignal(
   signal: (typeof stopSignals)[number],
 ): Promise<void> {
   try {
-    await server.stop();
+    await stop(server);
   } catch (error) {
     log.fatal("graceful shutdown failed", {
       error: error instanceof Error ? error : String(error),

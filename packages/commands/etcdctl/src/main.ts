@@ -1,7 +1,14 @@
 /** The etcdctl entry point. */
 
-import { exitProcess, ProcessTerminal, processArguments } from "@kvorum/command-kit";
+import {
+  exitProcess,
+  failOnEarlyDrain,
+  ProcessTerminal,
+  processArguments,
+} from "@kvorum/command-kit";
 import { run } from "./run.ts";
+
+failOnEarlyDrain("etcdctl");
 
 // Output is written synchronously, so exiting without draining the event loop loses nothing. The
 // promise is not awaited because the bundle cannot use top-level await.

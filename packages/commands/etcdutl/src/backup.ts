@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { unreferencedTimers } from "@kvorum/http2";
+import { referencedTimers } from "@kvorum/http2";
 import { handBack, Release, wrapExpectedError } from "@kvorum/offline";
 import { NodeFileSystem } from "@kvorum/storage";
 
@@ -32,7 +32,7 @@ export async function backUp(options: BackupOptions): Promise<void> {
   try {
     await handBack({
       fileSystem: new NodeFileSystem(),
-      timers: unreferencedTimers,
+      timers: referencedTimers,
       dataDirectory: options.dataDirectory,
       walDirectory: options.walDirectory,
       outputDirectory: options.backupDirectory,

@@ -1,7 +1,14 @@
 /** Entry point of the etcdutl executable. */
 
-import { exitProcess, ProcessTerminal, processArguments } from "@kvorum/command-kit";
+import {
+  exitProcess,
+  failOnEarlyDrain,
+  ProcessTerminal,
+  processArguments,
+} from "@kvorum/command-kit";
 import { run } from "./run.ts";
+
+failOnEarlyDrain("etcdutl");
 
 // Output files contain member data, so restrict them to this user, like the member's own files.
 process.umask(0o077);

@@ -1,5 +1,5 @@
 import type { Timers } from "@kvorum/base";
-import { unreferencedTimers } from "@kvorum/base/system";
+import { referencedTimers } from "@kvorum/base/system";
 import { pause } from "@kvorum/client";
 
 /** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
@@ -8,7 +8,7 @@ export class Wakeup {
   #isPending = false;
   #resolve = (): void => {};
 
-  constructor(timers: Timers = unreferencedTimers) {
+  constructor(timers: Timers = referencedTimers) {
     this.#timers = timers;
   }
 

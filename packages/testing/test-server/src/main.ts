@@ -3,8 +3,10 @@
  * language.
  */
 
-import { exitProcess } from "@kvorum/base/exit-process";
+import { exitProcess, failOnEarlyDrain } from "@kvorum/base/exit-process";
 import { runTestServer } from "./command.ts";
+
+failOnEarlyDrain("kvorum test-server");
 
 void runTestServer(process.argv.slice(2), {
   write: (text) => void process.stdout.write(text),

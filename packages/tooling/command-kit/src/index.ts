@@ -4,7 +4,7 @@
  */
 
 export { formatSize } from "@kvorum/base";
-export { exitProcess } from "@kvorum/base/exit-process";
+export { exitProcess, failOnEarlyDrain } from "@kvorum/base/exit-process";
 export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand } from "./command-lookup.ts";
 export { type LogFields, writeLog } from "./console-log.ts";

@@ -28,3 +28,17 @@ test("a command that holds much memory collects its garbage before it exits", ()
 test("a small command exits without a collection", () => {
   assert.equal(collectsAtExit(0), false);
 });
+
+for (const [situation, code, status] of [
+  ["waits on an unreferenced timer", "setTimeout(() => exitProcess(0), 60_000).unref()", 1],
+  ["exits", "setTimeout(() => exitProcess(0))", 0],
+  ["sets its exit code", "process.exitCode = 0", 0],
+] as const) {
+  test(`after failOnEarlyDrain(), a program that ${situation} has status ${status}`, () => {
+    const url = JSON.stringify(module);
+    const program = `import { exitProcess, failOnEarlyDrain } from ${url}; failOnEarlyDrain("tool"); ${code}`;
+    const child = spawnSync(process.execPath, ["--input-type=module", "-e", program]);
+    assert.equal(child.status, status);
+    assert.equal(/^tool: .*before the command had finished/m.test(`${child.stderr}`), status === 1);
+  });
+}

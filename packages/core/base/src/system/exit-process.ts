@@ -3,6 +3,7 @@
  * garbage collection that one of them is waiting for, so it can hang forever (nodejs/node#54918).
  */
 
+import { writeSync } from "node:fs";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
@@ -22,4 +23,19 @@ export function exitProcess(exitCode: number): never {
     runInNewContext("globalThis.gc?.()");
   }
   process.exit(exitCode);
+}
+
+/**
+ * Fails the process if its event loop drains before it has exited or set `process.exitCode`. Node.js
+ * would exit with 0, although a promise is still pending. Only entry points may call this.
+ */
+export function failOnEarlyDrain(programName: string): void {
+  process.once("beforeExit", () => {
+    if (process.exitCode !== undefined) return;
+    writeSync(
+      2,
+      `${programName}: internal error: the event loop drained before the command had finished\n`,
+    );
+    exitProcess(1);
+  });
 }

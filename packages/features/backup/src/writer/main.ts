@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { OfflineStore } from "@kvorum/archive";
+import { failOnEarlyDrain } from "@kvorum/base/exit-process";
 import { referencedTimers, systemClock } from "@kvorum/base/system";
 import { NodeFileSystem } from "@kvorum/storage";
 import { openArchiver } from "./archiver.ts";
@@ -21,6 +22,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(sign
 // cleanup.
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.umask(0o077);
+failOnEarlyDrain("backup process");
 
 const shared = { clock: systemClock, timers: referencedTimers, openArchive };
 const environment: ArchiverEnvironment = {

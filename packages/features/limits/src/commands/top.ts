@@ -5,7 +5,7 @@ import { ClientError, pause } from "@kvorum/client";
 import { badArguments, CommandError, ExitCode } from "@kvorum/command-kit";
 import { CALLERS_CALL, type CallersReport } from "@kvorum/feature-kit";
 import { adminMethod, defineRun, type Session } from "@kvorum/feature-kit/command";
-import { unreferencedTimers } from "@kvorum/http2";
+import { referencedTimers } from "@kvorum/http2";
 import type { Etcd } from "@kvorum/library";
 import { combine, type Failure, SORT_COLUMNS, topBlocks } from "./top-view.ts";
 
@@ -45,7 +45,7 @@ export const run = defineRun(async (session) => {
     if (isLive) terminal.writeOut(CLEAR_SCREEN);
     session.print(view, topBlocks(view));
     if (!isLive) return failures.length === 0 ? ExitCode.Success : ExitCode.Error;
-    await pause(intervalMs, session.signal, unreferencedTimers);
+    await pause(intervalMs, session.signal, referencedTimers);
   }
   return ExitCode.Success;
 });

@@ -4,7 +4,7 @@
  * members delete it with their copies. Members of release 0.5.0 delete only the copies.
  */
 
-import { unreferencedTimers } from "@kvorum/base/system";
+import { referencedTimers } from "@kvorum/base/system";
 import { decodeNode, type NodeRecord, nodeKey, retainedNodeKey } from "@kvorum/catalog";
 import { ClientError, pause } from "@kvorum/client";
 import type { Etcd, Lease } from "@kvorum/library";
@@ -32,7 +32,7 @@ export async function announceLeave(
   const isMarked = await mark(etcd, name, { from: lease.id, to: marker }, signal);
   try {
     while (isMarked && (await etcd.entry(retainedNodeKey(name), { signal })) !== null) {
-      await pause(POLL_INTERVAL_MS, signal, unreferencedTimers);
+      await pause(POLL_INTERVAL_MS, signal, referencedTimers);
     }
     if (marker === lease.id) return;
     // The services must not outlive the node's checks, or those of a critical host would pass.
