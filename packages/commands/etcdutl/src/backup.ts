@@ -24,6 +24,7 @@ export interface BackupOptions {
   readonly backupWalDirectory: string | null;
   /** If false, only v2 keys are backed up. */
   readonly hasV3Keys: boolean;
+  readonly onWarning: (message: string) => void;
 }
 
 /** @throws CommandError with the reason. No backup is left behind in that case. */
@@ -40,6 +41,7 @@ export async function backUp(options: BackupOptions): Promise<void> {
       release: Release.ofClusterVersion(RELEASE),
       hasV3Keys: options.hasV3Keys,
       mayRun: true,
+      onWarning: options.onWarning,
       identity: { memberId: newId(), clusterId: newId() },
       log: () => {},
     });

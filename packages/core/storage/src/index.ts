@@ -80,7 +80,7 @@ export { findIntactCommit } from "./salvage/store-commits.ts";
 export { BlockChecksums } from "./snapshot/block-checksums.ts";
 export { readSnapshotFile, SnapshotFiles, type StartSnapshot } from "./snapshot/snapshot-files.ts";
 export { CommittedLogReader, MissingEntryError } from "./wal/committed-log-reader.ts";
-export { lastIndexOfRunningLog } from "./wal/live-wal-reader.ts";
+export { positionOfRunningLog } from "./wal/live-wal-reader.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";
 export { isVacantLogDirectory } from "./wal/log-directory.ts";
 export type { LogContents, SnapshotMarker } from "./wal/log-reader.ts";

@@ -33,6 +33,7 @@ export const backup: Run = async ({ options, session }) => {
       backupDirectory,
       walDirectory: text("wal-dir"),
       backupWalDirectory: text("backup-wal-dir"),
+      onWarning: (message) => terminal.writeError(logLine(terminal, `warning: ${message}`)),
     });
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

@@ -5,7 +5,7 @@ import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 import { walkRecords } from "./log-reader.ts";
 import { RecordType } from "./record.ts";
-import { parseEntry } from "./record-data.ts";
+import { parseEntry, parseHardState } from "./record-data.ts";
 import { listSegments } from "./segment-name.ts";
 import { TornRecordError } from "./segment-reader.ts";
 
@@ -15,11 +15,21 @@ import { TornRecordError } from "./segment-reader.ts";
  */
 const ATTEMPTS = 10;
 
-/** Index of the last entry, committed or not. @throws StorageError; CorruptionError */
-export function lastIndexOfRunningLog(at: { fileSystem: FileSystem; directory: string }): number {
+interface LogPosition {
+  /** The index of the last entry, committed or not. */
+  readonly lastIndex: number;
+  /** The recorded commit index. The member may know a higher one. */
+  readonly commitIndex: number;
+}
+
+/** @throws StorageError; CorruptionError */
+export function positionOfRunningLog(at: {
+  fileSystem: FileSystem;
+  directory: string;
+}): LogPosition {
   for (let attempt = 1; ; attempt++) {
     try {
-      return readLastIndex(at);
+      return readPosition(at);
     } catch (error) {
       const mayPass = error instanceof CorruptionError || error instanceof StorageError;
       if (!mayPass || attempt === ATTEMPTS) throw error;
@@ -27,18 +37,20 @@ export function lastIndexOfRunningLog(at: { fileSystem: FileSystem; directory: s
   }
 }
 
-function readLastIndex(at: { fileSystem: FileSystem; directory: string }): number {
+function readPosition(at: { fileSystem: FileSystem; directory: string }): LogPosition {
   const segment = listSegments(at.fileSystem, at.directory).at(-1)!;
   // The last index of the preceding segments.
   let last = Math.max(0, segment.index - 1);
+  let commitIndex = 0;
   try {
     walkRecords({ ...at, segments: [segment] }, ({ type, data }) => {
       if (type === RecordType.entry) last = parseEntry(data)?.Index ?? last;
+      if (type === RecordType.state) commitIndex = parseHardState(data)?.commit ?? commitIndex;
     });
   } catch (error) {
     // A torn record is one that the member is still writing, so the record has not been
     // acknowledged.
     if (!(error instanceof TornRecordError)) throw error;
   }
-  return last;
+  return { lastIndex: last, commitIndex };
 }

@@ -71,6 +71,8 @@ export interface HandBackOptions {
    * an ID.
    */
   readonly mayRun?: boolean;
+  /** Called if the copy of a running member omits the end of its log. */
+  readonly onWarning?: (message: string) => void;
   /** If false, v3 keys, leases and auth data are omitted. */
   readonly hasV3Keys?: boolean;
   readonly log: (message: string, fields: LogFields) => void;
