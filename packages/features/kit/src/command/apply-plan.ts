@@ -70,6 +70,10 @@ export async function offerOrApply<Source>(
       session.progress.at(outcome.written + outcome.alreadyWritten);
     }
   } catch (error) {
+    if (error instanceof ClientError && error.code === "Compacted") {
+      session.note(`A compaction has stopped the ${command}. Repeating it cannot finish it.`);
+      throw error;
+    }
     const isDenied = error instanceof ClientError && error.code === "PermissionDenied";
     if (!session.signal.aborted && !isDenied)
       session.note(

@@ -52,11 +52,15 @@ export const run = defineRun(
     if (args[0] === "" && !flags.bool("prefix"))
       throw badArguments("the key is empty; add --prefix for all keys");
     const keys = (flags.bool("prefix") ? ofPrefix : ofKey)(textToBytes(args[0]!));
-    const source = readSource(session);
+    let source = readSource(session);
     const connection = connectionWords(session);
     const revert = { session, keys, connection, client: (await session.etcd()).client };
     try {
-      return await planAndApply(revert, await comparisonOf(revert, source));
+      const comparison = await comparisonOf(revert, source);
+      // A backup could map the time to another revision than the one that is partly written.
+      if (source.kind === "time")
+        source = { kind: "revision", revision: comparison.sourceRevision };
+      return await planAndApply(revert, comparison);
     } catch (error) {
       const isCompacted = error instanceof ClientError && error.code === "Compacted";
       throw isCompacted ? compactedError(revert, source) : error;
@@ -156,9 +160,10 @@ function compactedError({ session, connection }: Revert, source: Source): Comman
   const command = isPrefix
     ? commandLine("backup undelete", null, ["--prefix", key, ...flags])
     : commandLine("backup undelete", key, flags);
+  const newKeys = session.flags.bool("delete-new") ? " It does not delete new keys." : "";
   return new CommandError(
     ExitCode.Error,
-    `the cluster's history does not reach back to that ${point[0]!.slice(2)}. With a backup in ARCHIVE, run:\n  ${command}\nReview its plan, which does not skip Consul's sessions and locked keys.`,
+    `the cluster's history does not reach back to that ${point[0]!.slice(2)}. With a backup in ARCHIVE, run:\n  ${command}\nReview its plan, which does not skip Consul's sessions and locked keys.${newKeys}`,
   );
 }
 
