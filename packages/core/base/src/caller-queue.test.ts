@@ -6,17 +6,19 @@ import { FakeTime } from "./testing/fake-time.ts";
 function fixture(count: number, options = {}) {
   const time = new FakeTime();
   const left = new Set<number>();
+  const halfClosed = new Set<number>();
   const dropped: number[] = [];
   const workOf = (id: number) => ({
     id,
     hasLeft: () => left.has(id),
+    mayHaveLeft: () => halfClosed.has(id),
     drop: () => void dropped.push(id),
   });
   const queue = new CallerQueue<ReturnType<typeof workOf>>(time, options);
   const push = (id: number): void => queue.push(workOf(id));
   for (let id = 0; id < count; id++) push(id);
   const take = (length: number) => Array.from({ length }, () => queue.take()?.id);
-  return { time, queue, left, dropped, push, take };
+  return { time, queue, left, halfClosed, dropped, push, take };
 }
 
 test("work starts in arrival order while its callers are waiting", () => {
@@ -90,4 +92,27 @@ test("the queue reports its length, waiting times and how long it has been stand
   const { length, oldestWaitMs, startedTotal, waitedMsTotal } = queue;
   assert.deepEqual([length, oldestWaitMs, startedTotal, waitedMsTotal], [2, OVERLOAD_MS, 1, 500]);
   assert.deepEqual(reports, [500 + OVERLOAD_MS]);
+});
+
+test("half-closed callers wait behind the others, but get one start in four", () => {
+  const { queue, halfClosed, take } = fixture(10);
+  for (const id of [0, 1, 2]) halfClosed.add(id);
+  assert.deepEqual(take(10), [3, 4, 5, 0, 6, 7, 8, 1, 9, 2]);
+  assert.equal(queue.areCallersLeaving, false);
+});
+
+test("a half-close after a second's wait counts once as leaving", () => {
+  const { time, halfClosed, take } = fixture(5);
+  time.advance(1000);
+  halfClosed.add(0);
+  assert.deepEqual(take(1), [4]);
+  time.advance(OVERLOAD_MS);
+  assert.deepEqual(take(4), [1, 2, 0, 3]);
+});
+
+test("evict() removes only half-closed callers, oldest first", () => {
+  const { queue, halfClosed, take } = fixture(4);
+  halfClosed.add(3).add(1);
+  assert.deepEqual([queue.evict()?.id, queue.evict()?.id, queue.evict()], [1, 3, null]);
+  assert.deepEqual(take(3), [0, 2, undefined]);
 });

@@ -5,6 +5,10 @@
  * serves no caller at all. This queue therefore drops the items of callers that have left, and
  * serves the newest items first while callers are leaving. If all callers wait, reordering would
  * only lengthen the longest wait. See docs/spec/reliability.md, section 8.
+ *
+ * An HTTP/1.1 client that has left looks like one that has half-closed its connection and still
+ * waits. The items of such callers are demoted instead of dropped: they start after the others,
+ * except in the starts that go to the oldest item.
  */
 
 import type { Clock } from "./ports.ts";
@@ -14,16 +18,22 @@ import type { Clock } from "./ports.ts";
  * caller has left.
  */
 export const OVERLOAD_MS = 2000;
-/** While callers are leaving, one in this many starts goes to the oldest item. */
+/** While items are reordered, one in this many starts goes to the oldest item. */
 export const OLDEST_EVERY = 4;
 /** Minimum time between two checks of all callers, unless `dropAbandoned` is called. */
 const SWEEP_INTERVAL_MS = 100;
+/** A deliberate half-close follows the request immediately. After this wait, it indicates a timeout. */
+const LATE_HALF_CLOSE_MS = 1000;
+/** Added to the rank of a demoted item. It exceeds every other rank. */
+const DEMOTED_RANK = 2 ** 29;
 
 export interface QueuedWork {
   /** Whether the caller has left. Omit it if the owner calls `abandon` instead. */
   hasLeft?(): boolean;
   /** Called when the item is removed because its caller has left. Must not use the queue. */
   drop?(): void;
+  /** Whether the caller has half-closed its HTTP/1.1 connection. */
+  mayHaveLeft?(): boolean;
 }
 
 /** The state of a queue, for metrics and logs. */
@@ -44,6 +54,7 @@ export interface QueueStatus {
 interface Entry<Item> {
   readonly item: Item;
   readonly sinceMs: number;
+  isDemoted: boolean;
   older: Entry<Item> | null;
   newer: Entry<Item> | null;
 }
@@ -62,6 +73,7 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
   #sweptAtMs = Number.NEGATIVE_INFINITY;
   #droppedAtMs = Number.NEGATIVE_INFINITY;
   #startsUnderOverload = 0;
+  #demotedCount = 0;
 
   /** @param options.keepsOrder - serve in arrival order even while overloaded. */
   constructor(clock: Pick<Clock, "monotonicMs">, { keepsOrder = false } = {}) {
@@ -91,7 +103,13 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
 
   push(item: Item): void {
     const nowMs = this.#clock.monotonicMs();
-    const entry: Entry<Item> = { item, sinceMs: nowMs, older: this.#newest, newer: null };
+    const entry: Entry<Item> = {
+      item,
+      sinceMs: nowMs,
+      isDemoted: false,
+      older: this.#newest,
+      newer: null,
+    };
     if (this.#newest === null) {
       this.#oldest = entry;
       this.#emptyAtMs = nowMs;
@@ -108,16 +126,16 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
   peek(rank?: (item: Item) => number): Item | null {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#sweptAtMs >= SWEEP_INTERVAL_MS) this.dropAbandoned();
-    const isNewestFirst =
-      !this.#keepsOrder &&
-      this.areCallersLeaving &&
-      (this.#startsUnderOverload + 1) % OLDEST_EVERY !== 0;
+    const mayReorder = !this.#keepsOrder && (this.#startsUnderOverload + 1) % OLDEST_EVERY !== 0;
+    const isNewestFirst = mayReorder && this.areCallersLeaving;
     let best: Item | null = null;
     let bestRank = Number.POSITIVE_INFINITY;
     let entry = isNewestFirst ? this.#newest : this.#oldest;
     for (; entry !== null && bestRank > 0; entry = isNewestFirst ? entry.older : entry.newer) {
       const { item } = entry;
-      const itemRank = rank?.(item) ?? 0;
+      const minRank = mayReorder && entry.isDemoted ? DEMOTED_RANK : 0;
+      if (minRank >= bestRank) continue;
+      const itemRank = minRank + (rank?.(item) ?? 0);
       if (itemRank >= bestRank) continue;
       if (item.hasLeft?.() === true) this.abandon(item);
       else [best, bestRank] = [item, itemRank];
@@ -128,10 +146,9 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
   /** Removes the item that `peek` returned, because its work starts. */
   start(item: Item): void {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#isOverloaded(nowMs)) {
-      this.#startsUnderOverload++;
-      this.onOverload?.(nowMs - this.#emptyAtMs);
-    }
+    const isOverloaded = this.#isOverloaded(nowMs);
+    if (isOverloaded || this.#demotedCount > 0) this.#startsUnderOverload++;
+    if (isOverloaded) this.onOverload?.(nowMs - this.#emptyAtMs);
     this.startedTotal++;
     this.waitedMsTotal += nowMs - this.#entries.get(item)!.sinceMs;
     this.#remove(item);
@@ -158,11 +175,31 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     if (this.length > 0) this.#droppedAtMs = this.#clock.monotonicMs();
   }
 
-  /** Removes all items whose callers have left. Takes time proportional to the length. */
+  /** Removes and returns the oldest item whose caller may have left. The owner must reject it. */
+  evict(): Item | null {
+    for (let entry = this.#oldest; entry !== null; entry = entry.newer) {
+      if (entry.item.mayHaveLeft?.() !== true) continue;
+      this.#remove(entry.item);
+      this.droppedTotal++;
+      return entry.item;
+    }
+    return null;
+  }
+
+  /**
+   * Removes the items whose callers have left, and demotes those whose callers may have. Takes time
+   * proportional to the length.
+   */
   dropAbandoned(): void {
     this.#sweptAtMs = this.#clock.monotonicMs();
     for (let entry = this.#oldest; entry !== null; entry = entry.newer) {
       if (entry.item.hasLeft?.() === true) this.abandon(entry.item);
+      else if (!entry.isDemoted && entry.item.mayHaveLeft?.() === true) {
+        entry.isDemoted = true;
+        this.#demotedCount++;
+        if (this.#sweptAtMs - entry.sinceMs >= LATE_HALF_CLOSE_MS)
+          this.#droppedAtMs = this.#sweptAtMs;
+      }
     }
   }
 
@@ -171,6 +208,7 @@ export class CallerQueue<Item extends QueuedWork> implements QueueStatus {
     const entry = this.#entries.get(item);
     if (entry === undefined) return false;
     this.#entries.delete(item);
+    if (entry.isDemoted) this.#demotedCount--;
     if (entry.older === null) this.#oldest = entry.newer;
     else entry.older.newer = entry.newer;
     if (entry.newer === null) this.#newest = entry.older;

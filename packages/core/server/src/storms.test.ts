@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime, testSeeds, unservedAfterStorm } from "@kvorum/base/testing";
-import { MAX_CONCURRENT_PASSWORDS } from "./auth/limits.ts";
+import { MAX_CONCURRENT_PASSWORDS, MAX_WAITING_PASSWORD_BYTES } from "./auth/limits.ts";
 import { Passwords } from "./auth/passwords.ts";
 import { ConnectionStarts } from "./tls/connection-starts.ts";
 
@@ -34,7 +34,7 @@ for (const seed of testSeeds("3")) {
     assert.notEqual(await handshakeStorm(seed, true), 0);
   });
 
-  for (const users of ["one user", "distinct users"]) {
+  for (const users of ["one user", "distinct users", "HTTP/1.1 clients"]) {
     test(`a storm of logins as ${users} ends (seed ${seed})`, async () => {
       const time = new FakeTime();
       const hashMs = COST_MS * MAX_CONCURRENT_PASSWORDS;
@@ -44,9 +44,36 @@ for (const seed of testSeeds("3")) {
       const passwords = new Passwords({ hash: async () => "", verify }, loop);
       const unserved = await unservedAfterStorm({ time, seed, costMs: COST_MS }, (attempt) => {
         const hash = users === "one user" ? "hash" : `hash ${attempt.client}`;
-        void passwords.verify("pw", hash, attempt).then((isRight) => isRight && attempt.respond());
+        const httpCall = { isOpen: true, mayHaveLeft: false };
+        attempt.onTimeout = () => {
+          httpCall.mayHaveLeft = true;
+        };
+        const call = users === "HTTP/1.1 clients" ? httpCall : attempt;
+        void passwords.verify("pw", hash, call).then((isRight) => isRight && attempt.respond());
       });
       assert.equal(unserved, 0);
     });
   }
 }
+
+test("a full password queue rejects a half-closed caller instead of a new one", async () => {
+  const time = new FakeTime();
+  const hash = () => new Promise<string>((resolve) => time.after(COST_MS, () => resolve("hash")));
+  const passwords = new Passwords(
+    { hash, verify: async () => true },
+    { clock: time, timers: time },
+  );
+  for (let i = 0; i < MAX_CONCURRENT_PASSWORDS; i++) void passwords.hash("", { isOpen: true });
+  const heldBytes = MAX_WAITING_PASSWORD_BYTES / 2;
+  const results = [false, true, false, false].map((mayHaveLeft) =>
+    passwords.hash("", { isOpen: true, mayHaveLeft, heldBytes }).catch(({ code }) => code),
+  );
+  await time.advanceSettled(10 * COST_MS);
+  assert.deepEqual(await Promise.all(results), [
+    "hash",
+    "TooManyRequests",
+    "hash",
+    "TooManyRequests",
+  ]);
+  assert.deepEqual(passwords.usage, { bytes: 0, slots: 0 });
+});

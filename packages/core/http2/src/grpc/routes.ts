@@ -38,6 +38,8 @@ export interface CallContext {
    * so from then on it treats both as a cancellation.
    */
   markDeferred?(): void;
+  /** Whether an HTTP/1 client has half-closed or disconnected. Queues serve other callers first. */
+  readonly mayHaveLeft?: boolean | undefined;
   /** If true, the request must not start, but the caller needs the result if it has already started. */
   readonly isAbandoned?: boolean;
 }

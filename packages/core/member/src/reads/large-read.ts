@@ -31,6 +31,8 @@ export interface LargeReadParts {
 /** The subset of the gRPC call interface that is needed to send one message in chunks. */
 export interface ChunkedCall {
   readonly isOpen: boolean;
+  /** See `CallContext.mayHaveLeft`. */
+  readonly mayHaveLeft?: boolean | undefined;
   /** Identifies the client. All reads of one client share a position in the queue for memory. */
   readonly peer: { readonly address: string };
   onCancel(callback: () => void): void;
@@ -199,9 +201,14 @@ export class LargeRead {
   #enter(selectionBytes: number): void {
     const { budget, store } = this.#parts;
     const bytes = selectionBytes + store.readSizes.chunkBytes;
-    this.#ticket = budget.enter(this.caller.call.peer, bytes, () => {
+    const { call } = this.caller;
+    const start = (): void => {
       this.#isAdmitted = true;
       this.wake();
+    };
+    this.#ticket = budget.enter(call.peer, bytes, start, {
+      mayHaveLeft: () => call.mayHaveLeft === true,
+      reject: () => this.fail(new RequestError("TooManyRequests")),
     });
     if (this.#ticket === null) throw new RequestError("TooManyRequests");
   }

@@ -139,38 +139,62 @@ test("while callers are leaving, responses on slow links do not delay other read
 });
 
 for (const seed of testSeeds("3")) {
-  test(`a storm of large reads that share one CPU ends (seed ${seed})`, async () => {
-    const [time, costMs, sliceMs] = [new FakeTime(), 100, 5];
-    const limits = { limitBytes: 1000, maxWaiting: 1000, maxReading: CONCURRENT_READS };
-    const budget = new ReadBudget({ clock: time, ...limits });
-    const running = new Set<() => void>();
-    const runSlice = (): void => {
-      const [step] = running;
-      if (step !== undefined) {
-        running.delete(step);
-        running.add(step);
-        step();
-      }
-      time.after(sliceMs, runSlice);
-    };
-    runSlice();
-    const unserved = await unservedAfterStorm({ time, seed, costMs }, (attempt) => {
-      let spentMs = 0;
-      const leave = (isCanceled: boolean): void => {
-        attempt.onTimeout = () => {};
-        running.delete(step);
-        ticket.leave(isCanceled);
+  for (const protocol of ["gRPC", "HTTP/1.1"]) {
+    test(`a storm of large ${protocol} reads that share one CPU ends (seed ${seed})`, async () => {
+      const [time, costMs, sliceMs] = [new FakeTime(), 100, 5];
+      const limits = { limitBytes: 1000, maxWaiting: 1000, maxReading: CONCURRENT_READS };
+      const budget = new ReadBudget({ clock: time, ...limits });
+      const running = new Set<() => void>();
+      const runSlice = (): void => {
+        const [step] = running;
+        if (step !== undefined) {
+          running.delete(step);
+          running.add(step);
+          step();
+        }
+        time.after(sliceMs, runSlice);
       };
-      const step = (): void => {
-        spentMs += sliceMs;
-        if (spentMs === costMs / 2) ticket.hasRead();
-        if (spentMs < costMs) return;
-        attempt.respond();
-        leave(false);
-      };
-      const ticket = budget.enter({}, 1, () => running.add(step))!;
-      attempt.onTimeout = () => leave(true);
+      runSlice();
+      const unserved = await unservedAfterStorm({ time, seed, costMs }, (attempt) => {
+        let spentMs = 0;
+        const leave = (isCanceled: boolean): void => {
+          attempt.onTimeout = () => {};
+          running.delete(step);
+          ticket.leave(isCanceled);
+        };
+        const step = (): void => {
+          spentMs += sliceMs;
+          if (spentMs === costMs / 2) ticket.hasRead();
+          if (spentMs < costMs) return;
+          attempt.respond();
+          leave(false);
+        };
+        const ticket = budget.enter({}, 1, () => running.add(step), {
+          mayHaveLeft: () => !attempt.isOpen,
+        })!;
+        if (protocol === "gRPC") attempt.onTimeout = () => leave(true);
+      });
+      assert.equal(unserved, 0);
     });
-    assert.equal(unserved, 0);
-  });
+  }
 }
+
+test("a full queue rejects a half-closed caller instead of a new one", () => {
+  const budget = new ReadBudget({ clock: new FakeTime(), limitBytes: 10, maxWaiting: 1 });
+  const events: string[] = [];
+  const running = budget.enter({}, 10, () => {})!;
+  const halfClosed = budget.enter({}, 10, () => assert.fail("an evicted read started"), {
+    mayHaveLeft: () => true,
+    reject() {
+      events.push("rejected");
+      halfClosed!.leave();
+    },
+  });
+  budget.enter({}, 7, () => events.push("started"));
+  assert.equal(
+    budget.enter({}, 1, () => {}),
+    null,
+  );
+  running.leave();
+  assert.deepEqual([events, budget.usedBytes], [["rejected", "started"], 7]);
+});

@@ -26,7 +26,13 @@ export interface ReadTicket {
   leave(isCanceled?: boolean): void;
 }
 
-interface Waiter extends QueuedWork {
+interface Evictable extends Pick<QueuedWork, "mayHaveLeft"> {
+  /** Fails the read after it has been evicted from a full queue. */
+  reject?(): void;
+}
+
+interface Waiter extends QueuedWork, Evictable {
+  hasStarted: boolean;
   readonly client: object;
   readonly bytes: number;
   readonly start: () => void;
@@ -76,8 +82,17 @@ export class ReadBudget {
    * budget runs alone. Returns null if the queue is full.
    * @param client - an object that all reads of one client share.
    */
-  enter(client: object, bytes: number, start: () => void): ReadTicket | null {
-    if (this.#waiting.length >= this.#maxWaiting) return null;
+  enter(
+    client: object,
+    bytes: number,
+    start: () => void,
+    caller: Evictable = {},
+  ): ReadTicket | null {
+    if (this.#waiting.length >= this.#maxWaiting) {
+      const evicted = this.#waiting.evict();
+      if (evicted === null) return null;
+      evicted.reject?.();
+    }
     let extraBytes = 0;
     let isReading = true;
     let hasLeft = false;
@@ -92,7 +107,7 @@ export class ReadBudget {
       extraBytes += more;
       this.usedBytes += more;
     };
-    const waiter: Waiter = { client, bytes, start };
+    const waiter: Waiter = { client, bytes, start, hasStarted: false, ...caller };
     this.#waiting.push(waiter);
     this.admit();
     return {
@@ -114,7 +129,8 @@ export class ReadBudget {
       leave: (isCanceled = false) => {
         assert(!hasLeft, "a read left the budget twice");
         hasLeft = true;
-        if (!this.#waiting.abandon(waiter)) {
+        if (!waiter.hasStarted) this.#waiting.abandon(waiter);
+        else {
           if (isCanceled) this.#waiting.abandonStarted();
           stopReading();
           const running = this.#running.get(client)! - 1;
@@ -149,6 +165,7 @@ export class ReadBudget {
       if (this.isShort || this.#isThrottled()) return;
       this.#recent.set(next, this.#clock.monotonicMs());
       this.#waiting.start(next);
+      next.hasStarted = true;
       this.#readingCount++;
       this.usedBytes += next.bytes;
       this.#running.set(next.client, this.#runningCount(next) + 1);

@@ -78,6 +78,8 @@ export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
 /** The call that is waiting for a result. If the call closes, its queued work is dropped. */
 export interface PasswordCall {
   readonly isOpen: boolean;
+  /** See `CallContext.mayHaveLeft`. */
+  readonly mayHaveLeft?: boolean | undefined;
   /** An object that all calls of one connection share. */
   readonly connection?: object | undefined;
   /** The size of the request that stays in memory while the call waits, besides its password. */
@@ -87,6 +89,8 @@ export interface PasswordCall {
 interface Job extends QueuedWork {
   /** Returns the hashing that occupies the slot, or null if none is needed. */
   start(): Promise<unknown> | null;
+  /** Fails the job after it has been evicted from a full queue. */
+  reject(): void;
 }
 
 export class Passwords {
@@ -206,11 +210,20 @@ export class Passwords {
   ): Promise<Result | null> {
     const bytes = Buffer.byteLength(password) + (call.heldBytes ?? 0);
     if (this.#isFull(bytes)) this.#waiting.dropAbandoned();
-    if (this.#isFull(bytes)) return Promise.reject(new RequestError("TooManyRequests"));
+    while (this.#isFull(bytes)) {
+      const evicted = this.#waiting.evict();
+      if (evicted === null) return Promise.reject(new RequestError("TooManyRequests"));
+      evicted.reject();
+    }
     this.#waitingBytes += bytes;
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       this.#waiting.push({
         hasLeft: () => !call.isOpen,
+        mayHaveLeft: () => call.mayHaveLeft === true,
+        reject: () => {
+          this.#waitingBytes -= bytes;
+          reject(new RequestError("TooManyRequests"));
+        },
         drop: () => {
           this.#waitingBytes -= bytes;
           resolve(null);

@@ -175,6 +175,10 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall>
     return this.call.metadata(name);
   }
 
+  get mayHaveLeft(): boolean {
+    return this.call.mayHaveLeft === true;
+  }
+
   markDeferred(): void {
     this.call.markDeferred?.();
   }

@@ -6,6 +6,7 @@ import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@k
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { FileSystem } from "@kvorum/storage";
 import type { KeyBrowser, TxnPreview } from "@kvorum/store";
+import { HttpPasswordCall } from "../auth/http-password-call.ts";
 import {
   type Authenticated,
   authenticate,
@@ -299,12 +300,9 @@ export class ReplicaView {
   /** Verifies the credentials of an HTTP request. */
   authenticate(
     credentials: Credentials,
-    exchange: Pick<HttpExchange, "onGone" | "connection">,
+    exchange: Pick<HttpExchange, "onGone" | "connection" | "mayHaveLeft">,
   ): Promise<Authenticated | RequestError> {
-    const call = { isOpen: true, connection: exchange.connection };
-    exchange.onGone(() => {
-      call.isOpen = false;
-    });
+    const call = new HttpPasswordCall(exchange);
     const accounts = {
       auth: () => this.#member.store.auth,
       passwords: this.#passwords,

@@ -195,6 +195,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
     return this.#phase !== "over";
   }
 
+  get mayHaveLeft(): boolean {
+    return this.#options.exchange.mayHaveLeft === true;
+  }
+
   get bufferedBytes(): number {
     return this.#options.exchange.bufferedBytes;
   }

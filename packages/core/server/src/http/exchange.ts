@@ -66,6 +66,8 @@ export interface HttpExchange {
    * that will be ready soon, and to false for a request that can wait indefinitely.
    */
   respondsAfterHalfClose: boolean;
+  /** Whether the client has half-closed the connection, or disconnected in a way that looks the same. */
+  readonly mayHaveLeft?: boolean | undefined;
   /** Set it for a watch, which the client can resume. Shutdown then waits only while the client reads. */
   isWatch?: boolean;
   /**

@@ -89,6 +89,10 @@ export class NodeExchange implements HttpExchange {
     else setImmediate(close);
   }
 
+  get mayHaveLeft(): boolean {
+    return this.#request.socket.readableEnded;
+  }
+
   get hasBegun(): boolean {
     return this.#response.headersSent;
   }

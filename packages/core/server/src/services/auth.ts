@@ -237,6 +237,9 @@ function authenticate(
   const { revision } = auth;
   const stored = user === undefined ? null : bytesToUtf8(user.password);
   const waiting = {
+    get mayHaveLeft() {
+      return call.mayHaveLeft;
+    },
     get isOpen() {
       return call.isOpen;
     },

@@ -47,6 +47,8 @@ export interface LocalStream {
 /** The HTTP client on whose behalf a call is made. A deferred call does not outlive it. */
 export interface RemoteSender {
   readonly isGone: boolean;
+  /** See `CallContext.mayHaveLeft`. */
+  readonly mayHaveLeft?: boolean | undefined;
   /** See `CallContext.markDeferred`. */
   markDeferred(): void;
 }
@@ -169,6 +171,10 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
 
   markDeferred(): void {
     this.#origin.sender?.markDeferred();
+  }
+
+  get mayHaveLeft(): boolean {
+    return this.#origin.sender?.mayHaveLeft === true;
   }
 
   get isSenderGone(): boolean {

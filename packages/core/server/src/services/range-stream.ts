@@ -63,6 +63,9 @@ function asChunkedCall(call: StreamCall): ChunkedCall {
   let remainingBytes = 0;
   return {
     peer: call.peer,
+    get mayHaveLeft() {
+      return call.mayHaveLeft;
+    },
     get isOpen() {
       return call.isOpen;
     },

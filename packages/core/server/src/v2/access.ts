@@ -8,6 +8,7 @@
 import { bytesToLatin1, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import type { authpb, RequestError } from "@kvorum/proto";
 import type { ByteText } from "@kvorum/store";
+import { HttpPasswordCall } from "../auth/http-password-call.ts";
 import {
   type Credentials,
   certificatePrincipal,
@@ -200,10 +201,7 @@ export class Access {
     decided: (isRight: boolean) => void,
   ): void {
     const { passwords } = this.#options;
-    const call = { isOpen: true, connection: exchange.connection };
-    exchange.onGone(() => {
-      call.isOpen = false;
-    });
+    const call = new HttpPasswordCall(exchange);
     passwords.verifyBasic(password, hash, call).then(
       (isRight) => {
         if (isRight === null) return;

@@ -14,6 +14,10 @@ export class ExchangeOrigin implements RequestOrigin {
     });
   }
 
+  get mayHaveLeft(): boolean {
+    return this.#exchange.mayHaveLeft === true;
+  }
+
   metadata(): undefined {
     return undefined;
   }

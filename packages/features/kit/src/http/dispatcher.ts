@@ -110,7 +110,7 @@ export class Dispatcher<Reply extends AnyReply> {
       const { maxBodyBytes } = operation;
       const body =
         maxBodyBytes === undefined ? NO_BODY : await this.#readBody(exchange, maxBodyBytes);
-      const sender = senderOf(exchange);
+      const sender = new Sender(exchange);
       const identified = operation.isPublic
         ? { address: exchange.remoteAddress }
         : await operation.identify();
@@ -189,17 +189,24 @@ export class Dispatcher<Reply extends AnyReply> {
   }
 }
 
-function senderOf(exchange: HttpExchange): Caller["sender"] {
-  const sender = {
-    isGone: false,
-    markDeferred() {
-      exchange.respondsAfterHalfClose = false;
-    },
-  };
-  exchange.onGone(() => {
-    sender.isGone = true;
-  });
-  return sender;
+class Sender implements NonNullable<Caller["sender"]> {
+  isGone = false;
+  readonly #exchange: HttpExchange;
+
+  constructor(exchange: HttpExchange) {
+    this.#exchange = exchange;
+    exchange.onGone(() => {
+      this.isGone = true;
+    });
+  }
+
+  get mayHaveLeft(): boolean {
+    return this.#exchange.mayHaveLeft === true;
+  }
+
+  markDeferred(): void {
+    this.#exchange.respondsAfterHalfClose = false;
+  }
 }
 
 function asEssential(caller: Caller): Caller {
