@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePorts } from "@kvorum/base/testing";
 import { ScriptedTerminal } from "@kvorum/command-kit/testing";
 import { root } from "./command-table.ts";
 import { run } from "./run.ts";
@@ -261,6 +262,32 @@ test("an option that only the v2 tool has selects it, unless ETCDCTL_API is set"
   for (const line of ["--no-sync put k v", "get k -o json", "get --quorum k --prefix"])
     assert.match((await runWords(line.split(" "))).stderr, /^Error: unknown/, line);
   assert.match((await runWords(["get", "--user", "--quorum", "-h"])).stdout, /--prefix/);
+});
+
+test("an option that selects the v2 tool is reported with its v3 spelling", async () => {
+  for (const [line, advice] of [
+    ["--endpoint=x auth enable -h", "use --endpoints instead of --endpoint"],
+    ["-endpoints x get -h", "use --endpoints instead of -endpoints"],
+    ["--debug -u a:secret --no-sync get -h", "use --user instead of -u and omit --no-sync"],
+    ["watch --recursive k -h", "use --prefix instead of --recursive"],
+  ] as const) {
+    const { stderr } = await runWords(line.split(" "));
+    assert.match(stderr, new RegExp(`^Note: .* For v3, ${advice}\\. .*ETCDCTL_API=2.*\\n$`));
+    assert.equal((await runWords(line.split(" "), { env: { ETCDCTL_API: "2" } })).stderr, "");
+  }
+});
+
+test("auth enable fails if only --endpoint selects the v2 tool", async () => {
+  const [port] = await freePorts(1);
+  const run = (line: string) =>
+    runWords([`--endpoint=http://127.0.0.1:${port}`, ...line.split(" ")]);
+  for (const line of ["auth enable", "--debug auth enable"]) {
+    const { exit, stderr } = await run(line);
+    assert.equal(exit, 1);
+    assert.match(stderr, /^Error: authentication was not enabled.*--endpoints.*\n$/);
+  }
+  for (const line of ["--no-sync auth enable", "auth disable"])
+    assert.match((await run(line)).stderr, /^Note: .*refused/is);
 });
 
 test("the options command lists the global flags", async () => {

@@ -30,7 +30,7 @@ export async function run(words: readonly string[], terminal: Terminal): Promise
   }
   return await dispatch(etcdctl, words, terminal, async () => {
     if (apiVersion !== "") return undefined;
-    const { isV2CommandLine, runV2 } = await import("./v2/run.ts");
-    return isV2CommandLine(words) ? await runV2(words, terminal) : undefined;
+    const { runIfV2 } = await import("./v2/implicit-selection.ts");
+    return await runIfV2(etcdctl, words, terminal);
   });
 }

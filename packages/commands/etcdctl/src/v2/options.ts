@@ -23,6 +23,8 @@ export class OptionError extends Error {
 }
 
 export class Options {
+  /** The names of the parsed options, by their spelling on the command line, such as `-C`. */
+  readonly spellings = new Map<string, string>();
   readonly #specs: readonly OptionSpec[];
   readonly #given = new Map<string, string[]>();
 
@@ -77,6 +79,7 @@ export class Options {
         else throw new OptionError(`flag needs an argument: -${name}`);
       }
       this.#set(spec, name, value);
+      this.spellings.set(word.split("=", 1)[0]!, spec.name);
     }
     return rest;
   }

@@ -15,31 +15,18 @@ import { openSession } from "./session.ts";
 /** The exit code that etcd 2's CLI framework uses for an unknown command. */
 const UNKNOWN_COMMAND = 3;
 
-const helpOption: OptionSpec = { name: "help", aliases: ["h"], kind: "flag", help: "show help" };
+export const helpOption: OptionSpec = {
+  name: "help",
+  aliases: ["h"],
+  kind: "flag",
+  help: "show help",
+};
 const versionOption: OptionSpec = {
   name: "version",
   aliases: ["v"],
   kind: "flag",
   help: "print the version",
 };
-
-/** Whether the v2 tool has the command and all of the options in `words`. */
-export function isV2CommandLine(words: readonly string[]): boolean {
-  try {
-    const rest = [...new Options(globalOptions).parse(words, "leading")];
-    let command: V2Command | undefined;
-    for (let known: typeof commands | undefined = commands; known; known = command?.subcommands) {
-      const word = rest.shift();
-      command = known.find(({ name }) => name === word);
-    }
-    if (command === undefined) return false;
-    const args = new Options([...(command.options ?? []), helpOption]).parse(rest, "anywhere");
-    return !args.some((word) => word.startsWith("-"));
-  } catch (error) {
-    if (error instanceof OptionError) return false;
-    throw error;
-  }
-}
 
 /** Runs a v2 command line and returns its exit code. Never throws for user errors. */
 export async function runV2(words: readonly string[], terminal: Terminal): Promise<number> {
