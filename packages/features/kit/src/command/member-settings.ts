@@ -1,7 +1,6 @@
 /** Reads a member's settings from flags, a configuration file, `ETCD_*` variables or a Pod manifest. */
 
 import { posix } from "node:path";
-import { parseEnv } from "node:util";
 import { quoteText, ValueError } from "@kvorum/base";
 import {
   applyEnvironment,
@@ -11,9 +10,10 @@ import {
   SettingsDraft,
 } from "@kvorum/server-core/settings";
 import { parse, YAMLError } from "yaml";
+import { parseEnvironmentFile } from "./environment-file.ts";
 
 const POD = /^kind: ["']?Pod\b|"kind": *"Pod"/m;
-const VARIABLES = /^[ \t]*(export )?ETCD_\w+=/m;
+const VARIABLES = /^[ \t]*(export[ \t]+)?ETCD_\w+[ \t]*=/m;
 
 export interface SettingsReader {
   /** Reads the configuration file that a flag or variable names. */
@@ -38,7 +38,7 @@ export function isSettingsError(error: unknown): error is Error {
 export function settingsFormat(text: string): "pod" | "variables" | "yaml" {
   if (POD.test(text)) return "pod";
   // Debian ships a file in which every variable is commented out.
-  const isTemplate = /^#[ \t]*ETCD_\w+=/m.test(text) && !/^[ \t]*[^#\s]/m.test(text);
+  const isTemplate = /^[#;][ \t]*ETCD_\w+=/m.test(text) && !/^[ \t]*[^#;\s]/m.test(text);
   return isTemplate || VARIABLES.test(text) ? "variables" : "yaml";
 }
 
@@ -53,16 +53,10 @@ export function settingsOfText(text: string, reader: SettingsReader): MemberSett
     case "pod":
       return fromPod(parse(text)?.spec, reader);
     case "variables":
-      return effective(withVariables(new SettingsDraft(), parseVariables(text)), reader);
+      return effective(withVariables(new SettingsDraft(), parseEnvironmentFile(text)), reader);
     case "yaml":
       return fromConfigFile(text);
   }
-}
-
-/** Unlike systemd and shells, `parseEnv` starts a comment at a `#` within an unquoted word. */
-function parseVariables(text: string): NodeJS.Dict<string> {
-  const unquoted = /^([ \t]*(?:export )?\w+=)([^\s"'#]+#[^\s"']*)/gm;
-  return { ...parseEnv(text.replace(unquoted, "$1'$2'")) };
 }
 
 function fromConfigFile(text: string): MemberSettings {

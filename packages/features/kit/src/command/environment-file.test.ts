@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "@kvorum/base";
+import { testSeeds } from "@kvorum/base/testing";
+import { parseEnvironmentFile } from "./environment-file.ts";
+
+for (const [text, value] of [
+  ['A="/srv"/a', "/srv/a"],
+  ["A='a' \"b\" c", "abc"],
+  ['A=a"b" c  ', 'a"b" c'],
+  ["A=/srv/\\\na", "/srv/a"],
+  ['A="a,\\\r\n b"', "a, b"],
+  ["A='a\\\nC=b'", "a\\\nC=b"],
+  ['A="\\n\\$\\"\\\\"', '\\n$"\\'],
+  ["A=\\a\\ ", "a "],
+  ["A=old\n; it's new\n;A=no\n# A=no\\\nA=new", "new"],
+  ["\ufeffexport A=a\r", "a"],
+  ["  A = a#b # it's a comment", "a#b"],
+  ['A="a # b" #c\\', "a # b"],
+  ["A= # comment", ""],
+  ["no assignment\nA=`$B`;", "`$B`;"],
+]) {
+  test(`an environment file with ${JSON.stringify(text)}`, () => {
+    assert.deepEqual(parseEnvironmentFile(`${text}\nB=b`), { A: value, B: "b" });
+  });
+}
+
+test("an unclosed quote is an error", () => {
+  assert.throws(() => parseEnvironmentFile('A="a\nB=b\n'), /A has no closing quote/);
+});
+
+for (const seed of testSeeds("3")) {
+  test(`any value survives each kind of quoting (seed ${seed})`, () => {
+    const random = new SeededRandom(seed);
+    for (let i = 0; i < 300; i++) {
+      const length = random.below(12);
+      const value = Array.from({ length }, () => random.pick([..."aé \t\n\\'\"#;=$"])).join("");
+      const line = value.replaceAll("\n", "");
+      const text = [
+        `A="${value.replace(/["\\$]/g, "\\$&")}"`,
+        `B='${value.replaceAll("'", `'"'"'`)}'`,
+        `C=${line.replace(/\W/g, "\\$&")}`,
+      ].join(random.pick(["\n", " # comment\r\n"]));
+      assert.deepEqual(parseEnvironmentFile(text), { A: value, B: value, C: line }, text);
+    }
+  });
+}

@@ -1,0 +1,47 @@
+/**
+ * Parses a file for systemd's `EnvironmentFile=`; see systemd.exec(5). `util.parseEnv` reads dotenv,
+ * whose quoting differs. Shells read such files too, so `export` and trailing ` # comments` are
+ * also accepted. Variables are not expanded.
+ */
+
+import { ValueError } from "@kvorum/base";
+
+const ASSIGNMENT = /[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=/y;
+const QUOTED = /[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\.)*)")/sy;
+const OPEN_QUOTE = /[ \t]*["']/y;
+const UNQUOTED_WORD = /([ \t]*)((?:[^ \t\n\\]|\\.)+)/sy;
+const REST_OF_LINE = /[^\n]*\n?/y;
+
+/** @throws ValueError if a quote is not closed. */
+export function parseEnvironmentFile(content: string): Record<string, string> {
+  const text = content.replace(/^\ufeff/, "").replaceAll("\r\n", "\n");
+  let position = 0;
+  const read = (pattern: RegExp): RegExpExecArray | null => {
+    pattern.lastIndex = position;
+    const match = pattern.exec(text);
+    if (match !== null) position = pattern.lastIndex;
+    return match;
+  };
+  const variables = new Map<string, string>();
+  for (; position < text.length; read(REST_OF_LINE)) {
+    const name = read(ASSIGNMENT)?.[1];
+    if (name === undefined) continue;
+    // Quotes are special only until the first unquoted character.
+    let quoted = "";
+    for (let part = read(QUOTED); part !== null; part = read(QUOTED))
+      quoted += part[1] ?? part[2]!.replace(/\\(?:\n|(["\\`$]))/g, "$1");
+    if (read(OPEN_QUOTE) !== null)
+      throw new ValueError(`the value of ${name} has no closing quote`);
+    let unquoted = "";
+    for (let part = read(UNQUOTED_WORD); part !== null; part = read(UNQUOTED_WORD)) {
+      if (part[1] !== "" && part[2]!.startsWith("#")) {
+        // A backslash does not continue a comment.
+        position = part.index;
+        break;
+      }
+      unquoted += unquoted === "" ? part[2] : part[0];
+    }
+    variables.set(name, quoted + unquoted.replace(/\\(?:\n|(.))/gs, "$1"));
+  }
+  return Object.fromEntries(variables);
+}
