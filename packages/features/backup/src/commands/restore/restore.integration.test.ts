@@ -179,6 +179,10 @@ test("a second restore stays above the old revision, including writes that only 
 
   const second = await backup(...words("late.db"));
   assert.match(second.stderr, /has v2 keys.*Pass --bump-revision 2000000000 on every other/s);
+  assert.match(
+    second.stderr,
+    /already restored must be restored again with --bump-revision 2000000000/,
+  );
   const repeated = await backup(...words("late.db"));
   assert.match(repeated.stderr, /raised to 2000000005/);
   assert.doesNotMatch(repeated.stderr, /Warning/);

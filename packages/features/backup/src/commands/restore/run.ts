@@ -100,6 +100,9 @@ async function restoreFrom(session: Session, source: Source, request: Request): 
     session.note(
       `The old data has already used revision ${source.newRevision}. Pass --bump-revision ${bumpRevision} on every other host.`,
     );
+    session.note(
+      `Hosts that are already restored must be restored again with --bump-revision ${bumpRevision}.`,
+    );
   }
   const succeedsSource =
     flags.isChanged("config-file") && !flags.isChanged("initial-cluster-token");
