@@ -22,6 +22,7 @@ import {
   unreachable,
   wasReplaced,
 } from "./chains.ts";
+import { furthestCopy } from "./copies.ts";
 import { describeMoment, iso, pointAt } from "./timeline.ts";
 
 /** How many problems of each chain an error message shows. */
@@ -45,7 +46,7 @@ export interface RestorePoint {
   readonly warning: string | null;
 }
 
-/** @param chainName - empty to select the only chain that matches. @throws BackupError */
+/** @param chainName - empty to select the only history that matches. @throws BackupError */
 export async function findRestorePoint(
   archive: Archive,
   chains: readonly Chain[],
@@ -59,7 +60,7 @@ export async function findRestorePoint(
     const reason = problem === undefined ? "" : `: ${problem.message}`;
     throw new BackupError(`${archive.destination.url} contains no complete backup${reason}`);
   }
-  const chain = onlyMatch(candidates, target);
+  const chain = await onlyMatch(archive, candidates, target);
   if (target.kind === "latest") {
     if (chainName === "") rejectNewerFragment(chain, chains);
     return at(chain, chain.end);
@@ -128,7 +129,11 @@ export function namedChain(chains: readonly Chain[], name: string): UsableChain 
   return chain;
 }
 
-function onlyMatch(chains: readonly UsableChain[], target: Target): UsableChain {
+async function onlyMatch(
+  archive: Archive,
+  chains: readonly UsableChain[],
+  target: Target,
+): Promise<UsableChain> {
   const matching = chains.filter((chain) => {
     if (target.kind === "index" || target.kind === "revision") {
       return chain.fulls[0][target.kind] <= target.value && target.value <= chain.end[target.kind];
@@ -146,15 +151,17 @@ function onlyMatch(chains: readonly UsableChain[], target: Target): UsableChain 
   if (matching.length === 1) return matching[0]!;
   const joined =
     target.kind === "index" || target.kind === "revision" ? atJunction(matching) : undefined;
-  if (joined !== undefined) return joined;
+  const selected = joined ?? (await furthestCopy(archive, matching));
+  if (selected !== undefined) return selected;
   const wanted =
     target.kind === "latest"
       ? "the latest state"
       : `${target.kind} ${target.kind === "time" ? iso(target.value) : target.value}`;
+  const flags = matching.map(({ name }) => `\n  --chain ${name}`);
   throw new BackupError(
     matching.length === 0
       ? `the archive does not contain ${wanted}${listOf(chains)}`
-      : `${matching.length} chains match ${wanted}; select one with --chain${listOf(matching)}`,
+      : `${matching.length} chains match ${wanted}; select one with --chain${listOf(matching)}\nAdd one of these flags:${flags.join("")}`,
   );
 }
 
