@@ -150,7 +150,7 @@ async function skipNumberedKeys(
   return [...remaining];
 }
 
-/** Reads a key whose name could be a lease ID, because a keys-only response omits the lease. */
+/** Reads a key whose name could be a lease ID, because etcd 3.7's keys-only response omits the lease. */
 async function readCandidate(
   calls: RecipeCalls,
   name: Uint8Array,

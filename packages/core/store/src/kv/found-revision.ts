@@ -87,7 +87,7 @@ export class FoundRevision {
   }
 
   /** Appends the key to the store's writer as an element of RangeResponse.kvs. */
-  write(isKeysOnly: boolean, keepsLease: boolean): void {
+  write(isKeysOnly: boolean): void {
     const { writer } = this.mvcc;
     if (!isKeysOnly) {
       const length = this.copies?.find(this.main, this.sub) ?? -1;
@@ -101,7 +101,6 @@ export class FoundRevision {
     if (this.#isNewest) this.#fillFromIndex();
     else this.#fillFromRecord();
     fields.modRevision = this.main;
-    if (!keepsLease) fields.leaseLow = fields.leaseHigh = 0;
     writer.record(KVS, fields);
   }
 

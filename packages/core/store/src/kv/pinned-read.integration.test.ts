@@ -138,11 +138,7 @@ function modelRange(all: etcdserverpb.RangeResponse["kvs"], request: etcdserverp
         within(kv.createRevision, bounds[2]!, bounds[3]!),
     )
     .sort((a, b) => (sortOrder === SortOrder.DESCEND ? compare(b, a) : compare(a, b)));
-  const strip = (kv: Kv): Kv => ({
-    ...kv,
-    value: new Uint8Array(0),
-    lease: sortTarget === SortTarget.VALUE ? kv.lease : 0n,
-  });
+  const strip = (kv: Kv): Kv => ({ ...kv, value: new Uint8Array(0) });
   const kvs = sorted.slice(0, limit || undefined);
   return {
     kvs: request.keysOnly ? kvs.map(strip) : kvs,

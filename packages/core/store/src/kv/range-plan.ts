@@ -35,8 +35,6 @@ export interface RangePlan {
    */
   readonly limit: number;
   readonly isKeysOnly: boolean;
-  /** Whether a keys_only response includes leases. */
-  readonly keepsLease: boolean;
 }
 
 /**
@@ -84,7 +82,6 @@ export function planRange(request: RangeRequest): RangePlan {
     fetchLimit: stopsEarly ? limit + 1 : Number.POSITIVE_INFINITY,
     limit,
     isKeysOnly: request.keysOnly,
-    keepsLease: keepsLease(request),
   };
 }
 
@@ -94,15 +91,6 @@ export function planRange(request: RangeRequest): RangePlan {
  */
 export function isSortedRange({ sortOrder, sortTarget }: RangeRequest): boolean {
   return sortTarget !== SortTarget.KEY || sortOrder === SortOrder.DESCEND;
-}
-
-/**
- * Whether a keys_only response includes leases. etcd normally serves keys_only requests from its
- * index, which has no leases. It reads the full records, including their leases, only if it must
- * sort by value.
- */
-export function keepsLease({ sortTarget }: RangeRequest): boolean {
-  return sortTarget === SortTarget.VALUE;
 }
 
 export function hasFilter(request: RangeRequest): boolean {

@@ -104,7 +104,7 @@ export class RangeStream {
         return false;
       }
       const before = writer.position;
-      found.setFound(id).write(plan.isKeysOnly, plan.keepsLease);
+      found.setFound(id).write(plan.isKeysOnly);
       bytes += writer.position - before;
       count++;
       return true;

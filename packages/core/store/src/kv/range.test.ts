@@ -154,7 +154,7 @@ test("range() without an order but with a target sorts only the first limit + 1 
   assert.deepEqual(response, ["b=9@3", "c=1@4"]);
 });
 
-test("range() with keys_only keeps versions and revisions and drops value and lease", () => {
+test("range() with keys_only drops only the value", () => {
   const h = new StoreHarness();
   h.grant(7n);
   h.put("k", "v", { lease: 7n });
@@ -162,10 +162,10 @@ test("range() with keys_only keeps versions and revisions and drops value and le
   const [kv] = h.range("k", { keysOnly: true }).kvs;
   assert.deepEqual(
     { ...kv, key: text(kv!.key), value: kv!.value.length },
-    { key: "k", createRevision: 2, modRevision: 3, version: 2, value: 0, lease: 0n },
+    { key: "k", createRevision: 2, modRevision: 3, version: 2, value: 0, lease: 7n },
   );
   const [old] = h.range("k", { ...ALL, keysOnly: true, revision: 2 }).kvs;
-  assert.deepEqual([old!.modRevision, old!.version, old!.lease, old!.value.length], [2, 1, 0n, 0]);
+  assert.deepEqual([old!.modRevision, old!.version, old!.lease, old!.value.length], [2, 1, 7n, 0]);
 });
 
 test("range() with keys_only keeps the lease when sorting by value", () => {

@@ -11,7 +11,7 @@ import type { ResponseWriter } from "../mvcc/response-writer.ts";
 import { FoundRevision, KVS } from "./found-revision.ts";
 import { joinChunks } from "./join-chunks.ts";
 import { countKeys, scanKeys } from "./key-scan.ts";
-import { hasFilter, keepsLease, planRange, type RangePlan } from "./range-plan.ts";
+import { hasFilter, planRange, type RangePlan } from "./range-plan.ts";
 import { sortSelection } from "./range-sort.ts";
 import { Selection } from "./selection.ts";
 import { SliceBudget } from "./slice-budget.ts";
@@ -133,7 +133,7 @@ export class RangeScan {
   }
 
   protected writeRow(row: number): void {
-    this.rows.load(row, this.found).write(this.plan.isKeysOnly, this.plan.keepsLease);
+    this.rows.load(row, this.found).write(this.plan.isKeysOnly);
   }
 }
 
@@ -199,7 +199,7 @@ export function readKey(
   if (id < 0 || !index.findAt(id, revision)) return EMPTY_BYTES;
   if (request.countOnly) return rangeTrailer(mvcc.writer, 1, false);
   if (request.keysOnly) {
-    new FoundRevision(mvcc, new SliceBudget(mvcc)).setFound(id).write(true, keepsLease(request));
+    new FoundRevision(mvcc, new SliceBudget(mvcc)).setFound(id).write(true);
     return rangeTrailer(mvcc.writer, 1, false);
   }
   const record = mvcc.recordAt(index.foundMain, index.foundSub);

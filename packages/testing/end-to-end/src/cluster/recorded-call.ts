@@ -32,7 +32,6 @@ const services: Record<Method, string> = {
  * table would also work.
  */
 const DEADLINE_EXCEEDED = 4;
-const SORT_BY_VALUE = 4;
 
 export interface CallPlace {
   readonly recorder: HistoryRecorder;
@@ -44,7 +43,8 @@ export interface CallPlace {
 }
 
 /** Performs the call and resolves with the completed operation, whatever its outcome. */
-export async function performCall(call: Call, place: CallPlace): Promise<Operation> {
+export async function performCall(wanted: Call, place: CallPlace): Promise<Operation> {
+  const call = checkable(wanted, place.member);
   const operation = place.recorder.callAny(call, {
     client: place.clientNumber,
     member: place.member.name,
@@ -60,30 +60,18 @@ export async function performCall(call: Call, place: CallPlace): Promise<Operati
   const nowMs = performance.now();
   if (reply.status === 0 && reply.body !== null) {
     const response = method.response.decode(reply.body) as object;
-    if (isOldEtcd(place.member.command) && isKeysOnly(call)) {
-      leaveOutLeases(response as etcdserverpb.RangeResponse);
-    }
     place.recorder.doneAny(operation, response, nowMs);
   } else place.recorder.failed(operation, reply, nowMs);
   return operation;
 }
 
 /**
- * Whether etcd 3.7 omits leases from the response to this call. It omits them for keys-only ranges,
- * unless the range is sorted by value, which requires reading the values.
+ * The checkers expect leases in a keys-only range. etcd 3.7 and Kvorum up to 0.9.0 omit them, so
+ * those servers get a full range instead.
  */
-function isKeysOnly(call: Call): boolean {
-  return (
-    call.method === "Range" && call.request.keysOnly && call.request.sortTarget !== SORT_BY_VALUE
-  );
-}
-
-/**
- * Clears the leases in a keys-only response. etcd 3.4 includes them, but the checkers model 3.7,
- * which omits them.
- */
-function leaveOutLeases(response: etcdserverpb.RangeResponse): void {
-  for (const kv of response.kvs) kv.lease = 0n;
+function checkable(call: Call, { command }: ClusterMember): Call {
+  if (call.method !== "Range" || isOldEtcd(command) || command.label === "kvorum") return call;
+  return { ...call, request: { ...call.request, keysOnly: false } };
 }
 
 /** Sends one keep-alive on a dedicated stream and records the response. */

@@ -83,7 +83,7 @@ test("decodeReply() normalizes the order of sort ties only", () => {
 
 const fresh = { revision: 9, compactRevision: 4, release: "3.4" } as const;
 
-test("expectedFromKvorum() rejects unknown sort orders and strips leases from keys_only responses", () => {
+test("expectedFromKvorum() rejects unknown sort orders and adds leases to 3.7's keys_only responses", () => {
   const ok = { status: 0, message: "", response: etcdserverpb.createRangeResponse() };
   const context = { ...fresh, got: ok };
   const invalid = expectedFromKvorum(rangeStep({ key: bytes("a"), sortOrder: 9 }), ok, context);
@@ -93,15 +93,22 @@ test("expectedFromKvorum() rejects unknown sort orders and strips leases from ke
     expectedFromKvorum(rangeStep({ key: bytes("a"), sortOrder: 2 }), ok, context).applied,
     [],
   );
-  const body = etcdserverpb.encodeRangeResponse({ kvs: [{ key: bytes("a"), lease: 7n }] });
-  const stripped = (sortTarget: number): bigint => {
+  const expectedLease = (release: "3.4" | "3.7", sortTarget: number): bigint => {
     const step = rangeStep({ key: bytes("a"), keysOnly: true, sortTarget });
-    const decoded = decodeReply(step, { status: 0, message: "", body });
-    const { reply } = expectedFromKvorum(step, decoded, context);
+    const replyWith = (lease: bigint) => {
+      const body = etcdserverpb.encodeRangeResponse({ kvs: [{ key: bytes("a"), lease }] });
+      return decodeReply(step, { status: 0, message: "", body });
+    };
+    const { reply } = expectedFromKvorum(step, replyWith(0n), {
+      ...fresh,
+      release,
+      got: replyWith(7n),
+    });
     return (reply.response as etcdserverpb.RangeResponse).kvs[0]!.lease;
   };
-  assert.equal(stripped(0), 0n);
-  assert.equal(stripped(4), 7n);
+  assert.equal(expectedLease("3.7", 0), 7n);
+  assert.equal(expectedLease("3.7", 4), 0n);
+  assert.equal(expectedLease("3.4", 0), 0n);
 });
 
 test("expectedFromKvorum() accepts a range error in a transaction only if a range would cause it", () => {

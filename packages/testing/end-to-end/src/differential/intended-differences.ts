@@ -5,7 +5,7 @@
  * ignored, so an outdated entry shows up as a difference.
  */
 
-import { errorTable, etcdserverpb } from "@kvorum/proto";
+import { errorTable, etcdserverpb, type mvccpb } from "@kvorum/proto";
 import { type Reply, visitRanges } from "./reply.ts";
 import type { Step } from "./step.ts";
 
@@ -66,34 +66,15 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     },
   },
   {
-    id: "keys_only without lease",
-    reason: "3.7 answers keys_only from the index, which knows no lease, unless it sorts by value",
-    expected(step, reply) {
-      if (step.kind !== "call" || reply.response === null) return null;
-      let changed = false;
-      const strip = (
-        request: etcdserverpb.RangeRequest,
-        response: etcdserverpb.RangeResponse,
-      ): void => {
-        if (!request.keysOnly || request.sortTarget === SORT_TARGET_VALUE) return;
-        for (const kv of response.kvs) {
-          changed ||= kv.lease !== 0n;
-          kv.lease = 0n;
-        }
-      };
-      if (step.name === "KV/Range") {
-        strip(
-          etcdserverpb.decodeRangeRequest(step.request),
-          reply.response as etcdserverpb.RangeResponse,
-        );
-      } else if (step.name === "KV/Txn") {
-        visitRanges(
-          etcdserverpb.decodeTxnRequest(step.request),
-          reply.response as etcdserverpb.TxnResponse,
-          strip,
-        );
-      }
-      return changed ? reply : null;
+    id: "keys_only with lease",
+    reason: "3.7 omits the lease unless it sorts by value; the comparison with 3.4 checks it",
+    releases: ["3.7"],
+    expected(step, reply, { got }) {
+      const actual = keysOnlyEntries(step, got);
+      if (actual.every(({ lease }) => lease === 0n)) return null;
+      for (const [i, kv] of keysOnlyEntries(step, reply).entries())
+        kv.lease ||= actual[i]?.lease ?? 0n;
+      return reply;
     },
   },
   {
@@ -214,4 +195,20 @@ function visitRangeRequests(
 function errorReply(code: keyof typeof errorTable): Reply {
   const entry = errorTable[code];
   return { status: entry.status, message: entry.text, response: null };
+}
+
+/** Returns the entries of a reply's keys-only ranges that are not sorted by value. */
+function keysOnlyEntries(step: Step, { response }: Reply): mvccpb.KeyValue[] {
+  const entries: mvccpb.KeyValue[] = [];
+  if (step.kind !== "call" || response === null) return entries;
+  const collect = (request: etcdserverpb.RangeRequest, { kvs }: etcdserverpb.RangeResponse) => {
+    if (request.keysOnly && request.sortTarget !== SORT_TARGET_VALUE) entries.push(...kvs);
+  };
+  if (step.name === "KV/Range") {
+    collect(etcdserverpb.decodeRangeRequest(step.request), response as etcdserverpb.RangeResponse);
+  } else if (step.name === "KV/Txn") {
+    const request = etcdserverpb.decodeTxnRequest(step.request);
+    visitRanges(request, response as etcdserverpb.TxnResponse, collect);
+  }
+  return entries;
 }

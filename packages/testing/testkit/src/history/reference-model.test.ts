@@ -60,12 +60,12 @@ test("ReferenceModel computes count before limit and filters, and the more flag 
   assert.deepEqual([counted.count, counted.more, names(counted)], [3, false, ""]);
 });
 
-test("ReferenceModel omits the lease with keysOnly, unless sorting by value", () => {
+test("ReferenceModel keeps the lease with keysOnly", () => {
   const model = new ReferenceModel();
   model.evaluate(put("a", "1", 5n), null);
   const leases = (fields: Partial<etcdserverpb.RangeRequest>): bigint[] =>
     model.range(range({ keysOnly: true, ...fields }), 2).kvs.map(({ lease }) => lease);
-  assert.deepEqual(leases({}), [0n]);
+  assert.deepEqual(leases({}), [5n]);
   assert.deepEqual(leases({ sortTarget: 4 }), [5n]);
 });
 

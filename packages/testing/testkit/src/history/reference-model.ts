@@ -36,11 +36,6 @@ export interface Evaluation {
   readonly events: readonly LoggedEvent[];
 }
 
-export interface ModelOptions {
-  /** Whether keys_only ranges return the lease, as servers before 3.7 do. Defaults to false. */
-  readonly keysOnlyKeepsLease?: boolean;
-}
-
 /** The starting state of a history that does not start from an empty store. */
 export interface InitialState {
   readonly revision: number;
@@ -51,7 +46,6 @@ const NO_EVENTS: readonly LoggedEvent[] = [];
 
 export class ReferenceModel {
   revision: number;
-  readonly #keysOnlyKeepsLease: boolean;
   readonly #kvs = new Map<string, KeyValue>();
   /** The names in #kvs, sorted. */
   readonly #names: string[] = [];
@@ -60,8 +54,7 @@ export class ReferenceModel {
   readonly #changed: string[] = [];
   readonly #before: (KeyValue | undefined)[] = [];
 
-  constructor(options: ModelOptions = {}, initial: InitialState = { revision: 1, kvs: [] }) {
-    this.#keysOnlyKeepsLease = options.keysOnlyKeepsLease ?? false;
+  constructor(initial: InitialState = { revision: 1, kvs: [] }) {
     this.revision = initial.revision;
     for (const kv of initial.kvs) this.#set(bytesToLatin1(kv.key), kv);
     this.mark();
@@ -187,12 +180,7 @@ export class ReferenceModel {
       response.more = true;
     }
     if (request.keysOnly) {
-      const keepsLease = this.#keysOnlyKeepsLease || request.sortTarget === 4;
-      response.kvs = response.kvs.map((kv) => ({
-        ...kv,
-        value: EMPTY_BYTES,
-        lease: keepsLease ? kv.lease : 0n,
-      }));
+      response.kvs = response.kvs.map((kv) => ({ ...kv, value: EMPTY_BYTES }));
     }
     return response;
   }

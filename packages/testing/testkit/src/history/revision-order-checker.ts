@@ -27,12 +27,7 @@ import { KnownState } from "./known-state.ts";
 import type { LeaseTiming } from "./lease-history.ts";
 import { Observations } from "./observations.ts";
 import { checkRealTime } from "./real-time-order.ts";
-import {
-  type InitialState,
-  type LoggedEvent,
-  type ModelOptions,
-  ReferenceModel,
-} from "./reference-model.ts";
+import { type InitialState, type LoggedEvent, ReferenceModel } from "./reference-model.ts";
 import { isLocal } from "./request-reach.ts";
 import {
   eventsDifference,
@@ -45,7 +40,7 @@ import { type LeaseEnd, UnacknowledgedRevisions } from "./unacknowledged-revisio
 import type { Violation } from "./violation.ts";
 import { ViolationList } from "./violation-list.ts";
 
-export interface RevisionOrderOptions extends ModelOptions, LeaseTiming {
+export interface RevisionOrderOptions extends LeaseTiming {
   /** The store's contents before the history. Defaults to an empty store. */
   readonly initial?: InitialState;
   /**
@@ -105,7 +100,7 @@ class Replay {
 
   constructor(history: History, options: RevisionOrderOptions) {
     const { operations, committedLogs } = history;
-    const model = new ReferenceModel(options, options.initial);
+    const model = new ReferenceModel(options.initial);
     const observations = new Observations(history);
     const violations = new ViolationList(options.maxViolations ?? 50);
     const merged = mergeLogs(history);

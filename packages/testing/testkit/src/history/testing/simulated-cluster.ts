@@ -276,7 +276,7 @@ class Simulation {
       const version = versions.findLast((each) => each.revision <= revision);
       if (version?.kv) kvs.push(version.kv);
     }
-    return new ReferenceModel({}, { revision, kvs });
+    return new ReferenceModel({ revision, kvs });
   }
 
   #scheduleEnd(id: bigint): void {
