@@ -130,6 +130,20 @@ export function overrideHttpClose(socket: Socket, close: () => void): void {
 }
 
 /**
+ * Closes an HTTP server and its idle connections, except `spared`. Node.js treats a connection as
+ * idle as soon as its handler has ended the response, and offers no way to exclude one.
+ */
+export function closeHttpServer(server: HttpServer, spared: readonly Socket[]): void {
+  const originals = spared.map((socket) => [socket, socket.destroy.bind(socket)] as const);
+  for (const socket of spared) socket.destroy = () => socket;
+  try {
+    server.close();
+  } finally {
+    for (const [socket, destroy] of originals) socket.destroy = destroy;
+  }
+}
+
+/**
  * Whether the peer has closed its side of the connection. The `end` event and `readableEnded` report
  * this only after the buffered input has been read.
  */

@@ -47,6 +47,7 @@ test("responses during shutdown send Connection: close and close the connection"
     exchange.respond(200, "hello");
     assert.match(await responseText, /\r\nConnection: close\r\n.*hello$/is);
   }
+  await until(() => endpoint.connectionsCount === 0);
   await endpoint.close(0, () => assert.fail("nobody is left"));
 });
 
@@ -70,6 +71,7 @@ test("pipelined requests get their responses before the connection closes", asyn
       [true, "three"],
     ],
   );
+  await until(() => endpoint.connectionsCount === 0);
   await endpoint.close(0, () => assert.fail("nobody is left"));
 });
 
@@ -361,3 +363,38 @@ test("a socket error while an upgrade waits closes only that connection", async 
   socket.emit("error", new Error("write EPIPE"));
   assert.equal(socket.destroyed, true);
 });
+
+test("an ignored upgrade keeps Connection: close", async (t) => {
+  const { endpoint, next, open } = await start(t, () => false);
+  for (const protocol of ["h2c", "websocket"]) {
+    const requested = next();
+    const socket = open();
+    t.after(() => socket.destroy());
+    socket.write(
+      `GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, close\r\nUpgrade: ${protocol}\r\n\r\n`,
+    );
+    const exchange = await requested;
+    assert.match(exchange.header("connection") ?? "", /close/);
+    exchange.respond(200, "hello");
+    assert.match(await text(socket), /\r\nConnection: close\r\n.*hello$/is);
+  }
+  await endpoint.close(0, () => ({ cancel() {} }));
+});
+
+for (const order of ["before", "after"]) {
+  test(`unread input does not erase a response that is sent just ${order} close()`, async (t) => {
+    const { endpoint, next, open } = await start(t);
+    const requested = next();
+    const socket = open();
+    socket.write(REQUEST);
+    const exchange = await requested;
+    const body = "x".repeat(1 << 20);
+    endpoint.endConnections();
+    socket.write(REQUEST.repeat(20_000));
+    if (order === "before") exchange.respond(200, body);
+    const closed = endpoint.close(0, () => ({ cancel() {} }));
+    if (order === "after") exchange.respond(200, body);
+    assert.equal((await text(socket)).split("\r\n\r\n")[1]?.length, body.length);
+    await closed;
+  });
+}

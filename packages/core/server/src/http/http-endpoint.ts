@@ -10,7 +10,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { allowHttpHalfOpen, takenBytes } from "@kvorum/base/node-internals";
+import { allowHttpHalfOpen, closeHttpServer, takenBytes } from "@kvorum/base/node-internals";
 import { RequestPipeline } from "@kvorum/net";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
@@ -25,6 +25,7 @@ import {
   MAX_QUEUED_OUTPUT_BYTES,
   MAX_REJECTED_BYTES,
 } from "./limits.ts";
+import { lingerOnClose } from "./lingering-close.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { plainError } from "./plain-response.ts";
 
@@ -104,7 +105,7 @@ export class HttpEndpoint {
         this.#responses.delete(request.socket);
         this.#exchanges.delete(request.socket);
       });
-      if (this.#isClosing) response.setHeader("Connection", "close");
+      if (this.#isClosing) closeAfter(response);
       response.once("finish", () => {
         const { socket } = request;
         if ((this.#isClosing || socket.readableEnded) && isLast()) socket.destroySoon();
@@ -145,7 +146,7 @@ export class HttpEndpoint {
     this.#isClosing = true;
     for (const socket of this.#sockets) {
       const response = this.#responses.get(socket);
-      if (response?.headersSent === false) response.setHeader("Connection", "close");
+      if (response !== undefined) closeAfter(response);
     }
   }
 
@@ -159,9 +160,9 @@ export class HttpEndpoint {
     after: (delayMs: number, callback: () => void) => { cancel(): void },
   ): Promise<void> {
     this.endConnections();
-    this.server.closeIdleConnections();
-    // Stops the header timer; there is no listener to close.
-    this.server.close();
+    const busy = [...this.#sockets].filter((one) => one.writableEnded || this.#responses.has(one));
+    // This also stops the header timer. There is no listener to close.
+    closeHttpServer(this.server, busy as Socket[]);
     if (this.#sockets.size === 0) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = after(graceMs, () => {
@@ -286,18 +287,23 @@ export class HttpEndpoint {
   }
 }
 
+function closeAfter(response: ServerResponse): void {
+  if (!response.headersSent) response.setHeader("Connection", "close");
+  lingerOnClose(response.req.socket);
+}
+
 function isWebSocketHandshake({ headers }: IncomingMessage): boolean {
   const hasBody = "transfer-encoding" in headers || Number(headers["content-length"] ?? 0) > 0;
   return !hasBody && /^websocket$/i.test(headers.upgrade ?? "");
 }
 
-/** Rebuilds the request line and headers without the upgrade-related headers. */
+/** Rebuilds the request without its upgrade. `Connection` stays, because it may also say `close`. */
 function withoutUpgrade(request: IncomingMessage): Buffer {
   const { rawHeaders } = request;
   let text = `${request.method ?? ""} ${request.url ?? ""} HTTP/${request.httpVersion}\r\n`;
   for (let i = 0; i + 1 < rawHeaders.length; i += 2) {
     const name = rawHeaders[i]!.toLowerCase();
-    if (name === "upgrade" || name === "connection" || name === "http2-settings") continue;
+    if (name === "upgrade" || name === "http2-settings") continue;
     text += `${rawHeaders[i]!}: ${rawHeaders[i + 1]!}\r\n`;
   }
   return Buffer.from(`${text}\r\n`, "latin1");
