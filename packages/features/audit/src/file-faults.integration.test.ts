@@ -117,6 +117,13 @@ for (const [mode, status, mountOptions, prepare] of [
   });
 }
 
+test("a removed log is closed, so that the new one can use its inode", { skip }, async (t) => {
+  const { put, at } = await startOnSmallDisk(t, "nr_inodes=2", "true", ["--in-memory"]);
+  fs.rmSync(at("audit.log"));
+  assert.equal(await put("later"), 200);
+  await until(() => contains(at("audit.log"), "later"));
+});
+
 test("the log leaves a reserve on the member's own disk", { skip }, async (t) => {
   const { put, waitFor, at } = await startOnSmallDisk(t, "size=64m", "true", ["--data-dir=data"]);
   const { bavail, bsize } = fs.statfsSync(at("."));

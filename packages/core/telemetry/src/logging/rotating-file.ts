@@ -33,6 +33,7 @@ export interface Backup {
   readonly takenMs: number;
 }
 
+const NO_FILE = -1;
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -94,11 +95,10 @@ export class RotatingFile implements LogSink {
    * @param startsLine - false for the remainder of a partial write, which must stay in this file.
    */
   async append(bytes: Uint8Array, startsLine: boolean): Promise<number> {
-    if (await this.#hasMoved()) {
-      const next = openForAppend(this.#path, this.#mode);
-      closeSync(this.#descriptor);
-      this.#descriptor = next;
-      this.#sizeBytes = fstatSync(next).size;
+    await this.releaseIfMoved();
+    if (this.#descriptor === NO_FILE) {
+      this.#descriptor = openForAppend(this.#path, this.#mode);
+      this.#sizeBytes = fstatSync(this.#descriptor).size;
     }
     if (startsLine) this.#rotateIfFull(bytes.length);
     const { bytesWritten } = await promisify(write)(this.#descriptor, bytes);
@@ -106,6 +106,17 @@ export class RotatingFile implements LogSink {
     const { size, nlink } = await promisify(fstat)(this.#descriptor);
     this.#sizeBytes = size;
     return nlink === 0 && (await this.#hasMoved()) ? 0 : bytesWritten;
+  }
+
+  /**
+   * Closes the file if another process has removed or renamed it. While it is open, a removed file
+   * occupies space that its successor may need. The next `append` opens a new file.
+   */
+  async releaseIfMoved(): Promise<void> {
+    if (this.#descriptor === NO_FILE || !(await this.#hasMoved())) return;
+    const descriptor = this.#descriptor;
+    this.#descriptor = NO_FILE;
+    closeSync(descriptor);
   }
 
   async #hasMoved(): Promise<boolean> {
@@ -123,7 +134,7 @@ export class RotatingFile implements LogSink {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    closeSync(this.#descriptor);
+    if (this.#descriptor !== NO_FILE) closeSync(this.#descriptor);
   }
 
   /** Lists the rotated files, newest first. */

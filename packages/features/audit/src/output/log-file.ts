@@ -75,6 +75,8 @@ export class LogFile implements Destination {
     const { dev } = await stat(directory);
     for (const memberDirectory of this.#options.memberDirectories) {
       if ((await unlessMissing(stat(memberDirectory)))?.dev !== dev) continue;
+      // If the log was removed to free space, this lets the next attempt succeed.
+      await this.#file?.releaseIfMoved();
       throw new Error(
         `${directory} is on the member's disk, which has less than ${reserveBytes >> 20} MiB free`,
       );
