@@ -50,7 +50,7 @@ import { pause } from "./pause.ts";
 import { type Send, sendHedgedRead, sendRequest } from "./send-request.ts";
 import { type AbortReason, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
-import { systemClock, systemRandom, referencedTimers } from "./system-ports.ts";
+import { referencedTimers, systemClock, systemRandom } from "./system-ports.ts";
 import { type MemberStream, type StreamAttempt, TypedStream } from "./typed-stream.ts";
 
 /** The API version that this client implements, as an etcd server version. */

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { GrpcChannel, GrpcRoutes, Http2Server, systemClock, unreferencedTimers } from "@kvorum/http2";
+import {
+  GrpcChannel,
+  GrpcRoutes,
+  Http2Server,
+  systemClock,
+  unreferencedTimers,
+} from "@kvorum/http2";
 import type { ListenTls } from "@kvorum/proxy";
 import { Logger } from "@kvorum/telemetry";
 import { freePorts, OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";

@@ -28,7 +28,10 @@ export async function run(call: CommandCall): Promise<number> {
     if (fileSystem.status(path) === null) {
       throw failure(dataDirectory, `stat ${path}: no such file or directory`);
     }
-    const database = await openMemberDatabase(call, path, { fileSystem, timers: unreferencedTimers });
+    const database = await openMemberDatabase(call, path, {
+      fileSystem,
+      timers: unreferencedTimers,
+    });
     try {
       const { sizeBytes, sizeInUseBytes } = database.sizes;
       log("defragmenting", {

@@ -45,7 +45,10 @@ export async function run(call: CommandCall): Promise<number> {
   try {
     const path = databasePath(fileSystem, dataDirectory);
     requireFile(path, fileSystem);
-    const database = await openMemberDatabase(call, path, { fileSystem, timers: unreferencedTimers });
+    const database = await openMemberDatabase(call, path, {
+      fileSystem,
+      timers: unreferencedTimers,
+    });
     try {
       const entries = (): readonly raftpb.Entry[] =>
         newestEntries(fileSystem, walDirectoryOf(call));

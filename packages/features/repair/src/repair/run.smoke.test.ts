@@ -15,7 +15,11 @@ test("repair rejects a cluster version that startup rejects", async () => {
   await using member = await MemberProcess.start({ command: kvorumServer()! });
   await member.stop();
   const directory = join(member.dataDirectory, "member/snap");
-  const backend = LmdbBackend.open({ directory, timers: unreferencedTimers, onFailure: assert.ifError });
+  const backend = LmdbBackend.open({
+    directory,
+    timers: unreferencedTimers,
+    onFailure: assert.ifError,
+  });
   backend.put("cluster", Buffer.from("clusterVersion"), Buffer.from("3.99.0"));
   await promisify(backend.flush.bind(backend))();
   await backend.close();

@@ -17,7 +17,7 @@ import {
   type NodeRecord,
   nodeKey,
 } from "@kvorum/catalog";
-import { pause, systemClock, referencedTimers } from "@kvorum/client";
+import { pause, referencedTimers, systemClock } from "@kvorum/client";
 import type { Etcd, Lease } from "@kvorum/library";
 import { CatalogFollower, CatalogWriter, unlessDenied } from "@kvorum/library/catalog";
 import { writeHealth } from "../../probing/health-writer.ts";
