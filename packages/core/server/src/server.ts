@@ -179,6 +179,21 @@ async function start(
   }
 }
 
+const REPLAY_POLL_MS = 20;
+
+/** Waits until the entries that are known to be committed are applied. Unlike `started`, it needs no quorum. */
+async function logReplayed(
+  member: GrpcMember,
+  started: Promise<void>,
+  { timers }: ServerDependencies,
+): Promise<void> {
+  const { committedIndex } = member.status();
+  while (member.store.appliedIndex < committedIndex) {
+    const delay = new Promise((resolve) => timers.after(REPLAY_POLL_MS, () => resolve("pending")));
+    if ((await Promise.race([started, delay])) !== "pending") return;
+  }
+}
+
 /**
  * Locks the store in memory.
  * @throws StartRefused, after logging the error
@@ -409,6 +424,10 @@ async function serve(
     const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
     await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
     if (config.memoryMlock) lockStore(member, logger);
+    const started = member.start();
+    if (!member.hasLeader) ports.awaitingLeader?.();
+    // After a crash, a `member update` may be only in the log.
+    await logReplayed(member, started, ports);
     const mismatch = checkPeerAddresses(
       config,
       member.disk.memberId,
@@ -419,8 +438,6 @@ async function serve(
     if (mismatch !== null)
       for (const listener of httpListeners)
         listener.serveProbes(`[-]peer_urls failed: ${mismatch}\n`);
-    const started = member.start();
-    if (!member.hasLeader) ports.awaitingLeader?.();
     await started;
     await sharing?.start();
     if (rootPassword !== null) {
