@@ -31,5 +31,5 @@ export const replayFlags: readonly FlagSpec[] = [
     "work-dir",
     "directory for temporary files, which take about three times the database's size; by default $TMPDIR",
   ),
-  text("chain", "the chain to use; required if several match"),
+  text("chain", "the chain to use; required if several histories match"),
 ];
