@@ -28,6 +28,7 @@ const statusSchema = object({
   dbSizeInUse: integer,
   quota: nullable(integer),
   learnerLagSeconds: nullable(integer),
+  isDiskStalled: nullable(boolean),
 });
 
 const memberSchema = object({
@@ -126,6 +127,7 @@ async function statusJson(calls: Calls, report: MemberReport): Promise<object> {
         quota: status.quotaBytes > 0 ? status.quotaBytes : null,
         learnerLagSeconds:
           status.learnerLagMs === undefined ? null : Math.floor(status.learnerLagMs / 1000),
+        isDiskStalled: status.isDiskStalled ?? null,
       },
       error: null,
     };
@@ -145,6 +147,7 @@ async function statusJson(calls: Calls, report: MemberReport): Promise<object> {
         dbSizeInUse: status.dbSizeInUse,
         quota: status.dbSizeQuota > 0 ? status.dbSizeQuota : null,
         learnerLagSeconds: null,
+        isDiskStalled: null,
       },
       error: null,
     };

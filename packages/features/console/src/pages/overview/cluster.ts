@@ -12,6 +12,8 @@ export interface MemberStatus {
   readonly quota: number | null;
   /** Null for a voter, and if the lag is unknown. */
   readonly learnerLagSeconds: number | null;
+  /** Null if the member does not report it. */
+  readonly isDiskStalled: boolean | null;
 }
 
 export interface Member {
@@ -49,13 +51,31 @@ export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
 
 export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1;
 
+export const isStalled = ({ status }: Member): boolean => status?.isDiskStalled === true;
+
+/** A member with a stalled disk may serve clients, but does not count toward the quorum. */
+export const isHealthy = (member: Member): boolean => member.reachable && !isStalled(member);
+
 /**
- * Returns how many more voters can fail without losing quorum. Negative if the reachable voters are
- * already fewer than a quorum.
+ * Returns how many more voters can fail without losing quorum. Negative if the voters that pass
+ * `isCounted` are already fewer than a quorum.
  */
-export function failureTolerance(members: readonly Member[]): number {
+export function failureTolerance(members: readonly Member[], isCounted = isHealthy): number {
   const voters = members.filter(({ isLearner }) => !isLearner);
-  return voters.filter(({ reachable }) => reachable).length - quorumOf(voters.length);
+  return voters.filter(isCounted).length - quorumOf(voters.length);
+}
+
+export function healthOf({
+  leader,
+  alarms,
+  members,
+}: Cluster): readonly [title: string, tone: string] {
+  if (leader === null) return ["No leader", "danger"];
+  // A learner keeps reporting its last leader.
+  if (failureTolerance(members) < 0) return ["No quorum", "danger"];
+  if (alarms.length > 0) return ["Alarm", "danger"];
+  const isComplete = members.every((member) => isHealthy(member) || member.isLearner);
+  return isComplete ? ["Healthy", "success"] : ["Degraded", "warning"];
 }
 
 /** Returns the number of committed entries that a member has not applied yet. */

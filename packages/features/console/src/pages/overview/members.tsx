@@ -9,6 +9,8 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { Table } from "../../ui/table.tsx";
 import {
   type Cluster,
+  isHealthy,
+  isStalled,
   lagOf,
   type Member,
   type MemberStatus,
@@ -111,10 +113,15 @@ function Role({ cluster, member }: { cluster: Cluster; member: Member }) {
         </Badge>
       ) : (
         !member.isLearner && (
-          <Badge tone={isLeader ? "accent" : "success"} hasDot>
+          <Badge tone={isStalled(member) ? "neutral" : isLeader ? "accent" : "success"} hasDot>
             {isLeader ? "Leader" : "Follower"}
           </Badge>
         )
+      )}
+      {isStalled(member) && (
+        <Badge tone="danger" hasDot>
+          Disk stalled
+        </Badge>
       )}
     </div>
   );
@@ -150,7 +157,7 @@ function Size({ status }: { status: MemberStatus }) {
 function Actions({ view, member }: { view: ClusterView; member: Member }) {
   const { leader, members } = view.cluster;
   const { id, isLearner, reachable } = member;
-  const canLead = reachable && !isLearner && leader !== null && id !== leader;
+  const canLead = isHealthy(member) && !isLearner && leader !== null && id !== leader;
   return (
     <Menu
       label={`Actions for ${visible(nameOf(member))}`}

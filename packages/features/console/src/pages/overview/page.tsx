@@ -13,7 +13,15 @@ import { SafeText } from "../../ui/safe-text.tsx";
 import { ErrorState, Loaded } from "../../ui/states.tsx";
 import { Tabs } from "../../ui/tabs.tsx";
 import { Charts } from "./charts.tsx";
-import { type Cluster, failureTolerance, type Member, nameOf, quorumOf } from "./cluster.ts";
+import {
+  type Cluster,
+  failureTolerance,
+  healthOf,
+  isStalled,
+  type Member,
+  nameOf,
+  quorumOf,
+} from "./cluster.ts";
 import { Findings } from "./findings.tsx";
 import { HistoryCharts } from "./history-charts.tsx";
 import { type ClusterView, compact, defragment, downloadSnapshot } from "./maintenance.tsx";
@@ -149,15 +157,6 @@ function describeQuorum({ members }: Cluster): string {
   return `A quorum is ${quorumOf(voters)} of ${formatCount(voters, "voter")}.`;
 }
 
-function healthOf({ leader, alarms, members }: Cluster): readonly [title: string, tone: string] {
-  if (leader === null) return ["No leader", "danger"];
-  // A learner keeps reporting its last leader.
-  if (failureTolerance(members) < 0) return ["No quorum", "danger"];
-  if (alarms.length > 0) return ["Alarm", "danger"];
-  const isComplete = members.every(({ reachable, isLearner }) => reachable || isLearner);
-  return isComplete ? ["Healthy", "success"] : ["Degraded", "warning"];
-}
-
 function Figures(props: { cluster: Cluster; local: Member | undefined; stats: Stats | undefined }) {
   const { cluster, stats } = props;
   const status = props.local?.status;
@@ -175,7 +174,7 @@ function Figures(props: { cluster: Cluster; local: Member | undefined; stats: St
         }
         hint={
           tolerance < 0
-            ? "Too few voters are reachable"
+            ? `Too few voters are ${cluster.members.some(isStalled) ? "healthy" : "reachable"}`
             : `Tolerates ${tolerance === 0 ? "no failure" : formatCount(tolerance, "failure")}`
         }
       />

@@ -20,7 +20,8 @@ export function Warnings(view: ClusterView) {
   const noSpace = alarms.filter(({ alarm }) => alarm === "NOSPACE");
   const corrupt = alarms.filter(({ alarm }) => alarm === "CORRUPT");
   const nearlyFull = members.filter(({ status }) => status && quotaShare(status) >= NEARLY_FULL);
-  const hasQuorum = failureTolerance(members) >= 0;
+  // A stalled disk is not a reason to recover the cluster.
+  const hasQuorum = failureTolerance(members, ({ reachable }) => reachable) >= 0;
   const survivors = members.flatMap(({ reachable, clientUrls }) =>
     reachable ? clientUrls.slice(0, 1) : [],
   );
