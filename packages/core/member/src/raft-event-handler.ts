@@ -94,6 +94,7 @@ export class RaftEventHandler implements EffectLoopEvents {
       });
     }
     this.#stallLog.synced(durationMs);
+    this.#parts.leadership.walSynced();
     if (isInline) loopHolds.note("wal_fsync", durationMs);
     background.snapshots.afterSync();
   }
@@ -123,11 +124,18 @@ export class RaftEventHandler implements EffectLoopEvents {
     if (this.#leaderId !== 0n && isLost) this.#markOrphaned();
     this.#logLeaderChange(leaderId);
     leadership.leaderChanged(leaderId);
+    this.#updateHold();
     if (wasLeader && !leadership.isLeader) store.lessor.demote();
     if (leaderId !== 0n && !leadership.isLeader) this.#parts.leaseCheckpoints.following(leaderId);
     transfer.leaderChanged(leaderId);
     if (leaderId !== 0n) leases.leaderChanged();
     duties.publication.check();
+  }
+
+  #updateHold(): void {
+    const { leadership, loop } = this.#parts;
+    loop.holdClientWrites(leadership.holdsClientWrites);
+    loop.retryProposals();
   }
 
   #markOrphaned(): void {
@@ -171,8 +179,7 @@ export class RaftEventHandler implements EffectLoopEvents {
     const { leadership, loop, proposer, requestTimeoutMs, walCatchUp } = this.#parts;
     const { leaderSilenceMs, isolation } = leadership;
     this.#stallLog.tick(loop.syncAgeMs);
-    loop.holdClientWrites(leadership.holdsClientWrites);
-    loop.retryProposals();
+    this.#updateHold();
     this.#parts.learnerLag.tick(nowMs);
     loop.commits.tick(nowMs, { leaderSilenceMs, isIsolated: isolation.state !== "connected" });
     if (leadership.isLeader) loop.commits.leading(nowMs);

@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DiskStalls, isStalledSync } from "./disk-stalls.ts";
+import { canLead, DiskStalls, isStalledSync } from "./disk-stalls.ts";
 
 const SETTINGS = { heartbeatIntervalMs: 100, electionTimeoutMs: 1000, behindTicks: 20 };
-const UP = { isLearner: false, isConnected: true };
+const UP = { isLearner: false, isConnected: true, isStalled: false, needsSnapshot: false };
 const DOWN = { ...UP, isConnected: false };
 const LEARNER = { ...UP, isLearner: true };
+const STALLED = { ...UP, isStalled: true };
+const WAITING = { ...UP, needsSnapshot: true };
+const WAITING_LEARNER = { ...WAITING, isLearner: true };
 
 /** The WAL stalls at time 0, and one entry is appended per tick. */
 const STALL = {
@@ -13,19 +16,24 @@ const STALL = {
   tickMs: 100,
   appliesUntilMs: Infinity,
   commitsUntilMs: Infinity,
+  storeHangsAtMs: Infinity,
   peers: [UP, UP],
 };
 
 /** Returns the time at which each decision is first made. */
 function decisions(changes: Partial<typeof STALL>) {
-  const { isLeader, tickMs, appliesUntilMs, commitsUntilMs, peers } = { ...STALL, ...changes };
+  const { isLeader, tickMs, appliesUntilMs, commitsUntilMs, storeHangsAtMs, peers } = {
+    ...STALL,
+    ...changes,
+  };
   const stalls = new DiskStalls(SETTINGS);
   const first: Record<string, number> = {};
   for (let nowMs = tickMs; nowMs <= 70_000; nowMs += tickMs) {
     const committedIndex = Math.min(nowMs, commitsUntilMs);
     const appliedIndex = Math.min(committedIndex, appliesUntilMs);
     const log = { lastIndex: nowMs, storedIndex: 0, appliedIndex, committedIndex };
-    stalls.tick({ isLeader, elapsedMs: tickMs, log, clusterIndex: committedIndex });
+    const ages = { syncAgeMs: nowMs, commitAgeMs: Math.max(0, nowMs - storeHangsAtMs) };
+    stalls.tick({ ...ages, isLeader, elapsedMs: tickMs, log, clusterIndex: committedIndex });
     if (stalls.blocksApplying) first["behind"] ??= nowMs;
     if (stalls.handoverReason(() => peers) !== null) first["handover"] ??= nowMs;
   }
@@ -40,8 +48,17 @@ const CASES: [string, Partial<typeof STALL>, Record<string, number>][] = [
   ["a leader without a quorum of others", { appliesUntilMs: 0, peers: [UP, DOWN, LEARNER] }, {}],
   ["a leader with half of the voters", { appliesUntilMs: 0, peers: [UP, UP, DOWN] }, {}],
   ["a leader whose followers stop committing", { appliesUntilMs: 0, commitsUntilMs: 300 }, {}],
-  ["a leader that applies", {}, { handover: 50_100 }],
-  ["a leader that skips ticks", { tickMs: 500 }, { handover: 50_500 }],
+  ["a leader that applies", {}, {}],
+  ["a leader whose store commit hangs", { storeHangsAtMs: 2000 }, { handover: 52_000 }],
+  ["a follower whose store commit hangs", { isLeader: false, storeHangsAtMs: 0 }, {}],
+  ["a leader that owes a learner a snapshot", { peers: [UP, UP, WAITING_LEARNER] }, { handover: 50_100 }],
+  ["a leader that owes a spare voter a snapshot", { peers: [UP, UP, UP, WAITING] }, { handover: 50_100 }],
+  ["a leader that skips ticks", { tickMs: 500, peers: [UP, UP, WAITING_LEARNER] }, { handover: 50_500 }],
+  ["a leader that owes an absent voter a snapshot", { peers: [UP, UP, UP, { ...DOWN, needsSnapshot: true }] }, {}],
+  ["a leader whose quorum needs a snapshot", { commitsUntilMs: 0, peers: [UP, WAITING] }, { handover: 5000 }],
+  ["a leader that cannot apply and whose quorum needs a snapshot", { appliesUntilMs: 0, commitsUntilMs: 300, peers: [UP, WAITING] }, { handover: 5000 }],
+  ["a leader and of the only follower that needs no snapshot", { commitsUntilMs: 0, peers: [STALLED, WAITING] }, {}],
+  ["a leader without commits that owes a learner a snapshot", { commitsUntilMs: 0, peers: [UP, UP, WAITING_LEARNER] }, {}],
 ];
 
 for (const [name, changes, expected] of CASES) {
@@ -63,4 +80,19 @@ test("the age of a sync first starts probes, then holds writes, and then counts 
     );
     assert.equal(stalls.holdsClientWrites(ageMs, false), false);
   }
+});
+
+test("a successor is a connected voter that is not stalled and needs no snapshot", () => {
+  assert.deepEqual([UP, DOWN, LEARNER, STALLED, WAITING].filter(canLead), [UP]);
+});
+
+test("after a change of leader, a stalled sync holds writes until it finishes", () => {
+  const stalls = new DiskStalls(SETTINGS);
+  const holds = () => [4999, 5000].map((ageMs) => stalls.holdsClientWrites(ageMs, false));
+  stalls.leaderChanged(0);
+  assert.deepEqual(holds(), [false, false]);
+  stalls.leaderChanged(4000);
+  assert.deepEqual(holds(), [false, true]);
+  stalls.synced();
+  assert.deepEqual(holds(), [false, false]);
 });

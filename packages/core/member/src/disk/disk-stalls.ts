@@ -8,13 +8,15 @@ import { DiskLag } from "./disk-lag.ts";
 const STALLED_SYNC_MS = 5000;
 
 /**
- * A leader hands over once its log is this far behind the followers' logs. A store commit that hangs
- * on the same disk would stop the member after 60 s.
+ * How long a leader's disk may delay a snapshot or a store commit. A store commit that hangs for 60 s
+ * stops the member.
  */
 const MAX_LEADER_STALL_MS = 50_000;
 
 /** A healthy quorum commits an entry within this many ticks. */
 const COMMIT_TICKS = 5;
+
+const SNAPSHOT_WAITS = "a snapshot for another member waits for the local disk";
 
 /** Whether a WAL sync is so old that its member is unhealthy, although it may still serve. */
 export function isStalledSync(ageMs: number): boolean {
@@ -33,6 +35,9 @@ export interface DiskSample {
   readonly isLeader: boolean;
   /** The time since the previous tick. */
   readonly elapsedMs: number;
+  /** The ages of the WAL sync and of the store commit in progress, or 0. */
+  readonly syncAgeMs: number;
+  readonly commitAgeMs: number;
   readonly log: Readonly<
     Record<"lastIndex" | "storedIndex" | "appliedIndex" | "committedIndex", number>
   >;
@@ -44,6 +49,17 @@ export interface DiskSample {
 export interface PeerState {
   readonly isLearner: boolean;
   readonly isConnected: boolean;
+  readonly isStalled: boolean;
+  readonly needsSnapshot: boolean;
+}
+
+/** A vote must be synced, so a stalled voter cannot grant one. */
+function canVote({ isLearner, isConnected, isStalled }: PeerState): boolean {
+  return !isLearner && isConnected && !isStalled;
+}
+
+export function canLead(peer: PeerState): boolean {
+  return canVote(peer) && !peer.needsSnapshot;
 }
 
 export class DiskStalls {
@@ -54,15 +70,20 @@ export class DiskStalls {
   /** Entries that the leader has not synced, even if it has applied them. */
   readonly #unsynced = new DiskLag();
   #isLeader = false;
+  #isSyncStalled = false;
+  #isCommitHung = false;
+  #hasLeaderChangedDuringSync = false;
 
   constructor(settings: StallSettings) {
     this.#settings = settings;
   }
 
-  tick({ isLeader, elapsedMs, log, clusterIndex }: DiskSample): void {
+  tick({ isLeader, elapsedMs, syncAgeMs, commitAgeMs, log, clusterIndex }: DiskSample): void {
     const { lastIndex: last, storedIndex: stored, committedIndex: committed } = log;
     const usable = Math.max(stored, log.appliedIndex);
     this.#isLeader = isLeader;
+    this.#isSyncStalled = isStalledSync(syncAgeMs);
+    this.#isCommitHung = commitAgeMs >= MAX_LEADER_STALL_MS;
     this.#unapplied.tick({ last, stored: usable, committed: clusterIndex });
     if (!isLeader) {
       this.#unappliedAsLeader.reset();
@@ -73,6 +94,18 @@ export class DiskStalls {
     // A busy member skips ticks, which must not delay its handover.
     const ticks = elapsedMs / this.#settings.heartbeatIntervalMs;
     this.#unsynced.tick({ last, stored, committed }, ticks);
+  }
+
+  /**
+   * Call when another member becomes the leader of a new term. It sends no entries after its first
+   * append until this member has acknowledged that append, which waits for the disk.
+   */
+  leaderChanged(syncAgeMs: number): void {
+    this.#hasLeaderChangedDuringSync = syncAgeMs > 0;
+  }
+
+  synced(): void {
+    this.#hasLeaderChangedDuringSync = false;
   }
 
   /** Whether this follower is behind because its disk keeps it from applying entries. */
@@ -87,24 +120,33 @@ export class DiskStalls {
 
   /** Whether clients' writes must wait, because they would commit and then time out. */
   holdsClientWrites(syncAgeMs: number, isBehind: boolean): boolean {
+    if (this.#hasLeaderChangedDuringSync && isStalledSync(syncAgeMs)) return true;
     return isBehind && syncAgeMs >= this.#settings.electionTimeoutMs;
   }
 
   /**
-   * Returns why the leader should hand over, or null if it should not.
-   * @param peers - called only if the disk is slow.
+   * Returns why the leader should hand over, or null if it should not. A stall that it can hide is
+   * not a reason, because it could no longer serve its clients as a follower.
+   * @param listPeers - called only if the disk is slow.
    */
-  handoverReason(peers: () => readonly PeerState[]): string | null {
+  handoverReason(listPeers: () => readonly PeerState[]): string | null {
     const { electionTimeoutMs, heartbeatIntervalMs } = this.#settings;
     const electionTicks = Math.floor(electionTimeoutMs / heartbeatIntervalMs);
     const cannotApply = this.#unappliedAsLeader.exceeds(electionTicks);
     const isOverdue = this.#unsynced.exceeds(MAX_LEADER_STALL_MS / heartbeatIntervalMs);
-    if (!cannotApply && !isOverdue) return null;
+    const isSlow = cannotApply || isOverdue || this.#isSyncStalled || this.#isCommitHung;
+    if (!this.#isLeader || !isSlow) return null;
+    const peers = listPeers();
+    const votersCount = 1 + peers.filter(({ isLearner }) => !isLearner).length;
     // Without a quorum of the others, no successor could be elected, and reads would stop too.
-    const voters = peers().filter(({ isLearner }) => !isLearner);
-    if (voters.filter(({ isConnected }) => isConnected).length <= (voters.length + 1) / 2)
-      return null;
-    if (this.#unsynced.hasStoppedCommitting(COMMIT_TICKS)) return null;
-    return "the local disk is behind the followers' disks";
+    if (peers.filter(canVote).length <= votersCount / 2) return null;
+    const waiting = peers.filter(({ isConnected, needsSnapshot }) => isConnected && needsSnapshot);
+    if (this.#unsynced.hasStoppedCommitting(COMMIT_TICKS)) {
+      const blocksQuorum = this.#isSyncStalled && waiting.some(({ isLearner }) => !isLearner);
+      return blocksQuorum ? SNAPSHOT_WAITS : null;
+    }
+    if (cannotApply) return "the local disk is behind the followers' disks";
+    if (this.#isCommitHung) return "a store commit hangs on the local disk";
+    return isOverdue && waiting.length > 0 ? SNAPSHOT_WAITS : null;
   }
 }

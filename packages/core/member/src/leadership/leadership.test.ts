@@ -58,7 +58,9 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
         return site.leaderId;
       },
     },
+    backend: { commitAgeMs: 0 },
     links: {
+      isStalled: () => false,
       isActiveSince,
       hasQuorumSince: (sinceMs) =>
         site.voters.filter((id) => isActiveSince(id, sinceMs)).length > site.voters.length / 2,

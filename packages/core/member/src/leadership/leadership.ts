@@ -11,7 +11,7 @@ import type { Logger } from "@kvorum/telemetry";
 import type { Leading } from "../common/interfaces.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { MemberSettings } from "../common/member-options.ts";
-import { DiskStalls } from "../disk/disk-stalls.ts";
+import { canLead, DiskStalls } from "../disk/disk-stalls.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { ReadIndexes } from "../log/read-indexes.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
@@ -38,7 +38,8 @@ export interface LeadershipOptions {
   readonly id: bigint;
   readonly node: RawNode;
   readonly loop: Pick<EffectLoop, "run" | "confirmLeader" | "leaderId" | "isVoting" | "syncAgeMs">;
-  readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince">;
+  readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActiveSince" | "isStalled">;
+  readonly backend: { readonly commitAgeMs: number };
   readonly readIndexes: Pick<ReadIndexes, "tick" | "probe" | "unconfirmedTicks" | "newestIndex">;
   /** Whether a snapshot is being received or installed. */
   readonly isRestoring: () => boolean;
@@ -209,6 +210,10 @@ export class Leadership implements Leading {
     if (this.#isLeader) loop.run(() => void this.#handOver(clock.monotonicMs()));
   }
 
+  walSynced(): void {
+    this.#stalls.synced();
+  }
+
   configurationChanged(): void {
     const { id, node } = this.#options;
     const voters = node.status().configuration.voters;
@@ -217,7 +222,7 @@ export class Leadership implements Leading {
 
   /** @param leaderId - 0 while there is no leader. */
   leaderChanged(leaderId: bigint): void {
-    const { id, clock, metrics, node, settings } = this.#options;
+    const { id, clock, loop, metrics, node, settings } = this.#options;
     const nowMs = clock.monotonicMs();
     const wasLeader = this.#isLeader;
     this.#isLeader = leaderId === id;
@@ -225,6 +230,8 @@ export class Leadership implements Leading {
     if (leaderId !== 0n) {
       this.#lastLeaderId = this.#isLeader ? 0n : leaderId;
       metrics.leaderChanges.increment();
+      if (!this.#isLeader && node.term > this.#elected.term)
+        this.#stalls.leaderChanged(loop.syncAgeMs);
       this.#elected = { term: node.term, atMs: nowMs };
       // After a partition, the stream from the leader can recover before the stream to it.
       this.#holdProposalsIfCutOff();
@@ -304,9 +311,16 @@ export class Leadership implements Leading {
   }
 
   #watchDisk(nowMs: number, elapsedMs: number): void {
-    const { logger, node } = this.#options;
+    const { backend, logger, loop, node } = this.#options;
     const isLeader = this.#isLeader;
-    this.#stalls.tick({ isLeader, elapsedMs, log: node, clusterIndex: this.#clusterIndex });
+    this.#stalls.tick({
+      isLeader,
+      elapsedMs,
+      syncAgeMs: loop.syncAgeMs,
+      commitAgeMs: backend.commitAgeMs,
+      log: node,
+      clusterIndex: this.#clusterIndex,
+    });
     if (!isLeader) this.#handoversCount = 0;
     const reason = this.#stalls.handoverReason(() => this.#peers(nowMs));
     if (reason === null || !this.#handOver(nowMs)) return;
@@ -319,22 +333,24 @@ export class Leadership implements Leading {
   #peers(nowMs: number) {
     const { id: localId, links, node } = this.#options;
     const others = node.status().progress.filter(({ id }) => id !== localId);
-    return others.map(({ id, isLearner, match }) => ({
+    return others.map(({ id, isLearner, match, state }) => ({
       id,
       isLearner,
       match,
       isConnected: links.isActiveSince(id, nowMs),
+      isStalled: links.isStalled(id),
+      needsSnapshot: state === "snapshot",
     }));
   }
 
-  /** Returns false if the last attempt is too recent, or if no other voter is connected. */
+  /** Returns false if the last attempt is too recent, or if no other member can lead. */
   #handOver(nowMs: number): boolean {
     const { node, settings } = this.#options;
     if (nowMs < this.#nextHandoverMs) return false;
     const others = this.#peers(nowMs)
-      .filter(({ isLearner, isConnected }) => !isLearner && isConnected)
+      .filter(canLead)
       .sort((a, b) => b.match - a.match);
-    // Try the candidates round-robin, because the best candidate's disk may also be stalled.
+    // Try the candidates round-robin, because the best one may have an unreported stall.
     const target = others[this.#handoversCount++ % others.length];
     if (target === undefined) return false;
     this.#nextHandoverMs = nowMs + HANDOVER_INTERVAL_ELECTIONS * settings.electionTimeoutMs;

@@ -78,6 +78,8 @@ export interface Backend extends StoreBackend {
   /** The number of durable commits, and the duration of the last one in milliseconds. */
   readonly commitsCount: number;
   readonly lastCommitMs: number;
+  /** The age of the commit that is being written, or 0. Its wait for the WAL is excluded. */
+  readonly commitAgeMs: number;
   /** Reclaims unused space and resolves when done. Reads and writes continue concurrently. */
   defragment(): Promise<void>;
   /** Commits pending changes and closes the backend. Resolves when the backend is closed. */

@@ -313,6 +313,10 @@ export class LmdbBackend implements Backend {
     return this.#commits.count;
   }
 
+  get commitAgeMs(): number {
+    return this.#commits.ageMs;
+  }
+
   get lastCommitMs(): number {
     return this.#commits.lastMs;
   }

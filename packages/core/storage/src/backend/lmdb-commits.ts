@@ -92,6 +92,11 @@ export class LmdbCommits {
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
 
+  /** See `Backend.commitAgeMs`. */
+  get ageMs(): number {
+    return this.#watchdog === null ? 0 : this.#nowMs() - this.#begunMs;
+  }
+
   /** Commits the open batch as soon as nothing blocks the commit. */
   request(): void {
     this.#store.lifetime.assertUsable();

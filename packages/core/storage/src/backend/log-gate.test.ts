@@ -59,6 +59,7 @@ test("a closed batch stays readable while it waits for the WAL, and the wait is 
   apply(1);
   for (let ms = 0; ms < 2 * COMMIT_TIMEOUT_MS; ms += 100) time.advance(100);
   assert.deepEqual([...backend.getRevision(1, 0)!], [1]);
+  assert.equal(backend.commitAgeMs, 0);
   await sync();
   assert.deepEqual([await flush(), backend.lastCommitMs, await storedIndex()], [null, 0, 1]);
 });
@@ -87,4 +88,16 @@ test("a sync of a replaced entry does not release the batch of the entry that re
   assert.deepEqual(wal.synced.lastEntry, { index: 2, term: 1 });
   wal.synced.abandon();
   assert.equal(await storedIndex(), 0);
+});
+
+test("commitAgeMs is the age of the commit that is being written", async (t) => {
+  const { time, wal, backend, apply, flush } = fixture(t);
+  apply(1);
+  time.advance(100);
+  wal.sync();
+  time.advance(30);
+  assert.equal(backend.commitAgeMs, 30);
+  await flush();
+  assert.equal(backend.commitAgeMs, 0);
+  await backend.close();
 });

@@ -29,6 +29,7 @@ const NO_BATCHES: readonly Batch[] = [];
 export class MemoryBackend implements Backend {
   commitsCount = 0;
   readonly lastCommitMs = 0;
+  readonly commitAgeMs = 0;
   /** A view of this backend is a copy, and holds no transaction. */
   readonly viewsCount = 0;
   readonly #isManual: boolean;

@@ -120,6 +120,7 @@ export class ProcessBackend implements Backend {
   #committedIndex = 0;
   #claimedIndex = 0;
   #isSyncing = false;
+  #syncStartedMs = 0;
   /**
    * `#isHeld` is true while commits are on hold. `#isCommitWanted` is true if a commit was
    * requested during the hold.
@@ -150,6 +151,9 @@ export class ProcessBackend implements Backend {
   }
   get viewsCount(): number {
     return this.#inner.viewsCount;
+  }
+  get commitAgeMs(): number {
+    return this.#isSyncing ? this.#process.nowMs - this.#syncStartedMs : 0;
   }
   get lastCommitMs(): number {
     return this.#inner.lastCommitMs;
@@ -349,6 +353,7 @@ export class ProcessBackend implements Backend {
   #sync(): void {
     if (this.#isSyncing || this.#failure !== null || this.#written === this.#durable) return;
     this.#isSyncing = true;
+    this.#syncStartedMs = this.#process.nowMs;
     const upTo = this.#written;
     const appliedIndex = this.#committedIndex;
     this.#process.complete(this.#disk.commitMs(), () => {

@@ -170,12 +170,22 @@ test("a stopping leader does not choose a stalled successor", async () => {
   assert.equal(replica.transferTarget, followers.find((member) => member !== first)!.id);
 });
 
+test("a leader that hides a stalled WAL keeps its leadership and fails no write", async () => {
+  const { cluster, sick, stall, write } = await setUp("leader");
+  stall(sick, 100_000);
+  assert.equal(await write(sick, 5, 14_000), 0);
+  assert.equal(cluster.leader()?.name, sick.name);
+});
+
 for (const other of ["healthy", "down", "stalled"]) {
-  test(`after 50 s, a stalled leader ${other === "healthy" ? "hands over" : `stays if a follower is ${other}`}`, async () => {
-    const { cluster, sick, healthy, stall, write, run } = await setUp("leader");
+  test(`a leader whose store commit hangs for 50 s ${other === "healthy" ? "hands over" : `stays if a follower is ${other}`}`, async () => {
+    const { cluster, sick, healthy, replica, stall, write, run } = await setUp("leader");
+    const { backend } = replica.disk;
     stall(sick, 100_000);
+    backend.put("meta", Uint8Array.of(1), Uint8Array.of(1));
+    backend.commit();
     assert.equal(await write(sick, 4, 12_000), 0);
-    assert.equal(cluster.leader(), sick);
+    assert.equal(cluster.leader()?.name, sick.name);
     if (other === "down") cluster.crash(healthy, "exit");
     if (other === "stalled") {
       stall(healthy, 100_000);
@@ -187,16 +197,25 @@ for (const other of ["healthy", "down", "stalled"]) {
   });
 }
 
-test("a stalled leader hands over after 50 s even if it is so busy that it skips ticks", async () => {
-  const { cluster, sick, stall, write, run } = await setUp("leader");
-  stall(sick, 100_000);
-  await write(sick, 1);
-  for (let second = 0; second < 53; second++) {
-    if (second < 50) assert.equal(cluster.leader()?.name, sick.name);
-    cluster.pause(sick);
+for (const role of ["leader", "follower"]) {
+  test(`after a change of leader, a stalled ${role} holds writes until its sync finishes`, async () => {
+    const { leader, followers, sick, stall, write, call, put, run } = await setUp(role);
+    const successor = followers[1]!;
+    stall(sick, 8000);
+    await write(sick, 1, 5100);
+    call(leader, "Maintenance/MoveLeader", pb.encodeMoveLeaderRequest({ targetID: successor.id }));
+    await run(10);
+    const writes = [put(sick)];
     await run(500);
-    cluster.resume(sick);
-    await run(500);
-  }
-  assert.notEqual(cluster.leader()!.name, sick.name);
-});
+    writes.push(put(sick));
+    await run(2000);
+    assert.equal(successor.member!.store.revision, 2);
+    await run(1000);
+    assert.deepEqual(
+      writes.map(({ response }) => pb.decodePutResponse(response).header?.revision),
+      [3, 4],
+    );
+    stall(sick, 8000);
+    assert.equal(await write(sick, 2, 5100), 0, "a later stall is hidden again");
+  });
+}
