@@ -79,10 +79,12 @@ interface Change {
   readonly before?: Values;
   readonly after?: Values;
   readonly member?: Partial<MemberEvidence>;
+  /** The final values of the other members. */
+  readonly others?: Values;
   readonly cluster?: Partial<Evidence>;
 }
 
-function diagnosis({ before, after, member, cluster }: Change = {}) {
+function diagnosis({ before, after, member, others, cluster }: Change = {}) {
   const members = list.map(
     ({ id, name, clientUrls }, index): MemberEvidence => ({
       ...unreachedMember(name, clientUrls[0]!),
@@ -93,7 +95,7 @@ function diagnosis({ before, after, member, cluster }: Change = {}) {
       members: list,
       clockOffsetMs: [-900, 1100],
       before: { ...reading(100_000), ...(index === 0 ? before : {}) },
-      after: { ...reading(100_010), ...(index === 0 ? after : {}) },
+      after: { ...reading(100_010), ...(index === 0 ? after : others) },
       ...(index === 0 ? member : {}),
     }),
   );
@@ -206,6 +208,41 @@ for (const [expected, change] of cases) {
   });
 }
 
+const slowTo = (...ids: number[]): Values =>
+  Object.fromEntries(
+    ids.flatMap((id) => [
+      [`rtt:${id}:0.0016`, 100_000],
+      [`rtt:${id}:0.4`, 10],
+    ]),
+  );
+const MOVE = "etcdctl --endpoints=https://10.0.0.1:2379 move-leader";
+const slowLeader = { ...slowTo(2, 3), isLeader: 1 };
+const starvedLeader = { starvedSeconds: 5, isLeader: 1 };
+// biome-ignore format: one row per case
+const slowMembers: [string, Change, findings: number, moves: string[]][] = [
+  ["a leader with slow links", { after: slowLeader, others: slowTo(1) }, 1, [`${MOVE} 2`]],
+  ["a follower with slow links", { after: slowTo(2, 3), others: slowTo(1) }, 1, []],
+  ["a leader with one slow link", { after: { ...slowTo(2), isLeader: 1 } }, 1, []],
+  ["slow links between all members", { after: slowLeader, others: slowTo(1, 2, 3) }, 6, []],
+  ["a starved leader", { after: starvedLeader }, 1, [`${MOVE} 2`]],
+  ["a starved leader with starved followers", { after: starvedLeader, others: { starvedSeconds: 5 } }, 3, []],
+  ["a starved leader with stalled followers", { after: starvedLeader, others: { syncAgeSeconds: 5 } }, 1, []],
+  ["a starved leader and a learner", { after: starvedLeader, cluster: { memberList: list.map((one) => ({ ...one, isLearner: one.id === "2" })) } }, 1, [`${MOVE} 3`]],
+];
+
+for (const [name, change, count, moves] of slowMembers) {
+  test(`${name} ${moves.length > 0 ? "gets" : "does not get"} a move-leader command`, () => {
+    const findings = diagnosis(change).findings.filter(({ summary }) =>
+      /network|CPU/.test(summary),
+    );
+    const commands = findings.flatMap((finding) => finding.commands);
+    assert.deepEqual(
+      [findings.length, commands.filter((command) => command.startsWith(MOVE))],
+      [count, moves],
+    );
+  });
+}
+
 test("two slow syncs are not a slow disk", () => {
   const before = { "fsync:0.004": 0, "fsync:0.128": 0, "fsync:+Inf": 0 };
   const after = { "fsync:0.004": 20, "fsync:0.128": 22, "fsync:+Inf": 22 };
@@ -305,6 +342,6 @@ test("all slow links get the heartbeat interval that the slowest one needs", () 
   const advice = "etcd --heartbeat-interval=500 --election-timeout=5000 OTHER_FLAGS";
   assert.deepEqual(
     findings.map(({ commands }) => commands.at(-1)),
-    [advice, advice],
+    [advice],
   );
 });

@@ -10,7 +10,7 @@ import {
   type Rule,
   reached,
 } from "./rule.ts";
-import { clusterCommand, nameOf, percent, shellWord, timeText } from "./text.ts";
+import { clusterCommand, etcdctl, nameOf, names, percent, shellWord, timeText } from "./text.ts";
 
 /**
  * The minimum number of samples for a finding. If there are fewer slow samples than this, they are
@@ -137,7 +137,36 @@ function suggestedHeartbeatMs(evidence: Evidence): number {
   return Math.ceil(Math.max(...seconds) * 15) * 100;
 }
 
-function checkLinks(evidence: Evidence, report: Report, member: Reached): void {
+/** Returns the command that replaces `member` as the leader, if it leads and a healthy voter exists. */
+function moveLeaderCommand(evidence: Evidence, member: Reached): string | null {
+  if (member.after["isLeader"] !== 1) return null;
+  const successor = reached(evidence).find(
+    (peer) =>
+      peer.id !== member.id &&
+      peer.clusterId === member.clusterId &&
+      evidence.memberList?.some(({ id, isLearner }) => id === peer.id && !isLearner) &&
+      member.after[`link:${peer.id}`] === 1 &&
+      (peer.after["syncAgeSeconds"] ?? 0) < STALLED_SECONDS,
+  );
+  return successor === undefined
+    ? null
+    : etcdctl(member, `move-leader ${shellWord(successor.id!)}`);
+}
+
+const MOVE_LEADER_ADVICE =
+  "It is the leader, so it delays every member's clients. Move the leadership first.";
+
+interface SlowLink {
+  readonly from: Reached;
+  readonly to: Reached;
+  readonly seconds: number;
+  readonly text: string;
+  readonly probe: string;
+}
+
+/** Reports the member's broken links, and returns its slow ones. */
+function checkLinks(evidence: Evidence, report: Report, member: Reached): SlowLink[] {
+  const slow: SlowLink[] = [];
   const heartbeatMs = member.after["setting:heartbeat-interval"] ?? DEFAULT_HEARTBEAT_MS;
   for (const peer of reached(evidence)) {
     const listed = evidence.memberList?.find(({ id }) => id === peer.id);
@@ -161,28 +190,57 @@ function checkLinks(evidence: Evidence, report: Report, member: Reached): void {
     }
     const rtt = percentile(member, `rtt:${listed.id}`);
     if (rtt === null || rtt.seconds * 1000 <= 0.8 * heartbeatMs * evidence.tolerance) continue;
-    const suggestedMs = suggestedHeartbeatMs(evidence);
-    report.find({
-      severity: "warning",
-      summary: `The network from ${member.name} to ${nameOf(evidence, listed.id)} is slow`,
-      evidence: `p99 of the round-trip time is ${rtt.text}, and the heartbeat interval is ${heartbeatMs} ms.`,
-      cause: "The members are far apart, or the link or one of the hosts is overloaded.",
-      advice: "If the distance is intended, restart every member with the same longer timeouts.",
-      commands: [
-        probe,
-        `etcd --heartbeat-interval=${suggestedMs} --election-timeout=${10 * suggestedMs} OTHER_FLAGS`,
-      ],
-    });
+    const text = `p99 of the round-trip time is ${rtt.text}, and the heartbeat interval is ${heartbeatMs} ms.`;
+    slow.push({ from: member, to: peer, seconds: rtt.seconds, text, probe });
   }
+  return slow;
+}
+
+function reportSlowLinks(evidence: Evidence, report: Report, links: readonly SlowLink[]): void {
+  if (links.length === 0) return;
+  const suggestedMs = suggestedHeartbeatMs(evidence);
+  const restart = `etcd --heartbeat-interval=${suggestedMs} --election-timeout=${10 * suggestedMs} OTHER_FLAGS`;
+  const advice = "If the distance is intended, restart every member with the same longer timeouts.";
+  const ends = [...new Set(links.flatMap(({ from, to }) => [from, to]))];
+  const member = ends.find((end) => links.every(({ from, to }) => from === end || to === end));
+  // If only one pair is slow, either member can be the cause.
+  if (member === undefined || ends.length === 2) {
+    for (const { from, to, text, probe } of links) {
+      report.find({
+        severity: "warning",
+        summary: `The network from ${from.name} to ${nameOf(evidence, to.id!)} is slow`,
+        evidence: text,
+        cause: "The members are far apart, or the link or one of the hosts is overloaded.",
+        advice,
+        commands: [probe, restart],
+      });
+    }
+    return;
+  }
+  const { from, to, text, probe } = links.reduce((a, b) => (b.seconds > a.seconds ? b : a));
+  const move = moveLeaderCommand(evidence, member);
+  report.find({
+    severity: "warning",
+    summary: `The network of ${member.name} is slow`,
+    evidence: `Only its links to ${names(ends.filter((end) => end !== member))} are slow. From ${from.name} to ${to.name}, ${text}`,
+    cause: `${member.name} is far from the others, or its host or uplink is overloaded.`,
+    advice:
+      move === null
+        ? `Check its host and uplink. ${advice}`
+        : `${MOVE_LEADER_ADVICE} Then check its host and uplink.`,
+    commands: move === null ? [probe, restart] : [move, probe],
+  });
 }
 
 export const network: Rule = {
   id: "network",
   title: "Network between members",
   run(evidence, report) {
-    eachMember(evidence, report, ["leaderChanges"], (member) =>
-      checkLinks(evidence, report, member),
-    );
+    const slow: SlowLink[] = [];
+    eachMember(evidence, report, ["leaderChanges"], (member) => {
+      slow.push(...checkLinks(evidence, report, member));
+    });
+    reportSlowLinks(evidence, report, slow);
     const members = reached(evidence);
     const changes = Math.max(0, ...members.map((member) => increase(member, "leaderChanges")));
     if (changes < 2 || members.some((member) => hasSlowDisk(evidence, member))) return;
@@ -204,28 +262,36 @@ export const network: Rule = {
 /** The share of the window that a member may spend waiting for a CPU. */
 const MAX_STARVED_SHARE = 0.1;
 
+/** Describes the signs that a member is starved of CPU, or returns null if there are none. */
+function starvationOf(evidence: Evidence, member: Reached): string | null {
+  const share = increase(member, "starvedSeconds") / evidence.windowSeconds;
+  if (share > MAX_STARVED_SHARE * evidence.tolerance) {
+    return `It waited for a CPU during ${percent(Math.min(1, share))} of the window.`;
+  }
+  const [late, slow] = [increase(member, "lateHeartbeats"), increase(member, "slowApplies")];
+  if (late + slow < MIN_SAMPLES * evidence.tolerance || hasSlowDisk(evidence, member)) return null;
+  return `It had ${late} late heartbeats and ${slow} slow applies in the window, and its disk is fast.`;
+}
+
 export const cpu: Rule = {
   id: "cpu",
   title: "CPU",
   run(evidence, report) {
+    const starved = reached(evidence).filter((member) => starvationOf(evidence, member) !== null);
     eachMember(evidence, report, ["lateHeartbeats"], (member) => {
-      const starvedShare = increase(member, "starvedSeconds") / evidence.windowSeconds;
-      const [late, slow] = [increase(member, "lateHeartbeats"), increase(member, "slowApplies")];
-      const isStarved = starvedShare > MAX_STARVED_SHARE * evidence.tolerance;
-      const isLate =
-        late + slow >= MIN_SAMPLES * evidence.tolerance && !hasSlowDisk(evidence, member);
-      if (!isStarved && !isLate) return;
+      const starvation = starvationOf(evidence, member);
+      if (starvation === null) return;
+      const move = starved.length === 1 ? moveLeaderCommand(evidence, member) : null;
+      const advice =
+        "Remove the CPU limit or move the other work. Until then, raise the member's priority.";
       report.find({
         severity: "warning",
         summary: `${member.name} is starved of CPU`,
-        evidence: isStarved
-          ? `It waited for a CPU during ${percent(Math.min(1, starvedShare))} of the window.`
-          : `It had ${late} late heartbeats and ${slow} slow applies in the window, and its disk is fast.`,
+        evidence: starvation,
         cause:
           "Other processes use the host's CPUs, a container's CPU limit throttles the member, or its requests are expensive.",
-        advice:
-          "Remove the CPU limit or move the other work. Until then, raise the member's priority.",
-        commands: ["top -o %CPU", "renice -n -10 -p MEMBER_PID"],
+        advice: move === null ? advice : `${MOVE_LEADER_ADVICE} ${advice}`,
+        commands: [...(move === null ? [] : [move]), "top -o %CPU", "renice -n -10 -p MEMBER_PID"],
       });
     });
   },

@@ -85,7 +85,7 @@ describe("doctor on a cluster", { concurrency: 2 }, () => {
   test("a slow network", async (t) => {
     const { cluster, url } = await start(t, { relaySeed: 1 });
     cluster.relays[2]!.setDelay({ baseMs: 120, jitterMs: 0 });
-    await expectFinding("network", /network from m[12] to m3 is slow/, url);
+    await expectFinding("network", /network (of|from m[12] to) m3 is slow/, url);
   });
 
   test("leftovers, a stopped member, a wiped member and a lost quorum", async (t) => {
