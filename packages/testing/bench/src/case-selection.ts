@@ -39,6 +39,8 @@ export const DEFAULT_CASES: readonly string[] = [
   "audit log",
   "slow disk on the leader",
   "slow disk on the follower",
+  "writes with a killed leader",
+  "writes with a frozen leader",
   "stalled disk on the leader",
   "stalled disk on the follower",
   "failover",

@@ -26,6 +26,7 @@ import { largeReadScenarios } from "./large-reads.ts";
 import { largeStoreScenarios } from "./large-store.ts";
 import { largeStoreSoakScenario } from "./large-store-soak.ts";
 import { longWorkScenario } from "./long-work.ts";
+import { lostLeaderScenarios } from "./lost-leader.ts";
 import { manyLeasesScenarios } from "./many-leases.ts";
 import { memberCountScenarios } from "./member-counts.ts";
 import { memoryScenario } from "./memory.ts";
@@ -48,6 +49,7 @@ export const allScenarios: readonly Scenario[] = [
   ...catchUpScenarios,
   memoryScenario,
   ...slowDiskScenarios,
+  ...lostLeaderScenarios,
   ...stalledDiskScenarios,
   ...everydayDiskScenarios,
   ...backgroundDiskScenarios,
